@@ -183,7 +183,7 @@ pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, boo
         return None;
     }
     // Remove Quorate's own parameters, which libvirt does not know.
-    let ours = ["pool=", "roots=", "forward=", "firewall="];
+    let ours = ["pool=", "roots=", "forward=", "firewall=", "accel="];
     let for_libvirt =
         |pair: &&str| !pair.is_empty() && !ours.iter().any(|name| pair.starts_with(name));
     let for_libvirt: Vec<&str> = query.split('&').filter(for_libvirt).collect();
@@ -302,7 +302,10 @@ pub(crate) mod tests {
     #[test]
     fn local_libvirt_accepts_only_libvirt_on_this_host() {
         let cases = [
-            ("lxc:///?roots=/r&forward=open", Some(("lxc:///", true))),
+            (
+                "lxc:///?roots=/r&forward=open&accel=tcg",
+                Some(("lxc:///", true)),
+            ),
             ("qemu:///system", Some(("qemu:///system", false))),
             (
                 "lxc:///?socket=/run/x&roots=/r",

@@ -57,12 +57,20 @@ pub(super) async fn is_running(domain: &LocalDomain) -> Result<bool, ActionError
     if !matches!(state.as_str(), "running" | "paused") {
         return Ok(false);
     }
-    let gone = domain.container && controller_pid(domain).await.is_err();
+    let gone = domain.container && has_controller_exited(controller_pid(domain).await)?;
     if gone {
         // This fails if libvirt has noticed the exit in the meantime.
         let _ = virsh(domain, "destroy", &[]).await;
     }
     Ok(!gone)
+}
+
+/// A failed or slow virsh command says nothing about the container, so it must not lead to `destroy`.
+fn has_controller_exited(pid: Result<u32, ActionError>) -> Result<bool, ActionError> {
+    match pid {
+        Err(ActionError::NotRunning(_) | ActionError::OtherProcess(..)) => Ok(true),
+        other => other.map(|_| false),
+    }
 }
 
 /// Returns the PID of a container's controller process, which exits with the container.
@@ -243,5 +251,18 @@ mod tests {
             died - started
         );
         assert!(!init.wait().await.unwrap().success());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn virsh_timeout_does_not_count_as_an_exited_container() {
+        let timeout = ActionError::VirshTimeout("virsh domid a".to_owned(), COMMAND_TIMEOUT);
+        assert!(has_controller_exited(Err(timeout)).is_err());
+        assert!(!has_controller_exited(Ok(7)).unwrap());
+        assert!(has_controller_exited(Err(ActionError::NotRunning("a".to_owned()))).unwrap());
     }
 }
