@@ -36,10 +36,10 @@ enum MeasureError {
 
 /// Measures, prints a table and writes the file.
 pub(crate) fn run_rtt(args: &MeasureRttArgs) -> Exit {
-    measure(args).unwrap_or_else(|error| refuse(&error))
+    try_run(args).unwrap_or_else(|error| refuse(&error))
 }
 
-fn measure(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
+fn try_run(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
     let Ok(manifest) = read_manifest(&args.file, args.cluster.as_deref(), None) else {
         return Ok(Exit::Failed);
     };

@@ -67,9 +67,8 @@ impl<R: JobRunner> MachineAdapter<R> {
                 let config = haproxy::api_proxy(&remote.machine, *port, servers);
                 let internal = internal_api_name(&self.cluster);
                 let names = haproxy::hosts_lines(&remote.machine, name, &internal, servers);
-                remote
-                    .run_with_packages(install_haproxy("api-proxy", fingerprint, config, names))
-                    .await?;
+                let job = install_haproxy("api-proxy", fingerprint, config, names);
+                remote.run_with_packages(job).await?;
                 Ok(Reply::Done)
             }
             ResourceSpec::Peer { .. } => {

@@ -258,12 +258,10 @@ impl<R: JobRunner> MachineAdapter<R> {
                     PROBE_HOST_SETTINGS,
                     PROBE,
                 ];
+                let standbys = self.standbys.iter().map(StandbySetup::expected).collect();
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
                     .with("Q_UPDATES", self.desired_updates().to_owned())
-                    .with(
-                        "Q_STANDBY",
-                        self.standbys.iter().map(StandbySetup::expected).collect(),
-                    );
+                    .with("Q_STANDBY", standbys);
                 self.program_sources.forget(&machine);
                 let output = remote.run(job).await?;
                 let mut report = probe::parse_probe(&output.stdout, &remote.owner);

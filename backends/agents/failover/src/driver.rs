@@ -71,16 +71,8 @@ pub async fn run() -> io::Result<Infallible> {
         pods_sender,
     ));
     let mut avoidance = driver.avoidance.subscribe();
-    let [mut ticks, mut reloads, mut statuses] = [
-        Duration::from_millis(TICK_MS),
-        RELOAD_INTERVAL,
-        STATUS_INTERVAL,
-    ]
-    .map(|period| {
-        let mut timer = interval(period);
-        timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        timer
-    });
+    let mut ticks = timer(Duration::from_millis(TICK_MS));
+    let (mut reloads, mut statuses) = (timer(RELOAD_INTERVAL), timer(STATUS_INTERVAL));
     let (mut queries, mut errors, mut status_errors) =
         (JoinSet::new(), ErrorLog::default(), ErrorLog::default());
     loop {
@@ -134,6 +126,13 @@ pub async fn run() -> io::Result<Infallible> {
             Some(result) = tasks.join_next() => return Ok(result?),
         }
     }
+}
+
+/// A periodic timer that does not catch up on missed ticks.
+fn timer(period: Duration) -> tokio::time::Interval {
+    let mut timer = interval(period);
+    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    timer
 }
 
 impl Driver {

@@ -193,13 +193,8 @@ impl ActiveService<'_> {
             let snapshots = snapshots::take_when_due(world, &state, &local, &metrics, messages);
             let monitor = network_monitor::run(world, &state, &metrics, messages);
             tokio::pin!(snapshots, monitor);
-            let run = drive(
-                task,
-                &mut self.store,
-                &world.driver_adapters,
-                observer,
-                &mut signals,
-            );
+            let adapters = &world.driver_adapters;
+            let run = drive(task, &mut self.store, adapters, observer, &mut signals);
             tokio::pin!(run);
             let restart_timer = tokio::time::sleep(if world.manifest == self.manifest {
                 TRACE_MAX_AGE

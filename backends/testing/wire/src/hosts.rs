@@ -82,11 +82,8 @@ impl WireHosts {
         let manifest = Arc::new(manifest.clone());
         let topology =
             Topology::resolve(&manifest, &TopologyInputs::default()).map_err(|error| {
-                Box::new(unsupported(
-                    &Path::root().field("manifest"),
-                    error.to_string(),
-                    "",
-                ))
+                let at = Path::root().field("manifest");
+                Box::new(unsupported(&at, error.to_string(), ""))
             })?;
         let mut hosts = Self {
             topology,
