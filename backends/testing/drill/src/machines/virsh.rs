@@ -252,11 +252,6 @@ mod tests {
         );
         assert!(!init.wait().await.unwrap().success());
     }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
 
     #[test]
     fn virsh_timeout_does_not_count_as_an_exited_container() {
