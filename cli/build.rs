@@ -10,7 +10,7 @@ use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=QUORATE_AGENTS");
-    let out = PathBuf::from(env_var("OUT_DIR"));
+    let out_dir = PathBuf::from(env_var("OUT_DIR"));
     let is_development = env::var_os("CARGO_CFG_DEBUG_ASSERTIONS").is_some();
     let prebuilt = env_var("QUORATE_AGENTS");
     let agents = if env_var("CARGO_FEATURE_LIVE").is_empty() {
@@ -18,13 +18,13 @@ fn main() -> io::Result<()> {
     } else if !prebuilt.is_empty() {
         prebuilt_agents(&Path::new("..").join(prebuilt))?
     } else if env_var("CARGO_CFG_TARGET_OS") == "linux" && !is_development {
-        vec![build_agent(&out)?]
+        vec![build_agent(&out_dir)?]
     } else {
         Vec::new()
     };
     let items = agents.iter().map(|it| format!("include_bytes!({it:?})"));
     let list = format!("&[{}]", items.collect::<Vec<_>>().join(", "));
-    fs::write(out.join("agents.rs"), list)
+    fs::write(out_dir.join("agents.rs"), list)
 }
 
 fn env_var(name: &str) -> String {
@@ -43,9 +43,13 @@ fn prebuilt_agents(directory: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// `out` is `TARGET_DIRECTORY/PROFILE/build/PACKAGE/out`. All profiles share one build of the agent.
-fn build_agent(out: &Path) -> io::Result<PathBuf> {
-    let directory = out.ancestors().nth(4).unwrap_or(out).join("node-agent");
+/// Builds the agent once for all profiles. `out_dir` is `TARGET_DIRECTORY/PROFILE/build/PACKAGE/out`.
+fn build_agent(out_dir: &Path) -> io::Result<PathBuf> {
+    let directory = out_dir
+        .ancestors()
+        .nth(4)
+        .unwrap_or(out_dir)
+        .join("node-agent");
     let target = env_var("TARGET");
     let mut cargo = Command::new(env_var("CARGO"));
     cargo.args([
@@ -82,7 +86,7 @@ fn build_agent(out: &Path) -> io::Result<PathBuf> {
     Ok(directory.join(target).join("agent/quorate-agent"))
 }
 
-/// Whether Cargo sets this variable for this script. The build scripts of the agent's dependencies would inherit it.
+/// Whether Cargo sets this variable for this script. It must not reach the build scripts of the agent's dependencies.
 fn describes_this_package(name: &str) -> bool {
     let prefixes = [
         "CARGO_CFG_",

@@ -22,11 +22,11 @@ pub fn manifest(nodes: u32) -> Value {
     providers.push(json!({"name": "cf", "type": "cloudflare"}));
     let mut pools = Vec::new();
     for (index, (name, _, region, machine)) in CLOUDS.iter().enumerate() {
-        let share = (workers + index as u32) / CLOUDS.len() as u32;
+        let worker_count = (workers + index as u32) / CLOUDS.len() as u32;
         for (role, count) in [
             ("control-plane", 1),
             ("load-balancer", 1),
-            ("worker", share),
+            ("worker", worker_count),
         ] {
             pools.push(json!({
                 "name": format!("{role}-{name}"), "provider": name, "region": region,
@@ -34,10 +34,10 @@ pub fn manifest(nodes: u32) -> Value {
             }));
         }
     }
-    let entries = CLOUDS.map(|(name, ..)| format!("load-balancer-{name}"));
+    let lb_pools = CLOUDS.map(|(name, ..)| format!("load-balancer-{name}"));
     let role =
         |name: &str, kind: &str, port: u16| json!({"name": name, "kind": kind, "port": port});
-    let balancer = |name: &str, role| json!({"name": name, "pools": &entries, "roles": [role]});
+    let balancer = |name: &str, role| json!({"name": name, "pools": &lb_pools, "roles": [role]});
     let record = |name: &str| {
         json!({"provider": "cf", "zone": "example.com", "hostname": name, "loadBalancer": name,
                "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}})

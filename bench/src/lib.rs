@@ -20,7 +20,7 @@ pub fn peak_rss_bytes() -> u64 {
 }
 
 /// Returns the CPU time of the main thread, which is the first value in Linux's `schedstat`. Other programs on the
-/// machine do not count, although they share its caches.
+/// machine do not count, although they share the CPU's caches.
 ///
 /// # Panics
 /// If the system is not Linux.
@@ -49,7 +49,7 @@ pub fn is_quick(mut args: impl Iterator<Item = String>) -> Result<bool, String> 
 /// # Panics
 /// If there are no values.
 #[must_use]
-pub fn median_write_ms(mut values: Vec<f64>) -> f64 {
+pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     values[values.len() / 2]
 }
@@ -58,8 +58,6 @@ pub fn median_write_ms(mut values: Vec<f64>) -> f64 {
 mod tests {
     #[test]
     fn median_ignores_order_and_outliers() {
-        assert!(
-            (super::median_write_ms(vec![9e9, 1.0, 3.0, 2.0, -5.0]) - 2.0).abs() < f64::EPSILON
-        );
+        assert!((super::median(vec![9e9, 1.0, 3.0, 2.0, -5.0]) - 2.0).abs() < f64::EPSILON);
     }
 }

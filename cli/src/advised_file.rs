@@ -1,4 +1,4 @@
-//! Applies advice to the user's own file, as a diff or as a changed copy. Comments and layout are preserved.
+//! Applies a design proposal to the user's own file, as a diff or as a changed copy. Comments and layout are preserved.
 
 mod edit;
 pub(crate) mod overlay;
@@ -50,8 +50,8 @@ impl ManifestText {
         Some(manifest)
     }
 
-    /// Applies a patch to the text. Returns `None` unless the changed text means exactly what the patch does, which
-    /// fails for Claudie's format or if a YAML alias repeats the changed value.
+    /// Applies a patch to the text. Returns `None` unless the changed text loads as exactly the patched manifest. That
+    /// check fails for Claudie's format, or if a YAML alias repeats the changed value.
     pub(crate) fn patched(&self, patch: &[PatchOperation]) -> Option<Self> {
         let expected = apply(&self.manifest()?, patch)?;
         let mut next = self.clone();
@@ -112,24 +112,24 @@ impl ManifestText {
 }
 
 /// Adds a diff to each proposal of the reports. Returns the patched text of the last report's first proposal, if there
-/// is one; the inner `None` means that it cannot be applied.
+/// is one; the inner `None` means that the proposal cannot be applied.
 pub(crate) fn add_diffs(
     reports: &mut [PlanningReport],
     texts: &[Option<ManifestText>],
 ) -> Option<Option<ManifestText>> {
-    let mut first = None;
+    let mut first_patched = None;
     for (report, text) in reports.iter_mut().zip(texts) {
-        first = None;
+        first_patched = None;
         for proposal in report.advice.iter_mut().flat_map(|it| &mut it.proposals) {
             let changed = text.as_ref().and_then(|text| text.patched(&proposal.patch));
             proposal.diff = text
                 .as_ref()
                 .zip(changed.as_ref())
                 .map(|(old, new)| old.diff(new));
-            first.get_or_insert(changed);
+            first_patched.get_or_insert(changed);
         }
     }
-    first
+    first_patched
 }
 
 /// Returns the message that explains why no copy is written.
@@ -141,7 +141,7 @@ pub(crate) fn no_advice_message(path: &Path) -> String {
 }
 
 /// Fails if the copy would overwrite an existing file. This is checked before the work starts.
-pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
+pub(crate) fn check_copy_is_new(copy: Option<&Path>) -> Result<(), Exit> {
     match copy.filter(|path| path.exists()) {
         Some(path) => {
             terminal::error(&NewFileError::Exists(path.to_owned()));
@@ -160,7 +160,7 @@ pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<
         return Err(Exit::Invalid);
     };
     let mut files = vec![(path.to_owned(), changed.text.clone())];
-    let mut lines = format!(
+    let mut message = format!(
         "Wrote the manifest with this advice to {}.\n",
         path.display()
     );
@@ -168,7 +168,7 @@ pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<
         let name = file.name.replace(['/', '\\'], "-");
         let copy = path.with_extension(name.trim_start_matches(['.', '-']));
         let _ = writeln!(
-            lines,
+            message,
             "{} takes the place of {}.",
             copy.display(),
             file.path
@@ -176,7 +176,7 @@ pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<
         files.push((copy, String::from_utf8_lossy(&file.bytes).into_owned()));
     }
     match write_new(&files) {
-        Ok(()) => Ok(lines),
+        Ok(()) => Ok(message),
         Err(error) => {
             terminal::error(&error);
             Err(Exit::Invalid)

@@ -1,11 +1,11 @@
-//! Runs many seeds on many threads. The result does not depend on the number of threads.
+//! Runs a campaign: scenarios with many seeds, on many threads. The result does not depend on the number of threads.
 
 mod jobs;
 mod schedule;
 
 #[cfg(feature = "reports")]
 pub(crate) use jobs::processors;
-pub(crate) use jobs::{bar, jobs};
+pub(crate) use jobs::{jobs, progress_bar};
 
 use crate::scenario_world::{RunnableScenario, ScenarioRunner};
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
@@ -37,11 +37,11 @@ pub(crate) fn run_scenarios(
     progress: &(dyn Fn(&RunOutcome, usize) + Sync),
 ) -> Vec<ScenarioRuns> {
     let mut planned = 0;
-    let mut run_seeds = |seeds: &[Vec<u64>], keep: fn(RunOutcome) -> RunOutcome| {
+    let mut run_seeds = |seeds: &[Vec<u64>], trim: fn(RunOutcome) -> RunOutcome| {
         planned += seeds.iter().map(Vec::len).sum::<usize>();
         run_all(&with_seeds(scenarios, seeds), jobs, &|run| {
             progress(&run, planned);
-            keep(run)
+            trim(run)
         })
     };
     let exact = plans.iter().map(|plan| match plan {
@@ -49,16 +49,16 @@ pub(crate) fn run_scenarios(
         SeedPlan::AsNeeded => Vec::new(),
     });
     let mut runs = run_seeds(&exact.collect::<Vec<_>>(), without_notes);
-    // Keep the notes of the first runs: most failures need one or two seeds, so a rerun would add about 50 %.
+    // Keep the first runs' timeline notes: most failures need one or two seeds, so a rerun would add about 50 %.
     let mut with_notes = run_seeds(&needed_seeds(scenarios, plans, &runs), |run| run);
-    let mut new = with_notes.clone();
-    while new.iter().any(|runs| !runs.is_empty()) {
-        for (runs, new) in runs.iter_mut().zip(new) {
-            runs.extend(new.into_iter().map(without_notes));
+    let mut latest = with_notes.clone();
+    while latest.iter().any(|runs| !runs.is_empty()) {
+        for (runs, latest) in runs.iter_mut().zip(latest) {
+            runs.extend(latest.into_iter().map(without_notes));
         }
-        new = run_seeds(&needed_seeds(scenarios, plans, &runs), without_notes);
+        latest = run_seeds(&needed_seeds(scenarios, plans, &runs), without_notes);
     }
-    // One failure is rerun anyway, so that every campaign compares hashes.
+    // One failure of the suite is rerun anyway, so that every campaign compares trace hashes.
     if let Some(first) = with_notes.iter_mut().find(|runs| !runs.is_empty()) {
         first.clear();
     }
@@ -121,7 +121,7 @@ fn with_seeds<'a>(
         .collect()
 }
 
-/// Drops a run's notes and series, which would need too much memory for thousands of runs.
+/// Drops a run's timeline notes and time series, which would need too much memory for thousands of runs.
 pub(crate) fn without_notes(run: RunOutcome) -> RunOutcome {
     RunOutcome {
         notes: Vec::new(),
@@ -141,11 +141,11 @@ fn compared_runs(
         .collect();
     ScenarioRuns {
         file: prepared.file.clone(),
-        data: prepared.data.clone(),
+        data_dir: prepared.data_dir.clone(),
         demand: prepared.demand,
-        scenario: prepared.scenario.clone(),
+        scenario: prepared.name.clone(),
         title: prepared.title.clone(),
-        manifest: prepared.manifest,
+        fingerprint: prepared.manifest_hash,
         runs,
         detailed_runs,
         ..ScenarioRuns::default()
@@ -171,11 +171,11 @@ pub(crate) fn compare_runs(runs: &mut [RunOutcome], mut rerun: RunOutcome) -> Ru
 }
 
 /// Runs each scenario with its seeds, at most `jobs` at once. Returns each scenario's runs in the order of its seeds,
-/// after passing them through `keep`.
+/// after passing them through `on_finish`.
 pub(crate) fn run_all(
     scenarios: &[ScenarioSeeds<'_>],
     jobs: usize,
-    keep: &(dyn Fn(RunOutcome) -> RunOutcome + Sync),
+    on_finish: &(dyn Fn(RunOutcome) -> RunOutcome + Sync),
 ) -> Vec<Vec<RunOutcome>> {
     let total: usize = scenarios.iter().map(|scenario| scenario.seeds.len()).sum();
     let schedule = Mutex::new(RunSchedule::new(scenarios));
@@ -183,29 +183,29 @@ pub(crate) fn run_all(
     std::thread::scope(|scope| {
         for _ in 0..jobs.clamp(1, total.max(1)) {
             scope.spawn(|| {
-                let mut last = None;
+                let mut last_batch = None;
                 loop {
                     let next = schedule
                         .lock()
                         .expect("no run panicked")
-                        .next_run(last.take());
-                    let Some((start, place)) = next else { break };
-                    let scenario = &scenarios[place.0];
+                        .next_run(last_batch.take());
+                    let Some((start, index)) = next else { break };
+                    let scenario = &scenarios[index.0];
                     let run = start.run(scenario.runner);
                     assert_eq!(
-                        run.seed, scenario.seeds[place.1],
+                        run.seed, scenario.seeds[index.1],
                         "a run returns its own seed"
                     );
-                    let run = keep(run);
-                    done.lock().expect("no run panicked").push((place, run));
-                    last = Some(start);
+                    let run = on_finish(run);
+                    done.lock().expect("no run panicked").push((index, run));
+                    last_batch = Some(start);
                 }
             });
         }
     });
     let mut done = done.into_inner().expect("no run panicked");
     assert_eq!(done.len(), total, "every seed is run once");
-    done.sort_by_key(|(place, _)| *place);
+    done.sort_by_key(|(index, _)| *index);
     let mut runs = done.into_iter().map(|(_, run)| run);
     let take_runs =
         |scenario: &ScenarioSeeds<'_>| runs.by_ref().take(scenario.seeds.len()).collect();
@@ -256,12 +256,12 @@ pub(crate) mod tests {
     ) -> RunnableScenario {
         RunnableScenario {
             file: "thirds.yaml".to_owned(),
-            scenario: "thirds".to_owned(),
+            name: "thirds".to_owned(),
             title: String::new(),
             seeds: 10,
             first_seed: 1,
-            manifest: 1,
-            data: None,
+            manifest_hash: 1,
+            data_dir: None,
             demand: None,
             omitted: Vec::new(),
             #[cfg(feature = "reports")]

@@ -1,5 +1,5 @@
-//! `quorate chaos`: runs scenarios, the standard suite of a manifest or a search with many seeds, and writes a
-//! summary and reports.
+//! `quorate chaos`: runs a campaign (scenarios, the standard suite of a manifest, or a search) with many seeds, and
+//! writes a summary and reports.
 
 mod findings;
 mod gated;
@@ -11,7 +11,7 @@ mod seeds;
 mod source;
 
 use crate::args::ChaosArgs;
-use crate::campaign::{self, bar, jobs};
+use crate::campaign::{self, jobs, progress_bar};
 use crate::exit::Exit;
 use crate::gate::Gate;
 use crate::input::CheckedInput;
@@ -50,9 +50,9 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
         return Err(Exit::Usage);
     }
     #[cfg(feature = "reports")]
-    crate::advised_file::check_new(args.write_advice.as_deref())?;
+    crate::advised_file::check_copy_is_new(args.write_advice.as_deref())?;
     let baseline = Gate::open(&args.gate)?;
-    let (source, files) = source(args)?;
+    let (source, files) = load_source(args)?;
     let review = Review::new(args, &source, &files)?;
     let mut reports = CampaignReports::open(args, &source, &review)?;
     let mut campaign = match &source {
@@ -78,7 +78,7 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
 }
 
 /// Determines the runs to execute, and returns them with the checked input files.
-fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit> {
+fn load_source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit> {
     let refuse = |checked: Vec<CheckedInput>| review::refuse(args, &checked);
     if args.shards.merge {
         let merged = merge::read(&args.files)?;
@@ -95,7 +95,7 @@ fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit>
     }
     let files = ChaosFiles {
         files: &args.files,
-        data: args.data.as_deref(),
+        data_dir: args.data.as_deref(),
         world: args.world,
         cluster: args.cluster.as_deref(),
         failures: &args.failures,
@@ -106,7 +106,7 @@ fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit>
 
 fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampaign {
     let seeds = seeds::seeds(args, scenarios);
-    let bar = bar(args, 0);
+    let bar = progress_bar(args, 0);
     let progress = |run: &RunOutcome, planned: usize| {
         bar.set_length(planned as u64);
         bar.set_message(plain(&run.scenario));

@@ -66,7 +66,7 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
         let text = serde_json::to_string_pretty(&report).expect("a report is plain data");
         terminal::print(&format!("{text}\n"));
     } else {
-        let mut verdict = verdict(exit, checked.len(), counts, skipped.len());
+        let mut verdict = verdict_text(exit, checked.len(), counts, skipped.len());
         if !unknown.is_empty() {
             let parts = count_text(unknown.len(), "part");
             verdict += &format!("Simulations and reports do not cover {parts} of the input.\n");
@@ -78,13 +78,13 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
             text.extend(skipped.iter().map(|it| format!("skipped: {}\n", plain(it))));
             format!("{}\n", text.trim_end())
         } else {
-            summary::text(&verdict, &by_file, &hints, coloured)
+            summary::render(&verdict, &by_file, &hints, coloured)
         });
     }
     exit
 }
 
-fn verdict(exit: Exit, files: usize, counts: SeverityCounts, skipped: usize) -> String {
+fn verdict_text(exit: Exit, files: usize, counts: SeverityCounts, skipped: usize) -> String {
     let result = if exit == Exit::Fine {
         "passed"
     } else {
@@ -116,7 +116,7 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
         let found = found.map(|one| checked_as_dns_file(file, one));
         Vec::from_iter(found)
     };
-    let (mut referenced, mut other) = (Vec::new(), Vec::new());
+    let (mut referenced, mut skipped_paths) = (Vec::new(), Vec::new());
     for path in &args.files {
         if path.as_os_str() == "-" || !path.is_dir() {
             checked.extend(check(path));
@@ -127,7 +127,7 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
             checked.push(nothing_to_check(path));
         }
         for file in &files.to_check {
-            // A scenario may miss the objectives of its manifest, so the manifest's own check comes first.
+            // A scenario's manifest may miss its objectives, so the manifest's own, stricter check comes first.
             for one in check(file) {
                 if one.name == file.to_string_lossy() {
                     checked.push(one)
@@ -136,7 +136,7 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
                 }
             }
         }
-        other.extend(files.other);
+        skipped_paths.extend(files.other);
     }
     checked.extend(referenced);
     // Show a shared manifest's diagnostics once, unless it has errors under one path and none under another.
@@ -147,13 +147,13 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
     let parts = checked
         .iter()
         .flat_map(|one| one.bases.iter().chain(&one.included));
-    let read: BTreeSet<PathBuf> = parts
+    let read_paths: BTreeSet<PathBuf> = parts
         .map(|it| &it.path)
         .chain(&names)
         .map(canonical)
         .collect();
-    other.retain(|path| !read.contains(&canonical(path)));
-    let skipped = other.iter().map(|path| path.display().to_string());
+    skipped_paths.retain(|path| !read_paths.contains(&canonical(path)));
+    let skipped = skipped_paths.iter().map(|path| path.display().to_string());
     (checked, skipped.collect())
 }
 
@@ -199,11 +199,12 @@ fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
 /// Replaces the diagnostics of a name server's configuration that was read as a manifest. A file that a scenario refers
 /// to must be a manifest, so it keeps its diagnostics.
 #[cfg(feature = "live")]
-fn checked_as_dns_file(named: &Path, mut found: CheckedInput) -> CheckedInput {
-    let is_named = found.name == input::STDIN_NAME || found.name == named.display().to_string();
-    if is_named && found.has_errors() && quorate_name_server::config::is_config(&found.bytes) {
-        let loaded = quorate_name_server::config::load(&found.bytes);
-        found.diagnostics = loaded.err().unwrap_or_default();
+fn checked_as_dns_file(named_path: &Path, mut checked: CheckedInput) -> CheckedInput {
+    let is_named =
+        checked.name == input::STDIN_NAME || checked.name == named_path.display().to_string();
+    if is_named && checked.has_errors() && quorate_name_server::config::is_config(&checked.bytes) {
+        let loaded = quorate_name_server::config::load(&checked.bytes);
+        checked.diagnostics = loaded.err().unwrap_or_default();
     }
-    found
+    checked
 }

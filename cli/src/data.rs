@@ -47,7 +47,7 @@ pub(crate) fn load(dir: Option<&Path>) -> Result<PlanningData, Exit> {
     Ok(tables.map_err(TablesError::report)?.data())
 }
 
-/// Loads the tables, and adds the terms from the command line. Refuses a currency without an exchange rate.
+/// Loads the tables, and adds the currency and provider terms from the flags. Refuses a currency without a rate.
 pub(crate) fn load_with(dir: Option<&Path>, terms: &TermsArgs) -> Result<PlanningData, Exit> {
     let mut data = load(dir)?;
     let currency = terms.currency.unwrap_or_default();

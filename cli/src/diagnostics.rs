@@ -41,9 +41,9 @@ impl SeverityCounts {
 /// Formats the counts as `3 errors, 1 warning`. Notes are mentioned only if there are any.
 impl fmt::Display for SeverityCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counted = |count: usize, what: &str| match count {
-            0 => format!("no {what}s"),
-            _ => count_text(count, what),
+        let counted = |count: usize, noun: &str| match count {
+            0 => format!("no {noun}s"),
+            _ => count_text(count, noun),
         };
         write!(
             f,
@@ -65,7 +65,9 @@ pub(crate) fn render(checked: &[CheckedInput], coloured: bool) -> String {
     for chunk in by_severity(&files).chunk_by(|a, b| std::ptr::eq(a.0, b.0)) {
         let source = std::str::from_utf8(&chunk[0].0.bytes).unwrap_or_default();
         for (file, diagnostic) in chunk {
-            text.push_str(&renderer(coloured).render(&[group(&file.name, source, diagnostic)]));
+            text.push_str(
+                &renderer(coloured).render(&[report_group(&file.name, source, diagnostic)]),
+            );
             text.push_str("\n\n");
         }
     }
@@ -89,7 +91,7 @@ fn renderer(coloured: bool) -> Renderer {
     }
 }
 
-fn group<'a>(file: &str, source: &'a str, diagnostic: &Diagnostic) -> Group<'a> {
+fn report_group<'a>(file: &str, source: &'a str, diagnostic: &Diagnostic) -> Group<'a> {
     let finding = &diagnostic.finding;
     let level = match finding.severity {
         Severity::Error => Level::ERROR,

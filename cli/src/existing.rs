@@ -21,13 +21,13 @@ use quorate_impact::{
 use source::{Source, read, refuse};
 use std::ops::RangeInclusive;
 
-/// The default number of seeds for the scheduler's choices in each failure.
+/// The default number of seeds per failure. A seed determines the scheduler's choices.
 const SEEDS: u64 = 5;
 
 /// Evaluates the failures of a dump. Returns `None` if the files are not a dump.
 pub(crate) fn chaos(args: &ChaosArgs) -> Option<Exit> {
-    let read = read(&args.files, &args.existing, Exit::Invalid).transpose()?;
-    let exit = read.and_then(|source| evaluate(args, &source));
+    let input = read(&args.files, &args.existing, Exit::Invalid).transpose()?;
+    let exit = input.and_then(|source| evaluate(args, &source));
     Some(exit.unwrap_or_else(|exit| exit))
 }
 
@@ -58,7 +58,7 @@ fn evaluate(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
     let mut gate = Gate::open(&args.gate)?;
     let options = LossOptions {
         only: args.failures.clone(),
-        ..options(&args.existing, source, seeds)
+        ..loss_options(&args.existing, source, seeds)
     };
     let assessment = assess_source(source, &options)?;
     let mut check = Check {
@@ -69,28 +69,28 @@ fn evaluate(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
     gate.stable_subjects.clone_from(&assessment.stable_subjects);
     check.baseline = gate.compare(&check.findings(&assessment), is_complete)?;
     let fixes = fixes(&source.objects, &options, &assessment);
-    let answer = ImpactReport::checked(&assessment, &source.name, &fixes, check);
-    let full_page = page(&answer, VERSION, PageUse::Terminal);
+    let report = ImpactReport::checked(&assessment, &source.name, &fixes, check);
+    let full_page = page(&report, VERSION, PageUse::Terminal);
     write(
-        &report_text(&summary(&answer), &full_page, args.full),
+        &report_text(&summary(&report), &full_page, args.full),
         &args.existing,
         &[
-            (&args.json, &|| json(&answer, None)),
-            (&args.junit, &|| quorate_impact::junit(&answer)),
-            (&args.html, &|| html(&answer)),
-            (&args.md, &|| quorate_impact::comment(&answer)),
-            (&args.sarif, &|| sarif_report(&answer, &source.objects)),
+            (&args.json, &|| json(&report, None)),
+            (&args.junit, &|| quorate_impact::junit(&report)),
+            (&args.html, &|| html(&report)),
+            (&args.md, &|| quorate_impact::comment(&report)),
+            (&args.sarif, &|| sarif_report(&report, &source.objects)),
         ],
     )?;
-    export_metrics(&answer, &args.existing)?;
-    Ok(exit(answer.verdict()))
+    export_metrics(&report, &args.existing)?;
+    Ok(exit_for(report.verdict()))
 }
 
 /// Reports on a dump. Returns `None` if the files are not a dump.
 #[cfg(feature = "reports")]
 pub(crate) fn report(args: &ReportArgs) -> Option<Exit> {
-    let read = read(&args.files, &args.existing, Exit::Failed).transpose()?;
-    let exit = read.and_then(|source| describe(args, &source));
+    let input = read(&args.files, &args.existing, Exit::Failed).transpose()?;
+    let exit = input.and_then(|source| describe(args, &source));
     Some(exit.unwrap_or_else(|exit| exit))
 }
 
@@ -112,15 +112,15 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         ..Check::default()
     };
     let fixes = fixes(&source.objects, &options, &assessment);
-    let mut answer = ImpactReport::checked(&assessment, &source.name, &fixes, check);
-    answer.cost = Some(price.sentence());
+    let mut report = ImpactReport::checked(&assessment, &source.name, &fixes, check);
+    report.cost = Some(price.sentence());
     let page = |purpose| {
-        let mut page = page(&answer, VERSION, purpose);
+        let mut page = page(&report, VERSION, purpose);
         page.sections.push(price.section());
         page
     };
     let text = match args.section.as_deref() {
-        None => report_text(&summary(&answer), &page(PageUse::Terminal), args.full),
+        None => report_text(&summary(&report), &page(PageUse::Terminal), args.full),
         Some(id) => crate::printing::section_text(&page(PageUse::Terminal), id)?,
     };
     if let Some(dir) = &args.csv {
@@ -135,29 +135,29 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         &args.existing,
         &[
             (&args.json, &|| {
-                json(&answer, Some(serde_json::json!(price)))
+                json(&report, Some(serde_json::json!(price)))
             }),
             (&args.html, &|| {
                 quorate_pages::html_with_opening(
                     &page(PageUse::Web),
-                    &quorate_impact::opening(&answer),
+                    &quorate_impact::opening(&report),
                 )
             }),
             (&args.md, &|| quorate_pages::markdown(&page(PageUse::Web))),
         ],
     )?;
-    export_metrics(&answer, &args.existing)?;
+    export_metrics(&report, &args.existing)?;
     // As with a manifest, a report fails only on objectives that the user has set.
     Ok(
         if args.existing.objective_flag().is_some() || args.fail_on_unknown {
-            exit(answer.verdict())
+            exit_for(report.verdict())
         } else {
             Exit::Fine
         },
     )
 }
 
-/// A dump that is one column of a report.
+/// An evaluated dump: one column of a report that compares several files.
 #[cfg(feature = "reports")]
 pub(crate) struct Dump {
     pub(crate) name: String,
@@ -171,12 +171,12 @@ pub(crate) fn compared_dump(
     file: &std::path::Path,
     args: &ReportArgs,
 ) -> Result<Option<Dump>, Exit> {
-    let into = if args.is_move {
+    let collector = if args.is_move {
         quorate_kubernetes::Objects::with_ties()
     } else {
         quorate_kubernetes::Objects::default()
     };
-    let Some((name, objects)) = crate::input::dump(&[file.to_owned()], into) else {
+    let Some((name, objects)) = crate::input::dump(&[file.to_owned()], collector) else {
         return Ok(None);
     };
     let objects = objects.map_err(|error| refuse(error, Exit::Failed))?;
@@ -192,7 +192,7 @@ pub(crate) fn compared_dump(
 
 #[cfg(feature = "reports")]
 fn report_options(args: &ReportArgs, source: &Source) -> LossOptions {
-    options(
+    loss_options(
         &args.existing,
         source,
         args.seed..=args.seed.saturating_add(SEEDS - 1),
@@ -210,7 +210,7 @@ pub(crate) fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
     Err(Exit::Usage)
 }
 
-fn options(args: &ExistingArgs, source: &Source, seeds: RangeInclusive<u64>) -> LossOptions {
+fn loss_options(args: &ExistingArgs, source: &Source, seeds: RangeInclusive<u64>) -> LossOptions {
     let defaults = LossOptions::default();
     LossOptions {
         survive: args.survive.clone(),
@@ -226,8 +226,8 @@ fn options(args: &ExistingArgs, source: &Source, seeds: RangeInclusive<u64>) -> 
 }
 
 fn assess_source(source: &Source, options: &LossOptions) -> Result<Assessment, Exit> {
-    let mut found = assess(&source.objects, options);
-    let is_known = |name: &&String| found.losses.iter().any(|loss| loss.name == **name);
+    let mut assessment = assess(&source.objects, options);
+    let is_known = |name: &&String| assessment.losses.iter().any(|loss| loss.name == **name);
     if let Some(name) = options.only.iter().find(|name| !is_known(name)) {
         let names = "node-NAME, zone-NAME, region-NAME, provider-NAME, pool-NAME, spot-nodes or upgrade-POOL";
         return Err(refuse(
@@ -235,11 +235,11 @@ fn assess_source(source: &Source, options: &LossOptions) -> Result<Assessment, E
             Exit::Invalid,
         ));
     }
-    source.changes.add_to(&mut found);
-    Ok(found)
+    source.changes.add_to(&mut assessment);
+    Ok(assessment)
 }
 
-fn exit(verdict: LossVerdict) -> Exit {
+fn exit_for(verdict: LossVerdict) -> Exit {
     match verdict {
         LossVerdict::Survives => Exit::Fine,
         LossVerdict::Unknown => Exit::Invalid,

@@ -81,7 +81,7 @@ pub(crate) const UNWRITABLE: u8 = 74;
 pub(crate) const BROKEN_PIPE: u8 = 141;
 
 impl Exit {
-    /// Returns the exit status for a campaign's verdict.
+    /// Returns the exit status for the overall verdict of a set of runs.
     pub(crate) fn of(verdict: Verdict) -> Self {
         match verdict {
             Verdict::Pass | Verdict::UnavailableByDesign | Verdict::Skipped => Self::Fine,

@@ -74,8 +74,8 @@ pub(crate) fn child_path(parent: &str, name: &str) -> String {
 fn find<'a>(formats: &'a [Field], query: &str) -> Result<(String, &'a Field), UnknownField> {
     let names = query.split('.').filter_map(|name| name.split('[').next());
     let mut names = names.filter(|name| !name.is_empty()).peekable();
-    let is_first = |format: &&Field| names.next_if_eq(&format.name.as_str()).is_some();
-    let mut field = formats.iter().find(is_first).unwrap_or(&formats[0]);
+    let is_prefix = |format: &&Field| names.next_if_eq(&format.name.as_str()).is_some();
+    let mut field = formats.iter().find(is_prefix).unwrap_or(&formats[0]);
     let mut path = field.name.clone();
     for name in names {
         let Some(child) = field.field(name) else {
@@ -91,9 +91,9 @@ fn find<'a>(formats: &'a [Field], query: &str) -> Result<(String, &'a Field), Un
 }
 
 fn unknown_name(path: &str, field: &Field, name: &str) -> UnknownField {
-    let names = field.fields.iter().map(|below| below.name.as_str());
+    let names = field.fields.iter().map(|child| child.name.as_str());
     let fix = match nearest(name, names) {
-        Some(near) => format!("write `{}`", child_path(path, near)),
+        Some(closest) => format!("write `{}`", child_path(path, closest)),
         None if field.fields.is_empty() => format!("`quorate explain {path}` describes its value"),
         None => format!("`quorate explain {path}` lists its fields"),
     };
@@ -103,7 +103,7 @@ fn unknown_name(path: &str, field: &Field, name: &str) -> UnknownField {
 
 /// Suggests what the user may have meant: a field with a longer path, a value such as a fault, or a finding code.
 fn unknown_prefix(formats: &[Field], query: &str) -> UnknownField {
-    let all: Vec<(String, &Field)> = formats.iter().flat_map(|it| it.tree(&it.name)).collect();
+    let fields: Vec<(String, &Field)> = formats.iter().flat_map(|it| it.tree(&it.name)).collect();
     let suffix = |path: &str| {
         let mut names = path
             .rsplit('.')
@@ -112,13 +112,17 @@ fn unknown_prefix(formats: &[Field], query: &str) -> UnknownField {
         names.reverse();
         names.join(".")
     };
-    let suffixes: Vec<String> = all.iter().map(|(path, _)| suffix(path)).collect();
-    let values = all.iter().flat_map(|(_, field)| &field.values);
-    let known = suffixes.iter().map(String::as_str);
-    let known = known.chain(values.map(|value| value.word.as_str()));
-    let known = known.chain(all.iter().filter_map(|(_, field)| field.alias.as_deref()));
+    let suffixes: Vec<String> = fields.iter().map(|(path, _)| suffix(path)).collect();
+    let values = fields.iter().flat_map(|(_, field)| &field.values);
+    let candidates = suffixes.iter().map(String::as_str);
+    let candidates = candidates.chain(values.map(|value| value.word.as_str()));
+    let candidates = candidates.chain(
+        fields
+            .iter()
+            .filter_map(|(_, field)| field.alias.as_deref()),
+    );
     let codes: Vec<&str> = findings::all().map(|finding| finding.code).collect();
-    let closest = nearest(query, known.chain(codes.iter().copied()));
+    let closest = nearest(query, candidates.chain(codes.iter().copied()));
     let mut suggestions: Vec<&str> = codes
         .into_iter()
         .filter(|it| Some(*it) == closest)
@@ -126,7 +130,7 @@ fn unknown_prefix(formats: &[Field], query: &str) -> UnknownField {
     let is_field = suffixes
         .iter()
         .any(|suffix| closest == Some(suffix.as_str()));
-    for ((path, field), suffix) in all.iter().zip(&suffixes) {
+    for ((path, field), suffix) in fields.iter().zip(&suffixes) {
         let mut words = field.values.iter().map(|value| value.word.as_str());
         let is_alias = closest.is_some() && closest == field.alias.as_deref();
         if is_alias

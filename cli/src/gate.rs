@@ -1,4 +1,4 @@
-//! The baseline file of `quorate chaos`, for dumps and manifests: reads it, updates it, and compares findings with it.
+//! The baseline of `quorate chaos`, a file of accepted findings: reads it, updates it, and compares findings with it.
 
 use crate::args::GateArgs;
 use crate::exit::Exit;
@@ -8,12 +8,12 @@ use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The flags that decide which findings fail a check, and the baseline that they name.
+/// The flags that decide which findings fail a check, and the baseline file that `--baseline` names.
 pub(crate) struct Gate {
     args: GateArgs,
     /// `None` if there is no baseline file yet.
     baseline: Option<Baseline>,
-    /// The stable names that the baseline uses for subjects whose names change.
+    /// Maps each subject (the object that a finding concerns) whose name can change to its stable name in the baseline.
     pub(crate) stable_subjects: BTreeMap<String, String>,
 }
 
@@ -25,7 +25,7 @@ impl Gate {
                 terminal::error("`--baseline` takes the name of a file, not `-`");
                 return Err(Exit::Usage);
             }
-            Some(file) if !matches!(file.try_exists(), Ok(false)) => Some(read(file)?),
+            Some(file) if !matches!(file.try_exists(), Ok(false)) => Some(read_baseline(file)?),
             Some(file) if !args.update_baseline => {
                 terminal::error(&format!(
                     "the baseline {} does not exist; to create it, add `--update-baseline --reason TEXT`",
@@ -42,8 +42,8 @@ impl Gate {
         })
     }
 
-    /// Compares the findings with the baseline, after updating it if requested. `is_complete` says that all failures
-    /// were evaluated.
+    /// Compares the findings with the baseline, after updating the baseline if requested. `is_complete` is true if all
+    /// failures were evaluated.
     pub(crate) fn compare(
         &self,
         findings: &[GateFinding],
@@ -72,7 +72,7 @@ impl Gate {
     }
 }
 
-fn read(file: &Path) -> Result<Baseline, Exit> {
+fn read_baseline(file: &Path) -> Result<Baseline, Exit> {
     let text = input::text(file).map_err(|error| {
         terminal::error(&error);
         Exit::Invalid

@@ -28,8 +28,8 @@ use std::path::Path;
 /// The schema for editors. A local file matches this release and needs no network.
 const SCHEMA_FILE: &str = "quorate.schema.json";
 
-/// Replaces the `yaml-language-server` line on stdout, where no schema file is written.
-const FOR_EDITORS: &str = "# For editors: run `quorate schema manifest > quorate.schema.json`, and begin this file with\n\
+/// The header of a manifest on stdout. No schema file is written then, so it replaces the `yaml-language-server` line.
+const STDOUT_HEADER: &str = "# For editors: run `quorate schema manifest > quorate.schema.json`, and begin this file with\n\
     # `# yaml-language-server: $schema=./quorate.schema.json`.\n";
 
 /// Writes a starter manifest. Never overwrites a file.
@@ -39,10 +39,10 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
     if !to_stdout && file.exists() {
         return refuse(&NewFileError::Exists(file.to_owned()));
     }
-    if to_stdout && args.is_sized() {
+    if to_stdout && args.sizes_from_cluster() {
         return refuse("specify a file instead of `-`: the workloads are written to a second file");
     }
-    let name = args.name.clone().unwrap_or_else(|| name_of(file));
+    let name = args.name.clone().unwrap_or_else(|| cluster_name(file));
     let cluster = match questions::cluster(args, name, &mut ask) {
         Ok(cluster) => cluster,
         Err(error) => return refuse(&error),
@@ -54,10 +54,10 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
         return refuse("nothing was written: choose other values");
     }
     if to_stdout {
-        terminal::print(&format!("{FOR_EDITORS}{text}"));
+        terminal::print(&format!("{STDOUT_HEADER}{text}"));
         return Exit::Fine;
     }
-    let files = if args.is_sized() {
+    let files = if args.sizes_from_cluster() {
         #[cfg(not(feature = "reports"))]
         return refuse("this build has no prices, so it cannot size a cluster");
         #[cfg(feature = "reports")]
@@ -112,8 +112,8 @@ fn ask(question: &str) -> Option<String> {
     };
     terminal::eprint(&wrapped(question, columns));
     let mut line = String::new();
-    let read = io::stdin().lock().read_line(&mut line).ok()?;
-    (read > 0).then(|| line.trim().to_owned())
+    let byte_count = io::stdin().lock().read_line(&mut line).ok()?;
+    (byte_count > 0).then(|| line.trim().to_owned())
 }
 
 /// Wraps a text at word boundaries.
@@ -133,7 +133,7 @@ fn wrapped(text: &str, columns: usize) -> String {
 }
 
 /// Derives a cluster name, which is a DNS label, from a file name.
-fn name_of(file: &Path) -> String {
+fn cluster_name(file: &Path) -> String {
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let lower = stem.to_lowercase();
     let words = lower.split(|c: char| !c.is_ascii_alphanumeric());

@@ -42,14 +42,14 @@ use quorate_manifest::manifest::Loaded;
 use scenario::{is_scenario, scenario_of};
 use std::path::Path;
 
-/// The size limit of a saved observation, which is about 20 MB for 10,000 nodes.
-const OBSERVED_BYTES: usize = 256 << 20;
+/// The size limit of large inputs, such as a saved observation, which is about 20 MB for 10,000 nodes.
+const LARGE_FILE_MAX: usize = 256 << 20;
 
 /// Windows writes this at the start of UTF-8 files, but JSON does not allow it.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// The position for errors that concern a file as a whole.
-const START: TextSpan = TextSpan {
+const FILE_START: TextSpan = TextSpan {
     line: 1,
     column: 1,
     start: 0,
@@ -88,7 +88,7 @@ impl CheckedInput {
 
     /// Adds an error about the file as a whole.
     pub(crate) fn with_error(mut self, finding: Finding) -> Self {
-        let span = START;
+        let span = FILE_START;
         self.diagnostics.push(Diagnostic { finding, span });
         self
     }
@@ -101,8 +101,8 @@ impl CheckedInput {
     /// Removes any secrets that the diagnostics quote from the source.
     fn redacted(mut self) -> Self {
         for diagnostic in &mut self.diagnostics {
-            let (number, span) = diagnostic.span.file();
-            let base = number.checked_sub(1).and_then(|at| self.bases.get(at));
+            let (file_index, span) = diagnostic.span.file();
+            let base = file_index.checked_sub(1).and_then(|at| self.bases.get(at));
             let source = String::from_utf8_lossy(base.map_or(&self.bytes, |it| &it.bytes));
             redact_finding(
                 &mut diagnostic.finding,
@@ -114,9 +114,9 @@ impl CheckedInput {
 
     /// Returns the name of the file that contains a diagnostic, and the diagnostic with its position in that file.
     pub(crate) fn file_of(&self, diagnostic: &Diagnostic) -> (&str, Diagnostic) {
-        let (number, span) = diagnostic.span.file();
+        let (file_index, span) = diagnostic.span.file();
         let finding = diagnostic.finding.clone();
-        match number.checked_sub(1).and_then(|at| self.bases.get(at)) {
+        match file_index.checked_sub(1).and_then(|at| self.bases.get(at)) {
             Some(base) => (&base.path, Diagnostic { finding, span }),
             None => (&self.name, diagnostic.clone()),
         }
@@ -127,8 +127,8 @@ impl CheckedInput {
         let mut files = vec![Self::new(self.name.clone(), self.bytes.clone(), Vec::new())];
         for diagnostic in &self.diagnostics {
             let (name, diagnostic) = self.file_of(diagnostic);
-            if let Some(known) = files.iter_mut().find(|file| file.name == name) {
-                known.diagnostics.push(diagnostic);
+            if let Some(entry) = files.iter_mut().find(|file| file.name == name) {
+                entry.diagnostics.push(diagnostic);
             } else if let Some(base) = self.bases.iter().find(|base| base.path == name) {
                 files.push(Self::new(
                     name.to_owned(),
@@ -204,8 +204,8 @@ pub(crate) fn scenario(
 
 /// Reads a large file, and returns its name and content.
 #[cfg(feature = "reports")]
-pub(crate) fn large(file: &Path) -> Result<(String, Vec<u8>), FileError> {
-    bytes_up_to(file, OBSERVED_BYTES)
+pub(crate) fn read_large(file: &Path) -> Result<(String, Vec<u8>), FileError> {
+    bytes_up_to(file, LARGE_FILE_MAX)
 }
 
 /// Why a text file could not be read.
@@ -219,7 +219,7 @@ pub(crate) enum TextError {
 
 /// Reads a text file without parsing it.
 pub(crate) fn text(file: &Path) -> Result<String, TextError> {
-    text_up_to(file, OBSERVED_BYTES)
+    text_up_to(file, LARGE_FILE_MAX)
 }
 
 /// Reads a text file of at most `limit` bytes without parsing it.

@@ -53,7 +53,7 @@ use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Sends the messages of operations to the standard error.
+/// Sends progress and error messages from `quorate-operations` to the standard error.
 pub(crate) const STDERR: Messages = Messages(terminal::eprint);
 
 /// Runs a live command.

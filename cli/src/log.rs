@@ -34,12 +34,12 @@ pub(crate) fn start(args: &LogArgs) -> Result<(), Exit> {
         (2.., _) => Level::TRACE,
     };
     let targets = Targets::new().with_targets(LOGGED_CRATES.map(|name| (name, level)));
-    let events = tracing_subscriber::registry().with(targets);
+    let subscriber = tracing_subscriber::registry().with(targets);
     let Some(path) = &args.log else {
-        let lines = fmt::layer()
+        let layer = fmt::layer()
             .with_writer(std::io::stderr)
             .with_ansi(terminal::stderr_coloured());
-        events.with(lines).init();
+        subscriber.with(layer).init();
         return Ok(());
     };
     let mut options = OpenOptions::new();
@@ -51,7 +51,7 @@ pub(crate) fn start(args: &LogArgs) -> Result<(), Exit> {
         terminal::unwritable(path, &error);
         Exit::Failed
     })?;
-    let lines = fmt::layer().with_writer(Mutex::new(file)).with_ansi(false);
-    events.with(lines).init();
+    let layer = fmt::layer().with_writer(Mutex::new(file)).with_ansi(false);
+    subscriber.with(layer).init();
     Ok(())
 }

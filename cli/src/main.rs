@@ -70,7 +70,7 @@ use std::process::ExitCode;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// mimalloc speeds up simulated runs, especially in static binaries, because musl's allocator has one lock for all
-/// threads. It needs a C compiler, as the feature does.
+/// threads. It needs a C compiler, as the feature `live` does.
 #[cfg(feature = "mimalloc")]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -95,12 +95,12 @@ fn parse(words: &[OsString]) -> Result<ArgMatches, Exit> {
             Err(print_usage_error(&help.unwrap_or(error)))
         }
         ErrorKind::MissingRequiredArgument => match args::with_default_manifest(words) {
-            Some(line) if Path::new(DEFAULT_MANIFEST).exists() => {
-                // Name the file: nobody reviews the plan, and an empty shell variable may have stood for the path.
+            Some(matches) if Path::new(DEFAULT_MANIFEST).exists() => {
+                // Name the file: with `--yes` nobody reviews the plan, and the path may have been an empty variable.
                 if words.iter().any(|word| word == "--yes" || word == "-y") {
                     terminal::eprint(&format!("Using {DEFAULT_MANIFEST}.\n"));
                 }
-                Ok(line)
+                Ok(matches)
             }
             Some(_) => {
                 let exit = print_usage_error(&error);
@@ -164,18 +164,18 @@ fn run(matches: &ArgMatches) -> Exit {
 /// Clap also reports `--help` and `--version` as errors; these print to stdout and exit with 0.
 fn print_usage_error(error: &clap::Error) -> Exit {
     let text = error.render();
-    let coloured = |yes: bool| {
-        if yes {
+    let render = |is_coloured: bool| {
+        if is_coloured {
             text.ansi().to_string()
         } else {
             text.to_string()
         }
     };
     if !error.use_stderr() {
-        terminal::print(&coloured(terminal::stdout_coloured()));
+        terminal::print(&render(terminal::stdout_coloured()));
         return Exit::Fine;
     }
-    terminal::eprint(&coloured(terminal::stderr_coloured()));
+    terminal::eprint(&render(terminal::stderr_coloured()));
     if let Some(command) = missing_command(error) {
         terminal::eprint(&format!(
             "\nThis build of quorate does not include `{command}`. \

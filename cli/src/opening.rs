@@ -17,13 +17,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Renders a report's page with one run of each loss. `measured` is the directory of measured round-trip times.
+/// Renders a report's page with one run of each loss. `rtt_dir` is the directory of measured round-trip times.
 pub(crate) fn report_html(
     page: &Page,
     report: &PlanningReport,
     file: &str,
     manifest: &Arc<Manifest>,
-    measured: Option<&Path>,
+    rtt_dir: Option<&Path>,
 ) -> String {
     let losses = report.losses_to_record(manifest, file);
     let manifests = BTreeMap::from([(file.to_owned(), Manifest::clone(manifest))]);
@@ -32,18 +32,18 @@ pub(crate) fn report_html(
         (scenario, report.seed)
     });
     let recorded = record(prepared, processors());
-    let table = SuiteCheck::of(manifest).expect("it has a report");
+    let check = SuiteCheck::of(manifest).expect("it has a report");
     let simulated = losses
         .chosen
         .iter()
         .zip(recorded)
         .map(|(failure, mut run)| {
-            table.compare(&mut run, failure.demand);
+            check.compare(&mut run, failure.demand);
             ScenarioRuns {
                 file: file.to_owned(),
                 scenario: failure.scenario.name.clone(),
                 title: failure.scenario.title.clone(),
-                data: measured.map(|dir| dir.display().to_string()),
+                data_dir: rtt_dir.map(|dir| dir.display().to_string()),
                 demand: Some(failure.demand),
                 runs: vec![run],
                 ..ScenarioRuns::default()
@@ -64,7 +64,7 @@ pub(crate) fn report_html(
     html_with_opening(&page, &opening)
 }
 
-/// Renders a campaign's page. If the campaign is one manifest's suite, repeats each failure's worst run to record it.
+/// Renders the page of a set of runs. For one manifest's standard suite, repeats and records each failure's worst run.
 pub(crate) fn chaos_html(
     page: Page,
     args: &ChaosArgs,

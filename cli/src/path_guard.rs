@@ -28,17 +28,17 @@ pub(crate) fn check(matches: &ArgMatches) -> Result<(), PathError> {
     arguments.iter().try_for_each(scheme::check)?;
     // Manifests are parsed only if an output already exists.
     let inputs = std::cell::LazyCell::new(|| {
-        let paths = arguments.iter().flat_map(|it| read_files(it, cluster));
+        let paths = arguments.iter().flat_map(|it| input_files(it, cluster));
         Vec::from_iter(paths.filter_map(|it| file_identity(&it)))
     });
     for argument in &arguments {
-        for path in written_files(argument) {
+        for path in output_files(argument) {
             let file = resolved(&path);
             let content = Content::of(&file);
             if let Some(content) = content.filter(|it| !it.is_written_by(argument.role)) {
                 return Err(PathError::Protected(path, content.description()));
             }
-            // Commands read the objects below an input directory. An earlier report there can be rewritten.
+            // Object files below an input directory count as inputs. An earlier report there does not.
             let mut parts = file
                 .ancestors()
                 .take(if content.is_some() { usize::MAX } else { 1 });
@@ -52,7 +52,7 @@ pub(crate) fn check(matches: &ArgMatches) -> Result<(), PathError> {
     Ok(())
 }
 
-fn written_files(PathArgument { path, role }: &PathArgument) -> Vec<PathBuf> {
+fn output_files(PathArgument { path, role }: &PathArgument) -> Vec<PathBuf> {
     match role {
         PathRole::Output | PathRole::KubeconfigOutput | PathRole::DumpOutput => vec![path.clone()],
         PathRole::OutputDirectory(extension) => files_in(path, extension),
@@ -60,7 +60,7 @@ fn written_files(PathArgument { path, role }: &PathArgument) -> Vec<PathBuf> {
     }
 }
 
-fn read_files(PathArgument { path, role }: &PathArgument, cluster: Option<&str>) -> Vec<PathBuf> {
+fn input_files(PathArgument { path, role }: &PathArgument, cluster: Option<&str>) -> Vec<PathBuf> {
     match role {
         PathRole::Input if path.as_os_str() == "-" => vec!["/dev/stdin".into()],
         PathRole::Input => named_files(path, cluster),
@@ -90,14 +90,14 @@ fn file_identity(path: &Path) -> Option<(u64, u64)> {
 
 /// Resolves a path as it will be after a command has created its missing directories.
 fn resolved(path: &Path) -> PathBuf {
-    let mut found = std::env::current_dir().unwrap_or_default();
+    let mut result = std::env::current_dir().unwrap_or_default();
     for part in path.components() {
         if part == Component::ParentDir {
-            found.pop();
+            result.pop();
         } else {
-            found.push(part);
-            found = found.canonicalize().unwrap_or(found);
+            result.push(part);
+            result = result.canonicalize().unwrap_or(result);
         }
     }
-    found
+    result
 }

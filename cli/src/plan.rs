@@ -35,7 +35,7 @@ use std::sync::Arc;
 /// A plan with the information that is shown beside its steps.
 struct ShownPlan {
     cluster: String,
-    /// The timing of etcd, if the manifest has Kubernetes.
+    /// etcd's heartbeat interval and election timeout, if the manifest has Kubernetes.
     timing: Option<EtcdTiming>,
     source: PlanSource,
     plan: Plan,
@@ -57,7 +57,7 @@ struct PlanTotals {
     /// The duration of the longest chain of dependent steps.
     critical_path: Span,
     /// The duration of all steps if they ran in sequence.
-    sum: Span,
+    sequential: Span,
 }
 
 impl PlanTotals {
@@ -69,7 +69,7 @@ impl PlanTotals {
         Self {
             by_verb,
             critical_path: critical_path(&plan.steps),
-            sum: plan
+            sequential: plan
                 .steps
                 .iter()
                 .fold(Span::ZERO, |sum, step| sum + step.expected),
@@ -93,16 +93,16 @@ pub(crate) fn run_with(
         Ok(read) => read,
         Err(exit) => return exit,
     };
-    let planned = match make_plan(args, &manifest).and_then(checked) {
-        Ok(planned) => planned,
+    let shown = match make_plan(args, &manifest).and_then(checked) {
+        Ok(shown) => shown,
         Err(exit) => return exit,
     };
     terminal::print(&match (args.json, args.dot) {
-        (true, _) => json::json(&planned),
-        (false, true) => dot::dot(&planned),
-        (false, false) => text::text(&planned, args.full, terminal::list_width()),
+        (true, _) => json::json(&shown),
+        (false, true) => dot::dot(&shown),
+        (false, false) => text::text(&shown, args.full, terminal::list_width()),
     });
-    if planned.plan.is_empty() {
+    if shown.plan.is_empty() {
         Exit::Fine
     } else {
         Exit::Changes
@@ -140,8 +140,8 @@ pub(crate) fn plan_text(
     observed: &Observation,
     full: bool,
 ) -> String {
-    let planned = ShownPlan::new(manifest, former, PlanSource::World, plan, observed);
-    text::text(&planned, full, terminal::list_width())
+    let shown = ShownPlan::new(manifest, former, PlanSource::World, plan, observed);
+    text::text(&shown, full, terminal::list_width())
 }
 
 fn timing(manifest: &Manifest) -> Option<EtcdTiming> {
@@ -167,8 +167,8 @@ fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Ve
     let has_new_machines = |pool: &NodePool| {
         let mut steps = plan.steps.iter();
         steps.any(|step| {
-            let machine = step.verb == Verb::Create && step.kind == Kind::Machine;
-            machine && step.resource.pool() == pool.name
+            let creates_machine = step.verb == Verb::Create && step.kind == Kind::Machine;
+            creates_machine && step.resource.pool() == pool.name
         })
     };
     let adds_disks = |pool: &NodePool| {

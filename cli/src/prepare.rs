@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 pub(crate) struct ChaosFiles<'a> {
     /// Scenarios and manifests.
     pub(crate) files: &'a [PathBuf],
-    /// The directory of measured data.
-    pub(crate) data: Option<&'a Path>,
+    /// The directory of measured round-trip times.
+    pub(crate) data_dir: Option<&'a Path>,
     pub(crate) world: ScenarioWorld,
     /// The cluster to select from manifests that describe several.
     pub(crate) cluster: Option<&'a str>,
@@ -28,22 +28,22 @@ type Prepared = (Vec<RunnableScenario>, Vec<CheckedInput>);
 
 /// Reads all files. If any file cannot be run, returns the diagnostics of all files.
 pub(crate) fn prepare(files: &ChaosFiles<'_>) -> Result<Prepared, Vec<CheckedInput>> {
-    let data = measured_data(files.data)?;
+    let data = measured_data(files.data_dir)?;
     let mut prepared = Vec::new();
     let mut checked: Vec<CheckedInput> = Vec::new();
     let mut all_ready = true;
     for file in files.files {
-        let diagnosed = match prepare_one(file, files, &data) {
-            Ok((ready, diagnosed)) => {
-                prepared.extend(ready);
-                diagnosed
+        let inputs = match prepare_one(file, files, &data) {
+            Ok((scenarios, inputs)) => {
+                prepared.extend(scenarios);
+                inputs
             }
-            Err(diagnosed) => {
+            Err(inputs) => {
                 all_ready = false;
-                diagnosed
+                inputs
             }
         };
-        for input in diagnosed {
+        for input in inputs {
             if !checked.iter().any(|known| known.name == input.name) {
                 checked.push(input);
             }
@@ -58,7 +58,7 @@ pub(crate) fn prepare(files: &ChaosFiles<'_>) -> Result<Prepared, Vec<CheckedInp
 
 /// Reads the directory of measured data, if the user gave one.
 pub(crate) fn measured_data(directory: Option<&Path>) -> Result<MeasuredData, Vec<CheckedInput>> {
-    MeasuredData::read(directory).map_err(|bad| vec![bad])
+    MeasuredData::read(directory).map_err(|checked| vec![checked])
 }
 
 /// Prints why nothing can be run.
@@ -89,13 +89,13 @@ fn prepare_one(
         }
         (ChaosInput::Manifest(input), ScenarioWorld::Model) => {
             let prepared = suite::prepare(*input, data.directory(), files.failures);
-            let (ready, checked) = prepared.map_err(|checked| vec![checked])?;
-            Ok((ready, vec![checked]))
+            let (scenarios, checked) = prepared.map_err(|checked| vec![checked])?;
+            Ok((scenarios, vec![checked]))
         }
         #[cfg(feature = "live")]
         (ChaosInput::Scenario(input), ScenarioWorld::Wire) => {
-            let (ready, checked) = scenario_world::prepare_wire(*input)?;
-            Ok((vec![ready], checked))
+            let (scenarios, checked) = scenario_world::prepare_wire(*input)?;
+            Ok((vec![scenarios], checked))
         }
         #[cfg(feature = "live")]
         (ChaosInput::Manifest(input), ScenarioWorld::Wire) => {

@@ -16,9 +16,9 @@ pub(crate) type ReportOutput<'a> = (&'a Option<PathBuf>, &'a dyn Fn() -> String)
 
 /// Writes the requested reports, and stops at the first error.
 pub(crate) fn write_reports(outputs: &[ReportOutput<'_>]) -> Result<(), Exit> {
-    for (path, text) in outputs {
+    for (path, render) in outputs {
         if let Some(path) = path {
-            write_report(path, &text())?;
+            write_report(path, &render())?;
         }
     }
     Ok(())

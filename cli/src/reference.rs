@@ -27,13 +27,13 @@ pub(crate) fn assert_page(name: &str, text: &str) {
         std::fs::write(&file, &text).unwrap();
     }
     let committed = std::fs::read_to_string(&file).unwrap_or_default();
-    let first = text
+    let first_diff = text
         .lines()
         .zip(committed.lines())
         .find(|(new, old)| new != old);
     assert!(
         text.lines().eq(committed.lines()),
-        "docs/reference/{name} is out of date; `{BLESS_COMMAND}` renews it\nnew and old: {first:#?}"
+        "docs/reference/{name} is out of date; `{BLESS_COMMAND}` renews it\nnew and old: {first_diff:#?}"
     );
 }
 

@@ -37,7 +37,7 @@ pub(crate) fn run(args: &ReplayArgs) -> Exit {
 fn replay_scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) -> Exit {
     let files = ChaosFiles {
         files: &[file.to_owned()],
-        data: args.data.as_deref(),
+        data_dir: args.data.as_deref(),
         world: args.world,
         cluster: args.cluster.as_deref(),
         failures: args.failure.as_slice(),
@@ -47,7 +47,7 @@ fn replay_scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) 
         Err(checked) => return refuse(&checked),
     };
     let [prepared] = prepared.as_slice() else {
-        let names = prepared.iter().map(|one| one.scenario.as_str());
+        let names = prepared.iter().map(|one| one.name.as_str());
         let names = names.collect::<Vec<_>>().join(", ");
         terminal::error(&format!(
             "choose one failure with `--failure NAME`: {names}"

@@ -21,7 +21,7 @@ use quorate_planning::exit_plan::ExitPlan;
 use quorate_planning::report::{PlanningReport, ReportOptions, report, report_after_change};
 use std::sync::Arc;
 
-/// Reports on a manifest or a dump, compares several, or plans a change or a move.
+/// Reports on a manifest or a dump, compares several, or plans a manifest change or a move to a new cluster.
 pub(crate) fn run(args: &Args) -> Exit {
     let is_separate = are_separate(args);
     if !is_separate && let Some(exit) = existing::report(args) {
@@ -45,7 +45,7 @@ fn check_file_count(args: &Args) -> Result<(), Exit> {
 
 fn report_files(args: &Args, can_have_dumps: bool) -> Result<Exit, Exit> {
     check_file_count(args)?;
-    advised_file::check_new(args.write_advice.as_deref())?;
+    advised_file::check_copy_is_new(args.write_advice.as_deref())?;
     let inputs = Inputs::read(args, can_have_dumps)?;
     let manifests = inputs.manifests.as_slice();
     let has_columns =
@@ -104,12 +104,12 @@ fn evaluate(
         } else {
             report(manifest, data, &options, &mut progress)
         };
-        reports.push(result.map_err(|full| report_error(&format!("{name}: {full}")))?);
+        reports.push(result.map_err(|error| report_error(&format!("{name}: {error}")))?);
     }
     let change = if args.change {
         let (old, new) = (&manifests[0].1, &manifests[1].1);
         let result = forecast_change(old, new, data, args.seeds, &mut progress);
-        Some(result.map_err(|full| report_error(&full.to_string()))?)
+        Some(result.map_err(|error| report_error(&error.to_string()))?)
     } else {
         None
     };
@@ -130,8 +130,8 @@ fn exit_code(
     document: &ReportDocument,
 ) -> Exit {
     let change = document.change.as_ref();
-    let is_change_valid =
-        change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
+    let is_change_valid = change
+        .is_none_or(|change| change.problems.is_empty() && change.simulation_problem().is_none());
     // For a change or a move, only the new design has to meet its objectives.
     let skipped = if args.change || args.is_move {
         manifests.len() - 1
@@ -139,10 +139,10 @@ fn exit_code(
         0
     };
     // A dump counts only if the user has set an objective for it.
-    let dumps_count =
+    let checks_dumps =
         !args.is_move && (args.existing.objective_flag().is_some() || args.fail_on_unknown);
     let dumps = || document.existing.iter().map(|it| &it.cluster);
-    let worst = dumps().map(|it| it.verdict).max().filter(|_| dumps_count);
+    let worst = dumps().map(|it| it.verdict).max().filter(|_| checks_dumps);
     let plan = document.exit_plan.as_ref();
     let objectives_met = document.reports[skipped..]
         .iter()
@@ -158,10 +158,12 @@ fn exit_code(
     if !objectives_met || !is_change_valid || is_forbidden {
         return Exit::Failed;
     }
-    let designs = manifests[skipped..]
+    let unknown_counts = manifests[skipped..]
         .iter()
         .map(|(_, it)| it.spec.unknowns().len());
-    let unknown: usize = designs.chain(dumps().map(|it| it.unknowns.len())).sum();
+    let unknown: usize = unknown_counts
+        .chain(dumps().map(|it| it.unknowns.len()))
+        .sum();
     let uncovered = plan.map_or(0, |it| it.uncovered().count());
     let cause = match (unknown, uncovered) {
         (1.., _) if args.fail_on_unknown => count_text(unknown, "unknown input"),
@@ -185,17 +187,17 @@ fn page_inputs(
     manifests: &[(String, Arc<Manifest>)],
     document: &ReportDocument,
 ) -> Vec<(String, String)> {
-    let mut made_of: Vec<(String, String)> = Vec::new();
+    let mut inputs: Vec<(String, String)> = Vec::new();
     for ((name, _), report) in manifests.iter().zip(&document.reports) {
-        made_of.push((name.clone(), report.fingerprint.clone()));
+        inputs.push((name.clone(), report.fingerprint.clone()));
     }
-    made_of.push(("seed".to_owned(), args.seed.to_string()));
+    inputs.push(("seed".to_owned(), args.seed.to_string()));
     let data = args.data.as_ref().map(|dir| dir.display().to_string());
-    made_of.push((
+    inputs.push((
         "data".to_owned(),
         data.unwrap_or_else(|| "built in".to_owned()),
     ));
-    made_of
+    inputs
 }
 
 /// Returns the page for one or two manifests.

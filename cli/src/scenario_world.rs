@@ -20,7 +20,7 @@ pub(crate) trait ScenarioRunner: Send + Sync {
     /// Runs one seed in a fresh world.
     fn run_seed(&self, seed: u64) -> RunOutcome;
 
-    /// Returns the scenario if it runs in the fully modeled world, where runs can start from clones of one world.
+    /// Returns the scenario if it runs in the fully simulated world (`--world model`), which runs can clone.
     fn model(&self) -> Option<&PreparedScenario> {
         None
     }
@@ -46,16 +46,16 @@ impl ScenarioRunner for WireScenario {
 pub(crate) struct RunnableScenario {
     /// The path of the scenario or, for a standard suite, of the manifest, as the user gave it.
     pub(crate) file: String,
-    pub(crate) scenario: String,
+    pub(crate) name: String,
     pub(crate) title: String,
     /// The default number of seeds.
     pub(crate) seeds: u64,
     pub(crate) first_seed: u64,
     /// Fingerprint of the cluster's manifest.
-    pub(crate) manifest: u64,
-    /// The directory of measured data, if the user gave one.
-    pub(crate) data: Option<String>,
-    /// The requirement on the cluster, if the scenario is a failure from a manifest's standard suite.
+    pub(crate) manifest_hash: u64,
+    /// The directory of measured round-trip times, if the user gave one.
+    pub(crate) data_dir: Option<String>,
+    /// Whether and how fast the cluster must recover, if the scenario is a failure from a standard suite.
     pub(crate) demand: Option<FailureDemand>,
     /// The failures that the scenario's suite omits, as sentences.
     pub(crate) omitted: Vec<String>,
@@ -65,16 +65,15 @@ pub(crate) struct RunnableScenario {
     pub(crate) runner: Box<dyn ScenarioRunner>,
 }
 
-/// Prepares a scenario to run in the fully modeled world.
+/// Prepares a scenario to run in the fully simulated world.
 pub(crate) fn prepare(input: &ScenarioInput) -> RunnableScenario {
     let scenario = input.document.value.clone();
-    let ready = PreparedScenario::new(scenario, &input.manifests);
-    runnable(input, Box::new(ready))
+    let runner = PreparedScenario::new(scenario, &input.manifests);
+    runnable(input, Box::new(runner))
 }
 
 #[cfg(feature = "live")]
-/// Prepares a scenario to run with the real name server in a simulated network, or reports what is
-/// not supported there.
+/// Prepares a scenario to run with the real name server in a simulated network, or reports what is unsupported there.
 pub(crate) fn prepare_wire(
     mut input: ScenarioInput,
 ) -> Result<(RunnableScenario, Vec<CheckedInput>), Vec<CheckedInput>> {
@@ -88,8 +87,8 @@ pub(crate) fn prepare_wire(
         *diagnostics = sort_diagnostics(std::mem::take(diagnostics));
         return Err(input.checked);
     }
-    let ready = WireScenario::new(scenario.clone(), manifest);
-    let prepared = runnable(&input, Box::new(ready));
+    let runner = WireScenario::new(scenario.clone(), manifest);
+    let prepared = runnable(&input, Box::new(runner));
     Ok((prepared, input.checked))
 }
 
@@ -97,12 +96,12 @@ fn runnable(input: &ScenarioInput, runner: Box<dyn ScenarioRunner>) -> RunnableS
     let scenario = &input.document.value;
     RunnableScenario {
         file: input.file.clone(),
-        scenario: scenario.name.clone(),
+        name: scenario.name.clone(),
         title: scenario.title.clone(),
         seeds: u64::from(scenario.seeds),
         first_seed: scenario.first_seed,
-        manifest: fingerprint(&input.manifests[&scenario.manifest]),
-        data: input.data.clone(),
+        manifest_hash: fingerprint(&input.manifests[&scenario.manifest]),
+        data_dir: input.data_dir.clone(),
         demand: None,
         omitted: Vec::new(),
         #[cfg(feature = "reports")]

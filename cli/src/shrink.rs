@@ -3,7 +3,7 @@
 mod trials;
 
 use crate::args::{ChaosArgs, SHRUNK_DIR};
-use crate::campaign::{bar, jobs};
+use crate::campaign::{jobs, progress_bar};
 use crate::new_files::write_new;
 use crate::scenario_world::RunnableScenario;
 use crate::terminal;
@@ -21,21 +21,20 @@ use trials::ShrinkTrials;
 /// The maximum number of runs for shrinking one failure.
 const MAX_RUNS: usize = 400;
 
-/// Shrinks the first run of each kind of failure. `run` returns the inputs of a run, or `None` if the run cannot be
-/// shrunk.
+/// Shrinks the first run of each kind of failure. `inputs_of` returns `None` for a run that cannot be shrunk.
 pub(crate) fn shrink_all(
     args: &ChaosArgs,
     runs: &[RunOutcome],
-    run: impl Fn(&RunOutcome) -> Option<FailingRun>,
+    inputs_of: impl Fn(&RunOutcome) -> Option<FailingRun>,
 ) -> Vec<ShrunkFailure> {
     let kinds = FailureKind::all(runs).into_iter().take(MAX_SHRUNK_FAILURES);
     let mut shrunk = Vec::new();
     for (kind, seed) in kinds {
-        let first = runs.iter().find(|run| run.seed == seed);
-        let Some(failing) = first.and_then(&run) else {
+        let first = runs.iter().find(|inputs_of| inputs_of.seed == seed);
+        let Some(failing) = first.and_then(&inputs_of) else {
             continue;
         };
-        let bar = bar(args, MAX_RUNS);
+        let bar = progress_bar(args, MAX_RUNS);
         bar.set_message(format!("shrinking: {}", plain(&kind.expectation)));
         let minimal = shrink_one(failing, &kind, jobs(args), &bar);
         bar.finish_and_clear();
@@ -65,7 +64,7 @@ pub(crate) fn shrink_scenario(
     runs: &[RunOutcome],
 ) -> Vec<ShrunkFailure> {
     shrink_all(args, runs, |run| {
-        // Only the modeled world can be started this many times.
+        // Shrinking needs many runs, which only the fully simulated world can provide.
         let prepared = scenario.runner.model()?;
         let manifests = prepared.manifests();
         Some(FailingRun::new(prepared.scenario(), manifests, run.seed))
@@ -81,7 +80,7 @@ pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
         .iter_mut()
         .flat_map(|suite| &mut suite.shrunk)
     {
-        // A name contains a hash of the content, so a file with other content has been edited.
+        // A name contains a hash of the content, so a file with other content has been edited. Skip identical files.
         let files = failure
             .files
             .iter()

@@ -32,26 +32,26 @@ pub(crate) fn failures(
     path: &str,
     names: &[String],
 ) -> Result<Vec<SuiteFailure>, CheckedInput> {
-    let refused = |message: String, fix: String| {
+    let error_with = |message: String, fix: String| {
         let finding = Finding::error("no-such-failure", &Path::root(), message).fix(fix);
         input.checked.clone().with_error(finding)
     };
     let manifest = Arc::new(input.manifest.clone());
     let mut failures =
-        suite(&manifest, path).map_err(|full| refused(full.to_string(), full.fix))?;
+        suite(&manifest, path).map_err(|error| error_with(error.to_string(), error.fix))?;
     if failures.is_empty() {
         let message = "the manifest has no Kubernetes cluster, so the standard suite is empty";
         let fix = "add `spec.kubernetes`, or write a scenario";
-        return Err(refused(message.to_owned(), fix.to_owned()));
+        return Err(error_with(message.to_owned(), fix.to_owned()));
     }
-    let known = || failures.iter().map(|failure| &*failure.scenario.name);
+    let all_names = || failures.iter().map(|failure| &*failure.scenario.name);
     for name in names {
-        if !known().any(|known| known == name) {
-            let fix = match nearest(name, known()) {
+        if !all_names().any(|all_names| all_names == name) {
+            let fix = match nearest(name, all_names()) {
                 Some(similar) => format!("did you mean `{similar}`?"),
-                None => format!("use one of: {}", known().collect::<Vec<_>>().join(", ")),
+                None => format!("use one of: {}", all_names().collect::<Vec<_>>().join(", ")),
             };
-            return Err(refused(format!("there is no failure `{name}`"), fix));
+            return Err(error_with(format!("there is no failure `{name}`"), fix));
         }
     }
     failures.retain(|failure| names.is_empty() || names.contains(&failure.scenario.name));
@@ -64,7 +64,7 @@ pub(crate) fn failures(
     }
 }
 
-/// If pods have a request limit, a failure's run sends the manifest's full traffic, which can be too much to simulate.
+/// Returns an error if the run would be too large: with `perPod` limits, it sends the manifest's full traffic.
 fn too_large(failure: &SuiteFailure, manifest: &Manifest) -> Option<Finding> {
     let found = validate(&failure.scenario, manifest);
     let found = found.iter().find(|one| one.code == TOO_LARGE)?;
@@ -77,7 +77,7 @@ fn too_large(failure: &SuiteFailure, manifest: &Manifest) -> Option<Finding> {
     Some(Finding::error(TOO_LARGE, &Path::root(), message).fix(fix))
 }
 
-/// A workload can survive every failure with fewer pods than it requests, so reports must mention the pending pods.
+/// Describes pods that are pending before any failure. A workload can survive without them, so reports must say so.
 fn pending_pods(checked: &CheckedInput) -> impl Iterator<Item = String> {
     let findings = checked.diagnostics.iter().map(|it| &it.finding);
     let shortfalls =
@@ -90,15 +90,15 @@ fn pending_pods(checked: &CheckedInput) -> impl Iterator<Item = String> {
     })
 }
 
-/// Prepares the failures to run in the fully modeled world.
+/// Prepares the failures to run in the fully simulated world.
 pub(crate) fn prepare(
     input: ManifestInput,
-    data: Option<String>,
+    data_dir: Option<String>,
     names: &[String],
 ) -> Result<(Vec<RunnableScenario>, CheckedInput), CheckedInput> {
     let path = input.checked.name.clone();
     let failures = failures(&input, &path, names)?;
-    let manifest = fingerprint(&input.manifest);
+    let manifest_hash = fingerprint(&input.manifest);
     let cluster = Arc::new(input.manifest.clone());
     let mut omitted = if names.is_empty() {
         left_out(&cluster)
@@ -108,20 +108,20 @@ pub(crate) fn prepare(
     omitted.extend(pending_pods(&input.checked));
     let manifests = BTreeMap::from([(path.clone(), input.manifest)]);
     let runnable = |failure: SuiteFailure| {
-        let ready = PreparedScenario::new(failure.scenario.clone(), &manifests);
+        let runner = PreparedScenario::new(failure.scenario.clone(), &manifests);
         RunnableScenario {
             file: path.clone(),
-            scenario: failure.scenario.name,
+            name: failure.scenario.name,
             title: failure.scenario.title,
             seeds: u64::from(failure.scenario.seeds),
             first_seed: failure.scenario.first_seed,
-            manifest,
-            data: data.clone(),
+            manifest_hash,
+            data_dir: data_dir.clone(),
             demand: Some(failure.demand),
             omitted: omitted.clone(),
             #[cfg(feature = "reports")]
             cluster: Some(Arc::clone(&cluster)),
-            runner: Box::new(ready.with_risks()),
+            runner: Box::new(runner.with_risks()),
         }
     };
     let prepared = failures.into_iter().map(runnable).collect();

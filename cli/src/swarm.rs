@@ -1,13 +1,13 @@
-//! `quorate chaos MANIFEST --swarm N`: searches for failures with random runs. The result does not depend on the number
-//! of threads or shards.
+//! `quorate chaos MANIFEST --swarm N`: searches for failures with random runs. The runs form *blocks*, each of which
+//! starts from one world on one thread, so the result does not depend on the number of threads or shards.
 
 mod corpus;
 
 pub(crate) use corpus::read_corpus;
 
 use crate::args::ChaosArgs;
-use crate::campaign::{bar, jobs};
 use crate::campaign::{compare_runs, without_notes};
+use crate::campaign::{jobs, progress_bar};
 use crate::caught;
 use crate::input::measured_data::MeasuredData;
 use crate::input::{self, ChaosInput, CheckedInput};
@@ -34,11 +34,11 @@ const SWARM: &str = "swarm";
 pub(crate) struct SearchedManifest {
     /// The path, as the user gave it.
     pub(crate) file: String,
-    data: Option<String>,
+    data_dir: Option<String>,
     pub(crate) manifest: Arc<Manifest>,
 }
 
-/// Reads the manifests to search, and also returns their checked files.
+/// Reads the manifests to search, and also returns their files with any warnings.
 pub(crate) fn read_manifests(
     args: &ChaosArgs,
 ) -> Result<(Vec<SearchedManifest>, Vec<CheckedInput>), Vec<CheckedInput>> {
@@ -48,13 +48,13 @@ pub(crate) fn read_manifests(
     read.collect()
 }
 
-/// Reads a manifest to search, and also returns its checked file.
+/// Reads a manifest to search, and also returns its file with any warnings.
 pub(crate) fn read_manifest(
     file: &Path,
     cluster: Option<&str>,
     data: &MeasuredData,
 ) -> Result<(SearchedManifest, CheckedInput), Vec<CheckedInput>> {
-    let refused = |checked: CheckedInput, message: &str, fix: &str| {
+    let error_with = |checked: CheckedInput, message: &str, fix: &str| {
         let finding = Finding::error("not-searched", &Place::root(), message);
         vec![checked.with_error(finding.fix(fix))]
     };
@@ -64,17 +64,17 @@ pub(crate) fn read_manifest(
             let message =
                 "`--swarm` generates scenarios from a manifest, but this file is a scenario";
             let fix = "pass the scenario's manifest instead";
-            return Err(refused(input.checked.remove(0), message, fix));
+            return Err(error_with(input.checked.remove(0), message, fix));
         }
     };
     let searched = SearchedManifest {
         file: input.checked.name.clone(),
-        data: data.directory(),
+        data_dir: data.directory(),
         manifest: Arc::new(input.manifest),
     };
     match SwarmWorld::new(&searched.manifest, &searched.file, 1) {
         Ok(_) => Ok((searched, input.checked)),
-        Err(full) => Err(refused(input.checked, &full.to_string(), &full.fix)),
+        Err(error) => Err(error_with(input.checked, &error.to_string(), &error.fix)),
     }
 }
 
@@ -91,11 +91,11 @@ impl SearchedManifest {
         caught::run(SWARM, seed.world, || prepared.run(seed.world))
     }
 
-    /// Executes the runs of a block, stopping at run number `last`.
+    /// Executes the runs of the block `number`. The last block is cut short, so that the search has `total` runs.
     fn run_block(
         &self,
         number: u64,
-        last: u64,
+        total: u64,
         corpus: &SwarmCorpus,
         progress: &(dyn Fn(&RunOutcome) + Sync),
     ) -> Vec<RunOutcome> {
@@ -104,7 +104,7 @@ impl SearchedManifest {
         let manifests = world.manifests();
         let mut started: Option<StartedWorld> = None;
         let mut runs = Vec::new();
-        for _ in 0..RUNS_PER_BLOCK.min(last - number * RUNS_PER_BLOCK) {
+        for _ in 0..RUNS_PER_BLOCK.min(total - number * RUNS_PER_BLOCK) {
             let (number, seed) = block.next_run();
             let prepared = PreparedScenario::new(world.scenario(&seed), &manifests);
             let run = caught::run(SWARM, seed.world, || {
@@ -142,25 +142,25 @@ fn seed_of(run: &RunOutcome) -> SwarmSeed {
 /// Searches each manifest with `runs` runs, shrinks the failures, and saves the seeds that reached new coverage.
 pub(crate) fn search(
     args: &ChaosArgs,
-    runs: u64,
+    run_count: u64,
     manifests: &[SearchedManifest],
     corpus: &SwarmCorpus,
 ) -> Vec<ScenarioRuns> {
-    let blocks = (0..runs.div_ceil(RUNS_PER_BLOCK)).filter(|block| {
+    let blocks = (0..run_count.div_ceil(RUNS_PER_BLOCK)).filter(|block| {
         let shard = args.shards.shard;
-        shard.is_none_or(|shard| shard.has(*block))
+        shard.is_none_or(|shard| shard.contains(*block))
     });
     let blocks: Vec<u64> = blocks.collect();
     let mut suites = Vec::new();
     for searched in manifests {
-        let bar = bar(args, blocks.len() * RUNS_PER_BLOCK as usize);
+        let bar = progress_bar(args, blocks.len() * RUNS_PER_BLOCK as usize);
         let progress = |run: &RunOutcome| {
             if !run.verdict.is_acceptable() {
                 bar.set_message(format!("run {}: {}", run.seed, run.verdict));
             }
             bar.inc(1);
         };
-        let run_block = |block: u64| searched.run_block(block, runs, corpus, &progress);
+        let run_block = |block: u64| searched.run_block(block, run_count, corpus, &progress);
         let outcomes = in_parallel(&blocks, jobs(args), &run_block);
         bar.finish_and_clear();
         suites.push(searched.result(args, outcomes));
@@ -184,7 +184,7 @@ impl SearchedManifest {
         let detailed_runs: Vec<RunOutcome> = detailed_runs.collect();
         let detailed_runs = detailed_runs
             .into_iter()
-            .map(|again| compare_runs(&mut runs, again));
+            .map(|rerun| compare_runs(&mut runs, rerun));
         let detailed_runs = detailed_runs.collect();
         let shrunk = shrink_all(args, &runs, |run| {
             let seed = seed_of(run);
@@ -203,8 +203,8 @@ impl SearchedManifest {
                 "{} with random faults, changes and variations",
                 plain(&self.file)
             ),
-            manifest: fingerprint(&self.manifest),
-            data: self.data.clone(),
+            fingerprint: fingerprint(&self.manifest),
+            data_dir: self.data_dir.clone(),
             runs,
             detailed_runs,
             is_search: true,

@@ -100,8 +100,8 @@ fn no_color() -> Option<std::ffi::OsString> {
 }
 
 /// Follows <https://no-color.org>: a `NO_COLOR` variable that is set and not empty disables colour.
-fn coloured(terminal: bool, no_color: Option<std::ffi::OsString>) -> bool {
-    terminal && no_color.is_none_or(|value| value.is_empty())
+fn coloured(is_terminal: bool, no_color: Option<std::ffi::OsString>) -> bool {
+    is_terminal && no_color.is_none_or(|value| value.is_empty())
 }
 
 #[cfg(test)]

@@ -13,27 +13,27 @@ const SOURCES: [&str; 5] = [
     "placement/src",
 ];
 
-fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
+fn hash_path(path: &Path, hasher: &mut DefaultHasher) -> io::Result<()> {
     if !path.is_dir() {
-        sum.write(&fs::read(path)?);
+        hasher.write(&fs::read(path)?);
         return Ok(());
     }
     let entries = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
     let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
     paths.sort();
-    paths.iter().try_for_each(|path| add(path, sum))
+    paths.iter().try_for_each(|path| hash_path(path, hasher))
 }
 
 fn main() -> io::Result<()> {
-    let mut sum = DefaultHasher::new();
+    let mut hasher = DefaultHasher::new();
     for dir in SOURCES {
         let dir = Path::new("../../../engine").join(dir);
         println!("cargo::rerun-if-changed={}", dir.display());
-        add(&dir, &mut sum)?;
+        hash_path(&dir, &mut hasher)?;
     }
     println!(
         "cargo::rustc-env=ENGINE_CHECKSUM={:08x}",
-        sum.finish() >> 32
+        hasher.finish() >> 32
     );
     Ok(())
 }

@@ -1,7 +1,7 @@
-//! Compares the model's elections with the Raft paper, formulas and real etcd, and its writes on slow disks with real
-//! etcd.
+//! Compares the etcd model's elections with the Raft paper, formulas and real etcd, and the model's write latency on
+//! slow disks with that of real etcd.
 //!
-//! Prints one row for each number. Nothing is timed and the seed is fixed, so the output is deterministic.
+//! Prints one row for each compared value. Nothing is timed and the seed is fixed, so the output is deterministic.
 
 use quorate_bench::is_quick;
 use quorate_world::etcd::comparison::{election_table, fig16_table, slow_disk_table};
@@ -9,12 +9,12 @@ use quorate_world::etcd::comparison::{election_table, fig16_table, slow_disk_tab
 const SEED: u64 = 1;
 const TRIALS: usize = 10_000;
 const WRITES: u64 = 1_000;
-const QUICK: usize = 100;
+const QUICK_COUNT: usize = 100;
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
     let (trials, writes) = if quick {
-        (QUICK, QUICK as u64)
+        (QUICK_COUNT, QUICK_COUNT as u64)
     } else {
         (TRIALS, WRITES)
     };

@@ -3,9 +3,9 @@
 //!
 //! There are 201 nodes (21 with `--quick`), each with five resources that are created in sequence. Calls complete
 //! immediately and in order. Each step is recorded before its call and after its response. The journal is a file of
-//! JSON lines beside this program, which is read back and compared at the end.
+//! JSON lines beside this program. At the end it is replayed, and compared with the state in memory.
 
-use quorate_bench::{is_quick, median_write_ms};
+use quorate_bench::{is_quick, median};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::AdapterLimits;
 use quorate_model::call::{AdapterId, Call, CallId, MachineReport, Reply, Verb};
@@ -28,7 +28,7 @@ use std::time::Instant;
 
 /// The number of nodes and of runs.
 const FULL: (u32, usize) = (201, 5);
-const QUICK: (u32, usize) = (21, 1);
+const QUICK_COUNT: (u32, usize) = (21, 1);
 const KINDS: [(Kind, &str); 5] = [
     (Kind::Machine, ""),
     (Kind::Host, "host"),
@@ -53,7 +53,7 @@ struct BenchJournal {
     policy: SyncPolicy,
     entries: Vec<JournalEntry>,
     file: Option<(PathBuf, File)>,
-    line: Vec<u8>,
+    buffer: Vec<u8>,
     dirty: bool,
     syncs: u64,
 }
@@ -71,7 +71,7 @@ impl BenchJournal {
             policy,
             entries: Vec::new(),
             file,
-            line: Vec::new(),
+            buffer: Vec::new(),
             dirty: false,
             syncs: 0,
         })
@@ -82,10 +82,10 @@ impl BenchJournal {
             self.entries.push(entry);
             return Ok(());
         };
-        self.line.clear();
-        serde_json::to_writer(&mut self.line, &entry)?;
-        self.line.push(b'\n');
-        file.write_all(&self.line)?;
+        self.buffer.clear();
+        serde_json::to_writer(&mut self.buffer, &entry)?;
+        self.buffer.push(b'\n');
+        file.write_all(&self.buffer)?;
         self.dirty = true;
         if self.policy == SyncPolicy::Each {
             self.sync()?;
@@ -244,7 +244,7 @@ fn run(plan: &Arc<Plan>, nodes: u32, policy: SyncPolicy) -> io::Result<(f64, u64
     let mut inputs = vec![ExecutorInput::Start];
     let mut effects = Vec::new();
     while executor.finished().is_none() {
-        let mut wake = now;
+        let mut wake_at = now;
         for input in std::mem::take(&mut inputs) {
             executor.handle(now, input, &mut state, &mut effects);
         }
@@ -255,14 +255,14 @@ fn run(plan: &Arc<Plan>, nodes: u32, policy: SyncPolicy) -> io::Result<(f64, u64
                     call: id,
                     outcome: Ok(reply_to(&call)),
                 }),
-                Effect::WakeAt(at) => wake = at,
+                Effect::WakeAt(at) => wake_at = at,
                 Effect::Notify(_) => {}
                 Effect::Done(_) => panic!("an executor does not end the engine"),
             }
         }
         // Calls start only after all earlier entries are durable. Their responses are already in `inputs`.
         journal.sync()?;
-        now = now.max(wake) + Span::from_us(1);
+        now = now.max(wake_at) + Span::from_us(1);
         if inputs.is_empty() {
             inputs.push(ExecutorInput::Wake);
         }
@@ -285,7 +285,7 @@ fn run(plan: &Arc<Plan>, nodes: u32, policy: SyncPolicy) -> io::Result<(f64, u64
 
 fn main() -> io::Result<()> {
     let quick = is_quick(std::env::args().skip(1)).map_err(io::Error::other)?;
-    let (nodes, repeats) = if quick { QUICK } else { FULL };
+    let (nodes, repeats) = if quick { QUICK_COUNT } else { FULL };
     let plan = plan(nodes);
     let steps = plan.steps.len();
     println!(
@@ -300,7 +300,7 @@ fn main() -> io::Result<()> {
         let runs: Vec<(f64, u64)> = (0..repeats)
             .map(|_| run(&plan, nodes, policy))
             .collect::<io::Result<_>>()?;
-        let wall_s = median_write_ms(runs.iter().map(|run| run.0).collect());
+        let wall_s = median(runs.iter().map(|run| run.0).collect());
         let syncs = runs[0].1;
         println!(
             "{name:<28} {steps:>6} {:>10.2} {:>11.0} {syncs:>8} {:>9.0}",

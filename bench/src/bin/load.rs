@@ -16,28 +16,27 @@ use std::sync::Arc;
 
 const MANIFEST: &[u8] = include_bytes!("../../../scenarios/manifests/three-clouds.yaml");
 
-/// The number of runs for each load, each with a different seed.
-const MIN_RUNS: u64 = 10;
+const SEEDS_PER_LOAD: u64 = 10;
 
-/// The real servers and clients all run on one machine.
+/// The round-trip time on loopback, because the real servers and clients all run on one machine.
 const ROUND_TRIP: Span = Span::from_us(100);
 
 #[derive(Clone, Copy)]
 struct LoadSettings {
-    time: Span,
+    duration: Span,
     pods: u64,
-    per_pod: u64,
+    pod_capacity: u64,
     timeout: Span,
 }
 
-/// Returns the shop's manifest with only one workload, which has the given number of pods and capacity.
+/// Returns the example manifest with only one workload, whose number of pods and capacity come from `settings`.
 fn manifest(settings: LoadSettings) -> Manifest {
     let mut manifest = load(MANIFEST, None).manifest.expect("a sound manifest");
     let workloads = &mut manifest.spec.workloads;
     workloads.truncate(1);
     workloads[0].replicas = settings.pods as u32;
     let traffic = workloads[0].traffic.as_mut();
-    traffic.expect("it has clients").per_pod = Some(Rate(settings.per_pod * 1_000));
+    traffic.expect("it has clients").per_pod = Some(Rate(settings.pod_capacity * 1_000));
     manifest
 }
 
@@ -50,7 +49,7 @@ fn build_world(settings: LoadSettings, seed: u64) -> SimWorld {
             interval: Span::from_secs(30),
         },
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     let providers = ["aws", "gcp", "htz", "rack"];
     for (index, a) in providers.iter().enumerate() {
@@ -63,12 +62,12 @@ fn build_world(settings: LoadSettings, seed: u64) -> SimWorld {
     world.run_until(limit, |world| world.converged_at().is_some());
     world.run_until(limit, SimWorld::nodes_ready);
     world.deploy();
-    let started = world.now() + Span::from_secs(60);
-    world.run(started);
+    let ready_at = world.now() + Span::from_secs(60);
+    world.run(ready_at);
     world
 }
 
-/// Runs clients that send this load, and returns their statistics.
+/// Runs clients that send `load` percent of the pods' capacity, and returns their statistics.
 fn run_clients(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
     let mut world = build_world(settings, seed);
     let site = world.add_site(&ClientSite {
@@ -78,7 +77,7 @@ fn run_clients(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
         caches: true,
         strict_ttl: false,
     });
-    let capacity = settings.pods * settings.per_pod;
+    let capacity = settings.pods * settings.pod_capacity;
     let clients = PopulationSettings {
         site,
         interval: Span(Span::from_secs(100).0 / (capacity * load)),
@@ -89,7 +88,7 @@ fn run_clients(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
     let clients = world.add_population("clients", "web/https@lb-htz/1", clients);
     let clients = clients.expect("the manifest has this load balancer");
     world.start_population(clients);
-    let end = world.now() + settings.time;
+    let end = world.now() + settings.duration;
     world.run(end);
     world.stop_population(clients);
     world.run(end + settings.timeout + Span::from_secs(1));
@@ -97,17 +96,17 @@ fn run_clients(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
 }
 
 fn row(settings: LoadSettings, load: u64) -> Value {
-    let mut all = run_clients(settings, load, 1);
-    let mut latency_us = all.latency_us();
-    for seed in 2..=MIN_RUNS {
-        let one = run_clients(settings, load, seed);
-        all.started += one.started;
-        all.ok += one.ok;
-        let added = latency_us.add(one.latency_us());
+    let mut total = run_clients(settings, load, 1);
+    let mut latency_us = total.latency_us();
+    for seed in 2..=SEEDS_PER_LOAD {
+        let stats = run_clients(settings, load, seed);
+        total.started += stats.started;
+        total.ok += stats.ok;
+        let added = latency_us.add(stats.latency_us());
         added.expect("all histograms have the same bounds");
     }
-    let failed = 1.0 - all.ok as f64 / all.started as f64;
-    let latency_ms = |part| latency_us.value_at_quantile(part) as f64 / 1e3;
+    let failed = 1.0 - total.ok as f64 / total.started as f64;
+    let latency_ms = |quantile| latency_us.value_at_quantile(quantile) as f64 / 1e3;
     json!({
         "load": load,
         "failed_percent": failed * 100.0,
@@ -121,13 +120,13 @@ fn main() {
         .skip(1)
         .map(|text| text.parse().expect("a number"))
         .collect();
-    let [seconds, pods, per_pod, timeout_ms, ref loads @ ..] = args[..] else {
+    let [seconds, pods, pod_capacity, timeout_ms, ref loads @ ..] = args[..] else {
         panic!("seconds, pods, capacity, timeout and loads");
     };
     let settings = LoadSettings {
-        time: Span::from_secs(seconds),
+        duration: Span::from_secs(seconds),
         pods,
-        per_pod,
+        pod_capacity,
         timeout: Span::from_ms(timeout_ms),
     };
     let rows: Vec<Value> = loads.iter().map(|load| row(settings, *load)).collect();

@@ -1,10 +1,10 @@
-//! Measures how much simulated time one core computes in the model world, for a cluster on three clouds.
+//! Measures how much faster than real time the simulator runs on one core, for a cluster on three clouds.
 //!
-//! The orchestrator creates the cluster, then clients send 50 requests a second. There are no
-//! faults. The orchestrator continues to observe, nodes renew their leases, health checks run, and
-//! every event is a link of the hash chain, as in `quorate chaos`.
+//! The orchestrator creates the cluster, then clients send 50 requests a second. There are no faults. The orchestrator
+//! continues to observe, nodes renew their leases, health checks run, and every event is added to the trace hash, as in
+//! `quorate chaos`.
 
-use quorate_bench::{cpu_time, is_quick, median_write_ms};
+use quorate_bench::{cpu_time, is_quick, median};
 use quorate_manifest::manifest::load;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
@@ -18,10 +18,10 @@ const MANIFEST: &[u8] = include_bytes!("../../../scenarios/manifests/three-cloud
 /// Simulated time of one run, after the cluster is built and its clients have settled.
 const SIMULATED: Span = Span::from_secs(3_600);
 const SETTLING: Span = Span::from_secs(90);
-/// The orchestrator needs about ten minutes.
+/// The time limit for building the cluster, which takes the orchestrator about ten minutes.
 const BUILD_LIMIT: Span = Span::from_secs(4 * 3_600);
-const MIN_RUNS: usize = 7;
-const GOAL: f64 = 20_000.0;
+const SEEDS_PER_LOAD: usize = 7;
+const GOAL_SPEEDUP: f64 = 20_000.0;
 
 /// The name, load balancer and listener, kind of request, and requests per second of each client population.
 const CLIENTS: [(&str, &str, RequestKind, u64); 3] = [
@@ -40,7 +40,7 @@ fn build_world() -> SimWorld {
             interval: Span::from_secs(30),
         },
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     world.start_orchestrator();
     let limit = Time::ZERO + BUILD_LIMIT;
@@ -66,13 +66,13 @@ fn build_world() -> SimWorld {
             ],
             ..PopulationSettings::default()
         };
-        let number = world
+        let population = world
             .add_population(name, through, settings)
             .expect("the manifest has such a load balancer");
-        world.start_population(number);
+        world.start_population(population);
     }
-    let ready = world.now() + SETTLING;
-    world.run(ready);
+    let settled_at = world.now() + SETTLING;
+    world.run(settled_at);
     world
 }
 
@@ -94,10 +94,10 @@ fn run() -> RunTiming {
     let before: Vec<_> = world.events_by_kind().collect();
     let from = world.now();
     let to = from + SIMULATED;
-    let (start, core) = (Instant::now(), cpu_time());
+    let (start, cpu_start) = (Instant::now(), cpu_time());
     world.run(to);
     let wall_s = start.elapsed().as_secs_f64();
-    let cpu_s = (cpu_time() - core).as_secs_f64();
+    let cpu_s = (cpu_time() - cpu_start).as_secs_f64();
     for (number, (name, _, _, rate)) in CLIENTS.iter().enumerate() {
         let stats = world.traffic().stats(number as u16);
         let (succeeded, ended) = stats.between(from, to);
@@ -124,7 +124,7 @@ fn run() -> RunTiming {
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
-    let runs = if quick { 1 } else { MIN_RUNS };
+    let runs = if quick { 1 } else { SEEDS_PER_LOAD };
     let samples: Vec<RunTiming> = (0..runs).map(|_| run()).collect();
     let first = &samples[0];
     assert!(
@@ -151,17 +151,17 @@ fn main() -> Result<(), String> {
     for (name, select) in seconds {
         let all: Vec<f64> = samples.iter().map(select).collect();
         let best = all.iter().copied().fold(f64::INFINITY, f64::min);
-        let middle = median_write_ms(all);
+        let median_s = median(all);
         println!(
             "{name:<20} {:>9.1} {:>12.0} {:>12.0} {:>12.0}",
-            middle * 1e3,
-            middle * 1e9 / total as f64,
-            simulated_s / middle,
+            median_s * 1e3,
+            median_s * 1e9 / total as f64,
+            simulated_s / median_s,
             simulated_s / best
         );
     }
     println!(
-        "runs: {runs}, goal: {GOAL:.0} times real time, hash {:016x}",
+        "runs: {runs}, goal: {GOAL_SPEEDUP:.0} times real time, hash {:016x}",
         first.hash
     );
     Ok(())

@@ -37,9 +37,9 @@ fn run(nodes: u32) -> Result<String, String> {
     let manifest: Manifest = serde_json::from_value(manifest).expect("a valid manifest");
     let manifests = BTreeMap::from([("cluster".to_owned(), manifest)]);
     let prepared = PreparedScenario::new(scenario(), &manifests);
-    let before = cpu_time();
+    let cpu_start = cpu_time();
     let outcome = prepared.run(1);
-    let cpu_s = (cpu_time() - before).as_secs_f64();
+    let cpu_s = (cpu_time() - cpu_start).as_secs_f64();
     if outcome.verdict != Verdict::Pass {
         let missed = outcome.expectations.iter();
         let missed = missed.filter(|it| it.verdict != Verdict::Pass);

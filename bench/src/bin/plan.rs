@@ -4,7 +4,7 @@
 //! The cluster has three control planes and three load balancers in three clouds, and workers in
 //! all of them. Parsing the manifest is not measured.
 
-use quorate_bench::{clusters, is_quick, median_write_ms, peak_rss_bytes};
+use quorate_bench::{clusters, is_quick, median, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::etcd_version::etcd_version;
 use quorate_model::graph::Desired;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The minimum number of runs, and their minimum total time.
-const MIN_RUNS: usize = 3;
+const SEEDS_PER_LOAD: usize = 3;
 const MIN_WALL_TIME: Duration = Duration::from_millis(500);
 
 fn manifest(nodes: u32) -> Arc<Manifest> {
@@ -50,34 +50,34 @@ fn measure(quick: bool, mut work: impl FnMut()) -> f64 {
     let first_start = Instant::now();
     let mut runs = Vec::new();
     while runs.is_empty()
-        || !quick && (runs.len() < MIN_RUNS || first_start.elapsed() < MIN_WALL_TIME)
+        || !quick && (runs.len() < SEEDS_PER_LOAD || first_start.elapsed() < MIN_WALL_TIME)
     {
         let start = Instant::now();
         work();
         runs.push(start.elapsed().as_secs_f64());
     }
-    median_write_ms(runs)
+    median(runs)
 }
 
 fn run(nodes: u32, quick: bool) -> String {
     let manifest = manifest(nodes);
-    let nothing = Observation::default();
-    let (desired, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &nothing);
+    let empty = Observation::default();
+    let (desired, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &empty);
     assert_eq!(desired.topology.nodes.len(), nodes as usize);
     let steps = plan.steps.len();
     drop(plan);
-    let first_s = measure(quick, || {
-        let (_, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &nothing);
+    let new_s = measure(quick, || {
+        let (_, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &empty);
         assert_eq!(plan.steps.len(), steps, "the same manifest, another plan");
     });
-    let first_rss = peak_rss_bytes();
+    let new_rss = peak_rss_bytes();
     let observation = Observation::as_desired(&desired);
     let inputs = TopologyInputs {
         existing: observation.history.prepared.clone(),
         addresses: desired.topology.allocated.iter().cloned().collect(),
         ..TopologyInputs::default()
     };
-    let again_s = measure(quick, || {
+    let converged_s = measure(quick, || {
         let (_, plan) = plan_and_check(&manifest, &inputs, &observation);
         assert!(
             plan.is_empty(),
@@ -87,7 +87,7 @@ fn run(nodes: u32, quick: bool) -> String {
     });
     let resources = desired.resources().count();
     format!(
-        "{nodes} {resources} {steps} {first_s:.6} {first_rss} {again_s:.6} {}",
+        "{nodes} {resources} {steps} {new_s:.6} {new_rss} {converged_s:.6} {}",
         peak_rss_bytes()
     )
 }

@@ -4,7 +4,7 @@
 //! A case is a manifest file or a number of nodes. A number stands for a cluster with three control planes and three
 //! load balancers in three clouds, workers in all of them, and ten pods per worker.
 
-use quorate_bench::{clusters, median_write_ms, peak_rss_bytes};
+use quorate_bench::{clusters, median, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::report::{ReportOptions, report};
@@ -20,11 +20,11 @@ fn cluster(nodes: u32) -> Manifest {
     serde_json::from_value(manifest).expect("a valid manifest")
 }
 
-fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
-    let manifest = match name.parse() {
+fn run(case: &str, advice: bool, quick: bool) -> Option<String> {
+    let manifest = match case.parse() {
         Ok(nodes @ 9..=100_000) => cluster(nodes),
         Ok(_) => return None,
-        Err(_) => load(&std::fs::read(name).ok()?, None).manifest?,
+        Err(_) => load(&std::fs::read(case).ok()?, None).manifest?,
     };
     let manifest = Arc::new(manifest);
     let data = PlanningData::built_in();
@@ -34,7 +34,7 @@ fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
         advice,
         simulate: false,
     };
-    // The first run includes parsing the tables, which happens once per process, as it does for a user.
+    // The first run includes parsing the planning data, which happens once per process, as it does for a user.
     let mut seconds = Vec::new();
     for _ in 0..3 {
         let start = Instant::now();
@@ -45,17 +45,17 @@ fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
             break;
         }
     }
-    let first = seconds[0];
+    let first_s = seconds[0];
     Some(format!(
-        "{name} {advice} {first:.6} {:.6} {}",
-        median_write_ms(seconds),
+        "{case} {advice} {first_s:.6} {:.6} {}",
+        median(seconds),
         peak_rss_bytes()
     ))
 }
 
 fn main() -> ExitCode {
     let mut args = std::env::args().skip(1);
-    let name = args.next().unwrap_or_default();
+    let case = args.next().unwrap_or_default();
     let (mut advice, mut quick, mut is_valid) = (false, false, true);
     for arg in args {
         match arg.as_str() {
@@ -64,7 +64,7 @@ fn main() -> ExitCode {
             _ => is_valid = false,
         }
     }
-    match is_valid.then(|| run(&name, advice, quick)).flatten() {
+    match is_valid.then(|| run(&case, advice, quick)).flatten() {
         Some(line) => {
             println!("{line}");
             ExitCode::SUCCESS

@@ -16,7 +16,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How long writes are sent to each of two members.
+/// How long writes are sent to the leader, and then to one follower.
 const SERIES_TIME: Duration = Duration::from_secs(20);
 const QUICK_SERIES_TIME: Duration = Duration::from_secs(1);
 
@@ -49,7 +49,7 @@ fn main() -> Result<(), String> {
         let mut cluster = Cluster::start();
         let leader = cluster.leader();
         cluster.slow_down(case, leader);
-        let real = [leader, leader % 3 + 1].map(|member| median_write_ms(case, series, member));
+        let real = [leader, leader % 3 + 1].map(|member| median(case, series, member));
         let model = simulate_writes(case, 1, 1_000);
         let model = [model.at_leader, model.at_follower].map(|sorted| quantile(&sorted, 0.5));
         let whose = if case.all_members {
@@ -70,7 +70,7 @@ fn main() -> Result<(), String> {
     Ok(())
 }
 
-fn start(program: &str, arguments: &[&str]) -> Child {
+fn spawn(program: &str, arguments: &[&str]) -> Child {
     let mut command = Command::new(program);
     command.args(arguments);
     command.stdout(Stdio::null()).stderr(Stdio::null());
@@ -79,8 +79,8 @@ fn start(program: &str, arguments: &[&str]) -> Child {
 
 /// Returns a member's address, which differs between runs of this program.
 fn address(member: usize) -> String {
-    let run = std::process::id();
-    format!("127.{}.{}.{member}", 50 + run % 50, run / 50 % 250)
+    let pid = std::process::id();
+    format!("127.{}.{}.{member}", 50 + pid % 50, pid / 50 % 250)
 }
 
 /// Sends a request to a member's HTTP gateway. Returns `None` if there is an error or no response.
@@ -103,7 +103,7 @@ fn post(member: usize, path: &str, request: &Value) -> Option<Value> {
 
 /// Returns the median latency of writes at a member in milliseconds. Writes are sent at regular intervals, even while
 /// earlier writes are in flight.
-fn median_write_ms(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
+fn median(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
     let interval = Duration::from_millis(case.interval_ms);
     let count = (series.as_millis() / interval.as_millis()).max(1);
     let first_sent = Instant::now();
@@ -147,8 +147,8 @@ impl Cluster {
         };
         let dir = base.join(format!("quorate-slow-disk-{}", std::process::id()));
         let peer = |member: usize| format!("http://{}:2380", address(member));
-        let all = (1..=3).map(|member| format!("m{member}={}", peer(member)));
-        let all = all.collect::<Vec<_>>().join(",");
+        let peers = (1..=3).map(|member| format!("m{member}={}", peer(member)));
+        let peers = peers.collect::<Vec<_>>().join(",");
         let start_member = |member: usize| {
             let client = format!("http://{}:2379", address(member));
             let (name, peer) = (format!("m{member}"), peer(member));
@@ -160,9 +160,9 @@ impl Cluster {
                 ["--advertise-client-urls", &client],
                 ["--listen-peer-urls", &peer],
                 ["--initial-advertise-peer-urls", &peer],
-                ["--initial-cluster", &all],
+                ["--initial-cluster", &peers],
             ];
-            start("etcd", arguments.as_flattened())
+            spawn("etcd", arguments.as_flattened())
         };
         let members = (1..=3).map(start_member).collect();
         Self {
@@ -193,9 +193,9 @@ impl Cluster {
         let inject = format!("inject=fdatasync:delay_exit={delay}");
         for (number, member) in (1..).zip(&self.members) {
             if case.all_members || number == leader {
-                let process = member.id().to_string();
-                let arguments = ["-f", "-e", "trace=fdatasync", "-e", &inject, "-p", &process];
-                self.tracers.push(start("strace", &arguments));
+                let pid = member.id().to_string();
+                let arguments = ["-f", "-e", "trace=fdatasync", "-e", &inject, "-p", &pid];
+                self.tracers.push(spawn("strace", &arguments));
             }
         }
         thread::sleep(Duration::from_secs(1));

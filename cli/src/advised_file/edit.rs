@@ -35,14 +35,21 @@ pub(super) fn apply_to_text(
         PatchOperation::Remove { path } => (path, None),
     };
     let steps: Vec<&str> = path.split('/').skip(1).collect();
-    let (bytes, mut new) = match value {
+    let (range, mut replacement) = match value {
         Some(value) => set(text, &root, &steps, value)?,
         None => remove(text, &root, &steps)?,
     };
     if text.contains("\r\n") {
-        new = new.replace('\n', "\r\n");
+        replacement = replacement.replace('\n', "\r\n");
     }
-    Some([text.get(..bytes.start)?, &new, text.get(bytes.end..)?].concat())
+    Some(
+        [
+            text.get(..range.start)?,
+            &replacement,
+            text.get(range.end..)?,
+        ]
+        .concat(),
+    )
 }
 
 fn child<'a>(node: &'a YamlNode, step: &str) -> Option<&'a YamlNode> {
@@ -158,13 +165,13 @@ fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
         let entries = own_fields(parent);
         let at = entries.iter().position(|it| it.key == *last)?;
         let (previous, field) = (&entries[at.checked_sub(1)?], &entries[at]);
-        let bytes = if is_flow_style(text, parent) {
+        let range = if is_flow_style(text, parent) {
             previous.value.span.end..field.value.span.end
         } else {
             text[..field.key_span.start].trim_end().len()
                 ..line_end(text, value_end(text, &field.value))
         };
-        return Some((bytes, String::new()));
+        return Some((range, String::new()));
     }
     let YamlValue::Sequence(items) = &parent.value else {
         return None;
@@ -174,7 +181,7 @@ fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
         .ok()
         .filter(|at| *at < items.len() && items.len() > 1)?;
     let item = &items[at];
-    let bytes = match (is_flow_style(text, parent), items.get(at + 1)) {
+    let range = match (is_flow_style(text, parent), items.get(at + 1)) {
         (true, Some(next)) => item.span.start..next.span.start,
         (true, None) => items[at - 1].span.end..item.span.end,
         (false, _) => {
@@ -183,7 +190,7 @@ fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
             line_start(text, dash)..text.len() - rest.split_once('\n').map_or(0, |(_, it)| it.len())
         }
     };
-    Some((bytes, String::new()))
+    Some((range, String::new()))
 }
 
 /// Whether a list or a mapping is written in flow style (in brackets or braces).

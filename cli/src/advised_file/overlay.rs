@@ -1,4 +1,4 @@
-//! Applies one JSON Patch operation to a manifest that extends other files.
+//! Applies one JSON Patch operation to an overlay: a manifest that extends other files.
 //!
 //! Only the manifest's own text changes, because other clusters extend the same base files.
 
@@ -39,17 +39,17 @@ pub(crate) fn apply_to_overlay(
     texts.find_map(|it| apply_to_text(text, None, &it).filter(|new| merged_of(new) == expected))
 }
 
-/// Returns the operations on the manifest's own document that may have this effect, the smallest first.
+/// Returns operations on the overlay `own` that may set or remove the value at `steps` in `merged`, smallest first.
 fn candidates(
     mut own: &Value,
     mut merged: &Value,
     mut steps: &[&str],
     value: Option<&Value>,
 ) -> Vec<PatchOperation> {
-    let (mut path, mut all) = (String::new(), Vec::new());
+    let (mut path, mut operations) = (String::new(), Vec::new());
     while let [step, rest @ ..] = steps {
-        let below = child(merged, step);
-        let own_step = match (own, below["name"].as_str()) {
+        let merged_child = child(merged, step);
+        let own_step = match (own, merged_child["name"].as_str()) {
             (Value::Array(items), Some(name)) => {
                 let at = items.iter().position(|item| item["name"] == name);
                 at.map_or("-".to_owned(), |at| at.to_string())
@@ -61,20 +61,20 @@ fn candidates(
             Value::Array(mut items) if has_named_items(merged) || *step == "-" => items.pop(),
             other => Some(child(&other, step).clone()),
         });
-        all.extend(written.flatten().map(|value| PatchOperation::Add {
+        operations.extend(written.flatten().map(|value| PatchOperation::Add {
             path: path.clone(),
             value,
         }));
-        (own, merged, steps) = (child(own, &own_step), below, rest);
+        (own, merged, steps) = (child(own, &own_step), merged_child, rest);
         if own.is_null() {
             break;
         }
     }
     if value.is_none() && !own.is_null() {
-        all.push(PatchOperation::Remove { path });
+        operations.push(PatchOperation::Remove { path });
     }
-    all.reverse();
-    all
+    operations.reverse();
+    operations
 }
 
 /// Returns the overlay for `merged` that sets or removes the value at the path `steps`.
@@ -86,18 +86,18 @@ fn overlay(merged: &Value, steps: &[&str], value: Option<&Value>) -> Option<Valu
         }
         return Some(value);
     };
-    let below = child(merged, step);
+    let merged_child = child(merged, step);
     if !merged.is_array() && *step != "-" {
-        return Some(json!({*step: overlay(below, rest, value)?}));
+        return Some(json!({*step: overlay(merged_child, rest, value)?}));
     }
     if !has_named_items(merged) {
         return patched_value(merged, steps, value);
     }
     let mut item = json!({});
     if *step != "-" {
-        item["name"] = below["name"].clone();
+        item["name"] = merged_child["name"].clone();
     }
-    match overlay(below, rest, value)? {
+    match overlay(merged_child, rest, value)? {
         Value::Object(fields) => item.as_object_mut()?.extend(fields),
         _ => item["$patch"] = json!("delete"),
     }

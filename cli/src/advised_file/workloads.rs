@@ -45,14 +45,14 @@ fn constraint(it: &SpreadConstraint) -> Value {
     })
 }
 
-/// Normalizes a manifest, ignoring whether advice is in its objects or in the manifest, and their line numbers.
+/// Normalizes a manifest for comparison: ignores line numbers, and whether advice is in the manifest or its objects.
 pub(super) fn normalized(mut manifest: Manifest) -> Manifest {
     for at in 0..manifest.spec.workloads.len() {
         let pod = pod_template(&manifest, &manifest.spec.workloads[at]);
         let workload = &mut manifest.spec.workloads[at];
         if let Some(object) = workload.object.as_mut().map(Arc::make_mut) {
             (object.pod, object.line) = (Arc::new(pod), 0);
-            // A budget given as a percentage changes with the replicas.
+            // A PodDisruptionBudget given as a percentage changes with the replicas.
             (object.spread, object.budget) = (None, 0);
             workload.spread = None;
         }

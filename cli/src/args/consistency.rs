@@ -57,9 +57,10 @@ fn conflicts(program: &Command) -> Vec<String> {
             let short = arg.get_short().map(String::from);
             for name in std::iter::once(long.to_owned()).chain(short) {
                 let entry = first_uses.entry(name);
-                let (first_path, first) = entry.or_insert_with(|| (path.clone(), usage.clone()));
-                if *first != usage {
-                    found.push(format!("{first_path} {first}, but {path} {usage}"));
+                let (first_path, first_usage) =
+                    entry.or_insert_with(|| (path.clone(), usage.clone()));
+                if *first_usage != usage {
+                    found.push(format!("{first_path} {first_usage}, but {path} {usage}"));
                 }
             }
         }
@@ -113,12 +114,12 @@ fn help_shows_one_name_for_each_flag() {
 
 #[test]
 fn other_names_of_a_flag_give_the_same_values() {
-    for (line, name, other) in ALIASES {
+    for (line, name, alias) in ALIASES {
         let parsed = |flag: &str| {
             let line = format!("quorate {}", line.replace("FLAG", flag));
             let parsed = CommandLine::try_parse_from(line.split(' '));
             format!("{:?}", parsed.expect(&line))
         };
-        assert_eq!(parsed(name), parsed(other));
+        assert_eq!(parsed(name), parsed(alias));
     }
 }

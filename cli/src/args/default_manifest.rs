@@ -1,7 +1,7 @@
 //! The manifest that a command reads if the command line names none.
 //!
-//! It is added only to a command line that is invalid without it, so it never changes the meaning of a valid one, such
-//! as `quorate destroy` or `quorate chaos --kubeconfig FILE`.
+//! The default manifest is added only to a command line that is invalid without it. It never changes the meaning of a
+//! valid one, such as `quorate destroy` or `quorate chaos --kubeconfig FILE`.
 
 use super::CommandLine;
 use clap::{ArgMatches, Command, CommandFactory as _};
@@ -24,12 +24,12 @@ pub(super) fn applies_to(command: &Command) -> bool {
 /// Parses an incomplete command line with the default manifest. Returns `None` if something else is missing.
 pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<ArgMatches> {
     let program = CommandLine::command();
-    let (mut command, mut end) = (&program, 0);
+    let (mut command, mut insert_at) = (&program, 0);
     for (at, pair) in words.windows(2).enumerate() {
         if let Some(inner) = command.find_subcommand(&pair[1])
             && pair[0] != "--log"
         {
-            (command, end) = (inner, at + 2);
+            (command, insert_at) = (inner, at + 2);
         }
     }
     // The files of `chaos --merge` are reports.
@@ -44,7 +44,7 @@ pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<ArgMatches> {
         return None;
     }
     let mut words = words.to_vec();
-    words.insert(end, DEFAULT_MANIFEST.into());
+    words.insert(insert_at, DEFAULT_MANIFEST.into());
     program.try_get_matches_from(words).ok()
 }
 

@@ -77,7 +77,7 @@ impl ExistingArgs {
             || !self.namespaces.is_empty()
     }
 
-    /// Returns the first flag on the command line that sets an objective.
+    /// Returns the first of the objective flags that is set.
     pub(crate) fn objective_flag(&self) -> Option<&'static str> {
         first_given(&[
             ("--survive", !self.survive.is_empty()),
@@ -88,8 +88,8 @@ impl ExistingArgs {
         ])
     }
 
-    /// Returns the first other flag on the command line that does not apply to a manifest.
-    pub(crate) fn dump_option(&self) -> Option<&'static str> {
+    /// Returns the first flag that is set, apart from objectives, that applies only to an existing cluster.
+    pub(crate) fn dump_flag(&self) -> Option<&'static str> {
         first_given(&[
             ("--ignore", !self.ignore.is_empty()),
             ("--lost-nodes", self.lost_nodes.is_some()),

@@ -6,7 +6,7 @@ use clap::{Command, CommandFactory as _};
 use quorate_pages::terminal::wrapped;
 use std::fmt::Write as _;
 
-/// All commands of a complete build, under their headings.
+/// Each heading with its space-separated commands, for a build with all features.
 pub(crate) const COMMANDS: [(&str, &str); 7] = [
     (
         "Get started",
@@ -33,7 +33,7 @@ const EXISTING_FLAGS: &str = "live kubeconfig context namespace overlay overlay-
 const OBJECTIVE_FLAGS: &str =
     "survive rto min-available strict-budgets lost-nodes requirements ignore";
 
-/// A command, a heading, and its flags. Other flags are listed under "Options".
+/// A command, a heading, and the space-separated flags under that heading. Other flags are listed under "Options".
 const FLAGS: [(&str, &str, &str); 20] = [
     (
         "init",
@@ -103,7 +103,7 @@ const WITHOUT_AGENTS: [&str; 10] = [
 const NAME_COLUMNS: usize = 13;
 const ABOUT_COLUMNS: usize = 85;
 
-/// Whether a complete build has this command.
+/// Whether a build with all features has this command.
 pub(crate) fn is_command(name: &str) -> bool {
     COMMANDS.iter().any(|(_, names)| contains_word(names, name))
 }
@@ -134,7 +134,7 @@ pub(crate) fn documented() -> Command {
         let commands = names
             .split(' ')
             .filter_map(|name| program.find_subcommand(name));
-        let rows: String = commands.map(row).collect();
+        let rows: String = commands.map(command_row).collect();
         if !rows.is_empty() {
             let _ = write!(page, "\n{style}{heading}:{style:#}\n{rows}");
         }
@@ -147,7 +147,7 @@ pub(crate) fn documented() -> Command {
     program.help_template(page)
 }
 
-pub(super) fn row(command: &Command) -> String {
+pub(super) fn command_row(command: &Command) -> String {
     let mut about = command
         .get_about()
         .map(ToString::to_string)
@@ -161,7 +161,7 @@ pub(super) fn row(command: &Command) -> String {
 
 fn lay_out(command: Command, path: &str) -> Command {
     let has_default = default_manifest::applies_to(&command);
-    let needs_more = command
+    let has_later_required = command
         .get_positionals()
         .skip(1)
         .any(|arg| arg.is_required_set());
@@ -184,7 +184,7 @@ fn lay_out(command: Command, path: &str) -> Command {
             None => arg,
         }
     });
-    command.allow_missing_positional(has_default && needs_more)
+    command.allow_missing_positional(has_default && has_later_required)
 }
 
 #[cfg(all(test, feature = "live", feature = "reports"))]

@@ -132,7 +132,7 @@ pub(crate) struct InitArgs {
 
 impl InitArgs {
     /// Whether the workloads of an existing cluster determine the worker pools.
-    pub(crate) fn is_sized(&self) -> bool {
+    pub(crate) fn sizes_from_cluster(&self) -> bool {
         !self.from.is_empty() || self.kubeconfig.is_some() || self.context.is_some()
     }
 }

@@ -4,7 +4,7 @@ use clap::Args;
 use quorate_chaos::results::CampaignShard;
 use std::path::PathBuf;
 
-// Clap ignores `requires` if the required option conflicts with a given one, so dependents repeat those conflicts.
+// Clap ignores `requires` if the required flag conflicts with a given one, so dependent flags repeat its conflicts.
 
 /// Options that a search does not accept.
 const NOT_IN_SEARCHES: [&str; 5] = ["failures", "write", "seeds", "seed", "world"];

@@ -1,6 +1,6 @@
 //! The output of `-h`: the common flags of a command, on one screen. `--help` lists all of them.
 
-use super::help::{COMMANDS, contains_word, documented, map_commands, row};
+use super::help::{COMMANDS, command_row, contains_word, documented, map_commands};
 use clap::Command;
 use std::ffi::OsString;
 use std::fmt::Write as _;
@@ -60,7 +60,7 @@ fn program_page(program: &Command) -> String {
     let rows: String = COMMON_COMMANDS
         .split(' ')
         .filter_map(find)
-        .map(row)
+        .map(command_row)
         .collect();
     let _ = write!(page, "\n{style}Common commands:{style:#}\n{rows}");
     let _ = write!(page, "\n{style}All commands:{style:#}\n");

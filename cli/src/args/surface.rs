@@ -6,8 +6,8 @@ use clap::{Arg, ArgAction, Command};
 pub(super) fn commands(program: &Command) -> Vec<(String, &Command)> {
     let mut all = vec![(String::new(), program)];
     for inner in program.get_subcommands() {
-        for (below, command) in commands(inner) {
-            let path = format!("{} {below}", inner.get_name());
+        for (subpath, command) in commands(inner) {
+            let path = format!("{} {subpath}", inner.get_name());
             all.push((path.trim_end().to_owned(), command));
         }
     }
@@ -22,7 +22,7 @@ fn surface(program: &Command) -> Vec<String> {
         lines.push(path.clone());
         for arg in command.get_arguments() {
             for name in names(arg) {
-                lines.push(format!("{path} {name}{}", value(arg)));
+                lines.push(format!("{path} {name}{}", value_description(arg)));
             }
         }
     }
@@ -34,22 +34,22 @@ fn names(arg: &Arg) -> Vec<String> {
     let long = arg.get_long_and_visible_aliases().unwrap_or_default();
     let hidden = arg.get_all_aliases().unwrap_or_default();
     let short = arg.get_short().map(|short| format!("-{short}"));
-    let mut all: Vec<String> = long
+    let mut names: Vec<String> = long
         .iter()
         .chain(&hidden)
         .map(|name| format!("--{name}"))
         .collect();
-    all.sort();
-    all.dedup();
-    all.extend(short);
-    if all.is_empty() {
-        all.push(format!("<{}>", arg.get_id()));
+    names.sort();
+    names.dedup();
+    names.extend(short);
+    if names.is_empty() {
+        names.push(format!("<{}>", arg.get_id()));
     }
-    all
+    names
 }
 
 /// The possible values of an argument, whether it is repeatable or required, and its default.
-fn value(arg: &Arg) -> String {
+fn value_description(arg: &Arg) -> String {
     let mut text = String::new();
     if matches!(arg.get_action(), ArgAction::Set | ArgAction::Append) {
         let values: Vec<String> = arg

@@ -15,7 +15,7 @@ pub(crate) fn processors() -> usize {
 }
 
 /// Creates a progress bar, which is visible only in a terminal.
-pub(crate) fn bar(args: &ChaosArgs, total: usize) -> ProgressBar {
+pub(crate) fn progress_bar(args: &ChaosArgs, total: usize) -> ProgressBar {
     if args.no_progress || !terminal::is_interactive() {
         return ProgressBar::hidden();
     }

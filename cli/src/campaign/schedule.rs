@@ -1,9 +1,9 @@
 //! Assigns runs to threads.
 //!
 //! A simulated run spends most of its time before its first phase. Runs with the same startup therefore form a batch:
-//! the first starts a world, and each runs in a clone of it. A thread takes a new batch while there are any, and then
-//! helps with the other batches. A world is dropped after the last run that needs it, so there are never more worlds
-//! than threads.
+//! the first run starts a world, and each run uses a clone of that world. A thread takes a new batch while there are
+//! any, and then helps with the other batches. A world is dropped after the last run that needs it, so there are never
+//! more worlds than threads.
 
 use super::ScenarioSeeds;
 use crate::scenario_world::ScenarioRunner;
@@ -55,15 +55,15 @@ impl RunSchedule {
     pub(super) fn new(scenarios: &[ScenarioSeeds<'_>]) -> Self {
         let mut groups: Vec<(&dyn ScenarioRunner, RunsBySeed)> = Vec::new();
         for (scenario, entry) in scenarios.iter().enumerate() {
-            let known = groups
+            let group = groups
                 .iter()
                 .position(|&(one, _)| have_same_startup(one, entry.runner));
-            let known = known.unwrap_or_else(|| {
+            let group = group.unwrap_or_else(|| {
                 groups.push((entry.runner, RunsBySeed::new()));
                 groups.len() - 1
             });
             for (at, seed) in entry.seeds.iter().enumerate() {
-                let batch = groups[known].1.entry(*seed).or_default();
+                let batch = groups[group].1.entry(*seed).or_default();
                 batch.push_back((scenario, at));
             }
         }
@@ -82,8 +82,9 @@ impl RunSchedule {
         last: Option<Arc<BatchStart>>,
     ) -> Option<(Arc<BatchStart>, RunIndex)> {
         let mut started = self.started.iter();
-        let same = last.and_then(|last| started.position(|(start, _)| Arc::ptr_eq(start, &last)));
-        let batch = same
+        let same_batch =
+            last.and_then(|last| started.position(|(start, _)| Arc::ptr_eq(start, &last)));
+        let batch = same_batch
             .or_else(|| self.start_batch())
             .or_else(|| self.longest_batch())?;
         let (start, remaining) = &mut self.started[batch];

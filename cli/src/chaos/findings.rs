@@ -1,4 +1,4 @@
-//! The findings of a failed run, with names that are stable from one commit to the next.
+//! The findings of a failed run, named stably across commits so that a baseline (a file of accepted findings) matches.
 
 use quorate_chaos::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome, Verdict};
 use quorate_chaos::results::ScenarioRuns;
@@ -14,8 +14,8 @@ pub(super) fn workload_subject(name: &str) -> String {
     format!("workload {name}")
 }
 
-/// Returns a finding for each workload that is down, budget that blocks a drain, and missed expectation. Empty if the
-/// run passed, or if no baseline may accept it. `prefix` distinguishes the manifests of a campaign.
+/// Returns a finding for each workload that is down, PodDisruptionBudget that blocks a drain, and missed expectation.
+/// Empty if the run passed, or if no baseline may accept it. `prefix` distinguishes the manifests of a campaign.
 pub(super) fn run_findings(
     suite: &ScenarioRuns,
     run: &RunOutcome,
@@ -34,12 +34,12 @@ pub(super) fn run_findings(
         if is_any_zone { "zone" } else { &suite.scenario }
     );
     let workloads = diagnosis.affected.iter().map(|it| {
-        let impact = if it.recovers {
+        let recovery = if it.recovers {
             seconds(it.down_ms)
         } else {
             Recovery::Never
         };
-        (workload_subject(&it.name), impact)
+        (workload_subject(&it.name), recovery)
     });
     let budgets = diagnosis.blocking_budgets.iter();
     let budgets = budgets.map(|name| (format!("PodDisruptionBudget {name}"), Recovery::Never));
@@ -49,15 +49,16 @@ pub(super) fn run_findings(
         .filter(|it| !it.verdict.is_acceptable());
     let timed_out = missed.clone().filter(|it| it.kind == OutcomeKind::TimedOut);
     let timeout_ms = timed_out.filter_map(|it| it.value).min();
-    let all = workloads
+    let findings = workloads
         .chain(budgets)
         .chain(missed.map(|it| expectation_finding(it, timeout_ms)));
-    all.map(|(subject, impact)| GateFinding {
-        subject,
-        failure: failure.clone(),
-        recovery: impact,
-    })
-    .collect()
+    findings
+        .map(|(subject, recovery)| GateFinding {
+            subject,
+            failure: failure.clone(),
+            recovery,
+        })
+        .collect()
 }
 
 /// `timeout_ms` is the length of a phase that timed out. An outage that lasts the whole phase has no known end.

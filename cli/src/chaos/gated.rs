@@ -1,4 +1,4 @@
-//! Applies the baseline and `--fail-on-unknown` to a campaign.
+//! Applies the gate to a campaign: the baseline (a file of accepted findings) and `--fail-on-unknown`.
 
 use super::findings::{run_findings, workload_subject};
 use crate::args::ChaosArgs;
@@ -10,7 +10,7 @@ use quorate_impact::{Comparison, GateFinding, NOT_UNDERSTOOD, Recovery};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
-/// A campaign with the decisions of its gate.
+/// A campaign with its gate's decisions, and the comparison of its findings with the baseline.
 pub(crate) struct GatedCampaign {
     pub(crate) campaign: ChaosCampaign,
     pub(crate) gate: CampaignGate,
@@ -106,7 +106,7 @@ fn findings_by_run(campaign: &ChaosCampaign) -> Vec<Vec<GateFinding>> {
     all
 }
 
-/// Marks a run as skipped if all its findings are accepted. If only some are, sets its cause to the others.
+/// Marks a run as skipped if the baseline accepts all its findings. If only some, the others become the run's cause.
 fn accept(run: &mut RunOutcome, findings: &[GateFinding], comparison: &Comparison) {
     let reasons: BTreeSet<&str> = findings
         .iter()
@@ -115,9 +115,9 @@ fn accept(run: &mut RunOutcome, findings: &[GateFinding], comparison: &Compariso
     if reasons.is_empty() {
         return;
     }
-    let new = findings.iter().filter(|it| comparison.reason(it).is_none());
-    let new: Vec<&str> = new.map(|it| it.subject.as_str()).collect();
-    if new.is_empty() {
+    let unaccepted = findings.iter().filter(|it| comparison.reason(it).is_none());
+    let unaccepted: Vec<&str> = unaccepted.map(|it| it.subject.as_str()).collect();
+    if unaccepted.is_empty() {
         let reasons = Vec::from_iter(reasons).join("; ");
         for missed in run
             .expectations
@@ -131,9 +131,9 @@ fn accept(run: &mut RunOutcome, findings: &[GateFinding], comparison: &Compariso
     } else {
         run.diagnosis
             .affected
-            .retain(|it| new.contains(&workload_subject(&it.name).as_str()));
+            .retain(|it| unaccepted.contains(&workload_subject(&it.name).as_str()));
         run.diagnosis.cause = Some(RunCause {
-            text: format!("new or worse than the baseline: {}", new.join(", ")),
+            text: format!("new or worse than the baseline: {}", unaccepted.join(", ")),
             path: None,
         });
     }

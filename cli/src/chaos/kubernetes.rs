@@ -46,7 +46,7 @@ pub(super) fn print_job(args: &ChaosArgs, image: &str) -> Exit {
         Ok(files) => files,
         Err(checked) => return refuse(&checked),
     };
-    match job(args, image, &files) {
+    match render_job(args, image, &files) {
         Ok(text) => {
             terminal::print(&text);
             Exit::Fine
@@ -69,37 +69,41 @@ fn read_files(args: &ChaosArgs) -> Result<Vec<(String, Vec<u8>)>, Vec<CheckedInp
         }
     }
     let mut files = Vec::new();
-    for one in checked {
-        let manifest = one.load(args.cluster.as_deref()).manifest;
+    for input_file in checked {
+        let manifest = input_file.load(args.cluster.as_deref()).manifest;
         if manifest.as_ref().is_some_and(|it| it.refers_to_secrets())
-            && quorate_manifest::manifest::has_secret(&String::from_utf8_lossy(&one.bytes))
+            && quorate_manifest::manifest::has_secret(&String::from_utf8_lossy(&input_file.bytes))
         {
             let message = "the Job would contain the Secrets of this file, and does not need them";
             let finding = Finding::error("ignored-secret", &Place::root(), message);
             let fix = "move them to another file in the same directory";
-            return Err(vec![one.with_error(finding.fix(fix))]);
+            return Err(vec![input_file.with_error(finding.fix(fix))]);
         }
         if manifest.is_some_and(|it| it.spec.addons.iter().any(|addon| addon.chart.is_some())) {
             let message = "the Job cannot render the charts of `spec.addons`";
             let finding = Finding::error("objects-unreadable", &Place::root(), message);
             let fix = "in a copy of the manifest, replace each `chart` by `files` with the output of `helm template`";
-            return Err(vec![one.with_error(finding.fix(fix))]);
+            return Err(vec![input_file.with_error(finding.fix(fix))]);
         }
-        files.push((one.name, one.bytes));
-        files.extend(one.bases.into_iter().map(|it| (it.path, it.bytes)));
-        for file in one.included {
+        files.push((input_file.name, input_file.bytes));
+        files.extend(input_file.bases.into_iter().map(|it| (it.path, it.bytes)));
+        for file in input_file.included {
             let text = without_secret_data(&String::from_utf8_lossy(&file.bytes));
             files.push((file.path, text.into_bytes()));
         }
     }
     if let Some(directory) = &args.data {
-        let rows = input::bytes(&rtt_file(directory));
-        files.push(rows.map_err(|found| vec![found])?);
+        let rtt_table = input::bytes(&rtt_file(directory));
+        files.push(rtt_table.map_err(|found| vec![found])?);
     }
     Ok(files)
 }
 
-fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<String, JobError> {
+fn render_job(
+    args: &ChaosArgs,
+    image: &str,
+    files: &[(String, Vec<u8>)],
+) -> Result<String, JobError> {
     if args.files.iter().any(|file| file.as_os_str() == "-") {
         return Err(JobError::StandardInput);
     }
@@ -126,7 +130,7 @@ fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<Str
         "name": NAME,
         "image": image,
         "command": ["quorate"],
-        "args": arguments(args),
+        "args": pod_arguments(args),
         "workingDir": MOUNT_PATH,
         "resources": {"requests": {"cpu": "1"}},
         "volumeMounts": [{"name": "files", "mountPath": MOUNT_PATH}],
@@ -158,12 +162,12 @@ fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<Str
         .map(document_text);
     Ok(format!(
         "{}{}",
-        usage(),
+        usage_comment(),
         texts.collect::<Vec<_>>().join("---\n")
     ))
 }
 
-fn usage() -> String {
+fn usage_comment() -> String {
     format!(
         "# When the Job has finished, collect and merge the reports:\n#   for pod in $(kubectl \
          get pods -l job-name={NAME} -o name); do\n#     kubectl logs \"$pod\" \
@@ -187,8 +191,7 @@ fn normalize_relative(path: &Path) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join("/"))
 }
 
-/// The command line of a pod.
-fn arguments(args: &ChaosArgs) -> Vec<String> {
+fn pod_arguments(args: &ChaosArgs) -> Vec<String> {
     let path = |path: &Path| path.to_string_lossy().into_owned();
     let mut line = vec!["chaos".to_owned()];
     line.extend(args.files.iter().map(|file| path(file)));
@@ -227,7 +230,7 @@ mod tests {
             file("ci/a.yaml", "kind: Scenario\nmanifest: ../shop.yaml\n"),
             file("ci/../shop.yaml", "kind: Cluster\n"),
         ];
-        let text = job(&args, "quorate:1", &files).unwrap();
+        let text = render_job(&args, "quorate:1", &files).unwrap();
         let parsed = yaml::parse(text.as_bytes());
         assert!(parsed.diagnostics.is_empty(), "{text}");
         let documents = parsed.documents.iter();
@@ -266,7 +269,7 @@ mod tests {
     fn files_outside_the_current_directory_are_refused() {
         let args = args("quorate chaos a.yaml --job-image quorate:1");
         for elsewhere in ["../shop.yaml", "/etc/shop.yaml", "a/../../shop.yaml"] {
-            let refused = job(&args, "quorate:1", &[(elsewhere.to_owned(), Vec::new())]);
+            let refused = render_job(&args, "quorate:1", &[(elsewhere.to_owned(), Vec::new())]);
             assert!(matches!(refused, Err(JobError::OutsideDir(_))));
         }
         assert_eq!(

@@ -47,7 +47,7 @@ pub(super) fn files(
         if files.iter().any(|known| known.name == suite.file) {
             continue;
         }
-        let data = measured_data(suite.data.as_deref().map(Path::new))?;
+        let data = measured_data(suite.data_dir.as_deref().map(Path::new))?;
         let (manifest, checked) = match input::chaos(Path::new(&suite.file), cluster, &data)? {
             ChaosInput::Manifest(input) => (fingerprint(&input.manifest), input.checked),
             ChaosInput::Scenario(mut input) => {
@@ -55,7 +55,7 @@ pub(super) fn files(
                 (fingerprint(manifest), input.checked.remove(0))
             }
         };
-        if manifest != suite.manifest {
+        if manifest != suite.fingerprint {
             let message = "the shards were run with another manifest";
             let finding = Finding::error("changed-manifest", &Place::root(), message);
             let fix =

@@ -14,7 +14,7 @@ use std::fs::File;
 use std::io::Write as _;
 use std::path::PathBuf;
 
-const KIND: &str = "Chaos campaign";
+const PAGE_KIND: &str = "Chaos campaign";
 
 /// Formats a campaign as a report.
 type ReportWriter<'a> = Box<dyn Fn(&GatedCampaign) -> String + 'a>;
@@ -116,7 +116,7 @@ fn hint(args: &ChaosArgs, campaign: &ChaosCampaign) -> &'static str {
 }
 
 fn gated_page(gated: &GatedCampaign) -> Page {
-    let mut page = page(&gated.campaign, KIND);
+    let mut page = page(&gated.campaign, PAGE_KIND);
     page.title = gated.gate.headline(&gated.campaign);
     if gated.comparison.is_used() {
         let (lead, blocks) = (
@@ -134,7 +134,9 @@ fn gated_page(gated: &GatedCampaign) -> Page {
 fn html(args: &ChaosArgs, source: &CampaignSource, gated: &GatedCampaign) -> String {
     let (page, campaign) = (gated_page(gated), &gated.campaign);
     match source {
-        CampaignSource::Scenarios(all) => crate::opening::chaos_html(page, args, all, campaign),
+        CampaignSource::Scenarios(scenarios) => {
+            crate::opening::chaos_html(page, args, scenarios, campaign)
+        }
         CampaignSource::Search(..) | CampaignSource::Shards(_) => quorate_pages::html(&page),
     }
 }

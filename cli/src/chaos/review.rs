@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 /// The number of errors that a summary shows outside its collapsed details.
 const SHOWN_ERRORS: usize = 5;
 
-/// The inputs of the review, which are read before the first run.
+/// The inputs of the Markdown and SARIF output, which are read before the first run.
 pub(crate) struct Review<'a> {
     args: &'a ChaosArgs,
     files: &'a [CheckedInput],
@@ -76,13 +76,13 @@ impl<'a> Review<'a> {
 /// Reports invalid input files, both on the terminal and in the requested Markdown and SARIF files.
 pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
     let exit = prepare::refuse(checked);
-    let summary = || refusal(checked);
+    let summary = || errors_markdown(checked);
     let findings = || sarif::sarif(&findings::errors(checked));
     let written = write_reports(&[(&args.md, &summary), (&args.sarif, &findings)]);
     written.err().unwrap_or(exit)
 }
 
-fn refusal(checked: &[CheckedInput]) -> String {
+fn errors_markdown(checked: &[CheckedInput]) -> String {
     let text = diagnostics::render(checked, false);
     let errors = findings::errors(checked).into_iter().take(SHOWN_ERRORS);
     let errors = errors.map(|it| {

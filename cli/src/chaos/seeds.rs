@@ -6,11 +6,15 @@ use crate::scenario_world::RunnableScenario;
 
 /// Returns the seeds of each scenario. Each of N shards gets every Nth seed. All failures of a manifest get the same
 /// seeds, because their runs share worlds; other files start at another offset, so that no shard is idle. If a
-/// failure's next seeds depend on its earlier runs, one shard gets all of them.
+/// failure's next seeds depend on its earlier runs, one shard runs all of that failure's seeds.
 pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<SeedPlan> {
-    let is_in_shard = |position: usize| args.shards.shard.is_none_or(|it| it.has(position as u64));
+    let is_in_shard = |position: usize| {
+        args.shards
+            .shard
+            .is_none_or(|it| it.contains(position as u64))
+    };
     let mut files: Vec<&str> = Vec::new();
-    let mut all = Vec::new();
+    let mut plans = Vec::new();
     for (at, scenario) in scenarios.iter().enumerate() {
         let known = files.iter().position(|file| *file == scenario.file);
         let file = known.unwrap_or_else(|| {
@@ -18,7 +22,7 @@ pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<See
             files.len() - 1
         });
         let is_adaptive = scenario.demand.is_some() && args.seed.or(args.seeds).is_none();
-        all.push(if !is_adaptive {
+        plans.push(if !is_adaptive {
             let seeds = requested_seeds(args, scenario).into_iter().zip(file..);
             SeedPlan::Exactly(
                 seeds
@@ -32,7 +36,7 @@ pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<See
             SeedPlan::Exactly(Vec::new())
         });
     }
-    all
+    plans
 }
 
 fn requested_seeds(args: &ChaosArgs, scenario: &RunnableScenario) -> Vec<u64> {

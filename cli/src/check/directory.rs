@@ -74,7 +74,7 @@ fn has_own_api_version(bytes: &[u8]) -> bool {
         .any(is_ours)
 }
 
-/// A DNS file has no `apiVersion`, and the values of a Helm chart can have a field `zones`, too.
+/// Whether this is a DNS file. It has no `apiVersion`, and `zones` alone is not enough: Helm values can have that too.
 #[cfg(feature = "live")]
 fn has_dns_zones(bytes: &[u8]) -> bool {
     let text = String::from_utf8_lossy(bytes);

@@ -7,7 +7,7 @@ use quorate_manifest::text::count_text;
 use quorate_pages::terminal::fits_screen;
 
 /// Renders the verdict, followed by as much detail as fits.
-pub(super) fn text(
+pub(super) fn render(
     verdict: &str,
     files: &[CheckedInput],
     hints: &[String],
@@ -22,12 +22,16 @@ pub(super) fn text(
     };
     let (errors, warnings) = (count(Severity::Error), count(Severity::Warning));
     let page = |layout, coloured| verdict.to_owned() + &body(&findings, hints, layout, coloured);
-    let shorter = (errors..=errors + warnings).rev();
-    let mut layouts = shorter
-        .flat_map(|blocks| [true, false].map(|has_notes| SummaryLayout { blocks, has_notes }));
+    let block_counts = (errors..=errors + warnings).rev();
+    let mut layouts = block_counts.flat_map(|detailed| {
+        [true, false].map(|has_notes| SummaryLayout {
+            detailed,
+            has_notes,
+        })
+    });
     let fitting = layouts.find(|layout| fits_screen(&page(*layout, false)));
     let shortest = SummaryLayout {
-        blocks: errors,
+        detailed: errors,
         has_notes: false,
     };
     page(fitting.unwrap_or(shortest), coloured)
@@ -36,7 +40,7 @@ pub(super) fn text(
 #[derive(Clone, Copy)]
 struct SummaryLayout {
     /// The number of findings that are shown with their reason and fix. The others take one line each.
-    blocks: usize,
+    detailed: usize,
     /// Whether notes and hints are listed, or only counted.
     has_notes: bool,
 }
@@ -47,7 +51,7 @@ fn body(
     layout: SummaryLayout,
     coloured: bool,
 ) -> String {
-    let (detailed, brief) = findings.split_at(layout.blocks);
+    let (detailed, brief) = findings.split_at(layout.detailed);
     let mut parts: Vec<String> = detailed.iter().map(|it| it.block(coloured)).collect();
     let (mut lines, mut notes) = (String::new(), 0);
     for one in brief {

@@ -22,8 +22,8 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
     };
     let user_tables = UserTables::read(&args.data)?;
     let data = user_tables.tables.data();
-    // Two providers may be accounts at one vendor, in the same region.
-    let (mut found, mut failed) = (DataTables::empty(), false);
+    // Collect the rows in tables, which drop duplicates: two providers may be accounts at one vendor, in one region.
+    let (mut fetched, mut failed) = (DataTables::empty(), false);
     for provider in &manifest.spec.providers {
         let query = price_query(&manifest, provider, &data);
         if query.machines.is_empty() {
@@ -32,17 +32,17 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
         let name = plain(&provider.name);
         match query_vendor(provider, &query) {
             Ok(Some(listed)) => {
-                for item in not_listed(&query, &listed) {
+                for item in unpriced_items(&query, &listed) {
                     terminal::eprint(&format!(
                         "warning: {name} lists no price for {}\n",
                         plain(&item)
                     ));
                 }
-                for (table, rows) in rows(provider.kind, &listed) {
+                for (table, rows) in table_rows(provider.kind, &listed) {
                     // Round-trip the rows through CSV, so that they are validated like all other rows.
                     let text = DataTables::csv(table, rows.iter());
                     let rows = DataTables::read(table, listed.source, &text);
-                    found.replace(table, rows?);
+                    fetched.replace(table, rows?);
                 }
             }
             Ok(None) => terminal::eprint(&format!(
@@ -54,7 +54,7 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
         }
     }
     let tables = [DataTable::Machines, DataTable::Prices];
-    let tables = tables.map(|table| (table, found.rows(table).cloned().collect::<Vec<_>>()));
+    let tables = tables.map(|table| (table, fetched.rows(table).cloned().collect::<Vec<_>>()));
     if failed && tables.iter().all(|(_, rows)| rows.is_empty()) {
         return Ok(Exit::Failed);
     }
@@ -95,7 +95,7 @@ fn price_query(manifest: &Manifest, provider: &Provider, data: &PlanningData) ->
     query
 }
 
-fn not_listed(query: &PriceQuery, listed: &ListedPrices) -> Vec<String> {
+fn unpriced_items(query: &PriceQuery, listed: &ListedPrices) -> Vec<String> {
     let machines = query.machines.iter();
     let machines = machines.filter(|item| !listed.machines.contains_key(*item));
     let machines = machines.map(|item| format!("{} in {}", item.machine_type, item.region));
@@ -109,10 +109,10 @@ fn not_listed(query: &PriceQuery, listed: &ListedPrices) -> Vec<String> {
     machines.chain(disks).collect()
 }
 
-fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>); 2] {
+fn table_rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>); 2] {
     let (provider, today) = (kind.to_string(), today());
     // Round, because sums and means have more digits than any price list.
-    let number = |price: f64| ((price * 1e6).round() / 1e6).to_string();
+    let price_text = |price: f64| ((price * 1e6).round() / 1e6).to_string();
     let row = |values: &[&str]| {
         let source = [today.0.as_str(), listed.source, "read"];
         let cells = [&[provider.as_str()][..], values, &source[..]].concat();
@@ -121,8 +121,8 @@ fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>)
     let currency = listed.currency.as_str();
     let machines = listed.machines.iter().map(|(item, rate)| {
         let (price, spot) = (
-            number(rate.price),
-            rate.spot.map(number).unwrap_or_default(),
+            price_text(rate.price),
+            rate.spot.map(price_text).unwrap_or_default(),
         );
         row(&[
             &item.region,
@@ -138,7 +138,7 @@ fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>)
         row(&[
             &item.region,
             &name,
-            &number(*price),
+            &price_text(*price),
             listed.disk_unit,
             currency,
             "",

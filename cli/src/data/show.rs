@@ -15,7 +15,7 @@ pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
     let mut lines = Vec::new();
     for table in DataTable::ALL {
         let rows: Vec<&DataRow> = tables.rows(table).collect();
-        let built_in = table.file();
+        let built_in_file = table.file();
         let evidence = table.column("evidence");
         let date_column = match table {
             DataTable::Incidents => table.column("start"),
@@ -31,7 +31,7 @@ pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
         lines.push([
             table.name().to_owned(),
             rows.len().to_string(),
-            count(&|row| row.file != built_in).to_string(),
+            count(&|row| row.file != built_in_file).to_string(),
             count(&|row| row.cells[evidence] == "general knowledge").to_string(),
             stale
                 .iter()
@@ -48,17 +48,17 @@ pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
         out,
         "\nold: prices and rates older than {STALE_DAYS} days; unchecked: without a source"
     );
-    let unknown = stale.iter().filter(|aged| aged.days.is_none()).count();
-    let days = stale.iter().filter_map(|aged| aged.days).max();
-    if let Some(days) = days {
+    let undated = stale.iter().filter(|aged| aged.days.is_none()).count();
+    let oldest = stale.iter().filter_map(|aged| aged.days).max();
+    if let Some(oldest) = oldest {
         let _ = writeln!(
             out,
-            "{}; the oldest is {days} days old",
-            count_text(stale.len() - unknown, "old row")
+            "{}; the oldest is {oldest} days old",
+            count_text(stale.len() - undated, "old row")
         );
     }
-    if unknown > 0 {
-        let _ = writeln!(out, "{} without a date", count_text(unknown, "row"));
+    if undated > 0 {
+        let _ = writeln!(out, "{} without a date", count_text(undated, "row"));
     }
     out
 }
@@ -83,7 +83,7 @@ pub(super) fn show(args: &DataShowArgs) -> Result<Exit, TablesError> {
     let text = if args.csv {
         DataTables::csv(table, rows.into_iter())
     } else if args.json {
-        let objects: Vec<Value> = rows.iter().map(|row| object(table, row)).collect();
+        let objects: Vec<Value> = rows.iter().map(|row| row_json(table, row)).collect();
         format!("{:#}\n", Value::Array(objects))
     } else {
         readable_table(table, &rows)
@@ -92,7 +92,7 @@ pub(super) fn show(args: &DataShowArgs) -> Result<Exit, TablesError> {
     Ok(Exit::Fine)
 }
 
-fn object(table: DataTable, row: &DataRow) -> Value {
+fn row_json(table: DataTable, row: &DataRow) -> Value {
     let cells = table.columns().iter().zip(&row.cells);
     let cells = cells.map(|(column, cell)| ((*column).to_owned(), json!(cell)));
     Value::Object(cells.collect::<Map<_, _>>())
@@ -100,8 +100,8 @@ fn object(table: DataTable, row: &DataRow) -> Value {
 
 /// Renders a table for the terminal, without the columns that are empty in every row.
 fn readable_table(table: DataTable, rows: &[&DataRow]) -> String {
-    let filled = |at: &usize| rows.iter().any(|row| !row.cells[*at].is_empty());
-    let columns: Vec<usize> = (0..table.columns().len()).filter(filled).collect();
+    let has_values = |at: &usize| rows.iter().any(|row| !row.cells[*at].is_empty());
+    let columns: Vec<usize> = (0..table.columns().len()).filter(has_values).collect();
     let titles = columns
         .iter()
         .map(|at| TableColumn::words(table.columns()[*at]));

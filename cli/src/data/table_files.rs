@@ -1,5 +1,5 @@
-//! Reads a directory of tables. A file's name decides whether it is read; `quorate-planning` knows the names and the
-//! contents.
+//! Reads a user's directory of planning data, such as prices: one CSV file per table. A file's name decides whether it
+//! is read; `quorate-planning` knows the names and the contents.
 
 use super::TablesError;
 use crate::input;
@@ -8,7 +8,6 @@ use quorate_planning::data::{DataError, DataTables, FileUse, decode, table_names
 use std::io;
 use std::path::Path;
 
-/// The files of a user's directory.
 #[derive(Debug, Default)]
 pub(super) struct TableFiles {
     /// The path and text of each table. Misnamed files are included, with empty text.
@@ -32,7 +31,7 @@ impl TableFiles {
             let path = directory.join(name);
             let path_text = path.display().to_string();
             match FileUse::of(name, &names) {
-                FileUse::Table(_) => match decode(&path_text, &input::large(&path)?.1) {
+                FileUse::Table(_) => match decode(&path_text, &input::read_large(&path)?.1) {
                     Ok(text) => files.texts.push((path_text, text)),
                     Err(problem) => files.errors.push(problem),
                 },
@@ -48,12 +47,12 @@ impl TableFiles {
 
     /// Returns the built-in tables merged with the user's rows, or all errors of all files.
     pub(super) fn tables(&self) -> Result<DataTables, Vec<DataError>> {
-        let read = DataTables::with_files(&self.texts);
+        let merged = DataTables::with_files(&self.texts);
         if self.errors.is_empty() {
-            return read;
+            return merged;
         }
         let mut errors = self.errors.clone();
-        errors.extend(read.err().unwrap_or_default());
+        errors.extend(merged.err().unwrap_or_default());
         errors.sort();
         Err(errors)
     }

@@ -1,4 +1,4 @@
-//! Adds new rows to the user's own tables, after showing the changes.
+//! `quorate data update`: adds rows to the user's tables of planning data, after showing the changes.
 
 use super::table_files::TableFiles;
 use super::{TablesError, files};
@@ -38,13 +38,13 @@ impl<'a> UserTables<'a> {
 }
 
 pub(super) fn update(args: &DataUpdateArgs) -> Result<Exit, TablesError> {
-    let (name, bytes) = input::large(&args.file)?;
+    let (name, bytes) = input::read_large(&args.file)?;
     let text = decode(&name, &bytes).map_err(|error| vec![error])?;
     let user_tables = UserTables::read(&args.data)?;
     let (table, rows) = match &args.provider {
         Some(provider) => (
             DataTable::Machines,
-            listed_prices(args, provider, &text, &user_tables.tables)?,
+            read_price_list(args, provider, &text, &user_tables.tables)?,
         ),
         None => {
             let stem = args
@@ -84,10 +84,10 @@ pub(super) fn save_changes(
             count_text(rows.len(), "row"),
             table.file()
         );
-        let new = changes.into_iter().filter_map(|change| change.new);
-        // A tariff is replaced as a whole, so all its rows are needed.
+        let new_rows = changes.into_iter().filter_map(|change| change.new);
+        // An egress tariff is replaced as a whole, so all its rows are needed.
         let whole = table == DataTable::Egress;
-        to_save.push((table, if whole { rows } else { new.collect() }));
+        to_save.push((table, if whole { rows } else { new_rows.collect() }));
     }
     if to_save.is_empty() {
         let row_count = count_text(row_count, "row");
@@ -109,15 +109,15 @@ pub(super) fn save_changes(
 fn save(
     directory: &Path,
     table: DataTable,
-    known: &TableFiles,
+    user_files: &TableFiles,
     rows: Vec<DataRow>,
 ) -> Result<PathBuf, TablesError> {
     let mut merged = DataTables::empty();
     let mut path = directory.join(table.file());
-    let mut files = known.texts.iter();
+    let mut files = user_files.texts.iter();
     if let Some((file, text)) = files.find(|(file, _)| DataTable::of_file(file) == Some(table)) {
-        let own = DataTables::read(table, file, text)?;
-        merged.replace(table, own);
+        let own_rows = DataTables::read(table, file, text)?;
+        merged.replace(table, own_rows);
         // The user's file may be called `MACHINES.CSV`.
         path = PathBuf::from(file);
     }
@@ -128,7 +128,7 @@ fn save(
 }
 
 /// Reads the rows of a vendor's generated price list.
-fn listed_prices(
+fn read_price_list(
     args: &DataUpdateArgs,
     provider: &str,
     text: &str,
@@ -170,26 +170,26 @@ fn change_text(table: DataTable, change: &RowChange) -> String {
     match (&change.old, &change.new) {
         (Some(old), Some(new)) => {
             let cells = old.cells.iter().zip(&new.cells).zip(table.columns());
-            let differ = cells.filter(|((old, new), _)| old != new);
-            let differ = differ.map(|((old, new), column)| {
-                let named = |cell: &str| {
+            let diffs = cells.filter(|((old, new), _)| old != new);
+            let diffs = diffs.map(|((old, new), column)| {
+                let or_nothing = |cell: &str| {
                     if cell.is_empty() {
                         "nothing".to_owned()
                     } else {
                         cell.to_owned()
                     }
                 };
-                format!("{column} {} -> {}", named(old), named(new))
+                format!("{column} {} -> {}", or_nothing(old), or_nothing(new))
             });
-            format!("{}: {}", key(new), differ.collect::<Vec<_>>().join(", "))
+            format!("{}: {}", key(new), diffs.collect::<Vec<_>>().join(", "))
         }
         (None, Some(new)) => {
             let values: BTreeMap<&str, &String> =
                 table.columns().iter().copied().zip(&new.cells).collect();
-            let shown = ["price", "value", "rate", "minutes"]
+            let main_value = ["price", "value", "rate", "minutes"]
                 .into_iter()
                 .find_map(|column| values.get(column).map(|cell| format!(", {column} {cell}")));
-            format!("{}: new{}", key(new), shown.unwrap_or_default())
+            format!("{}: new{}", key(new), main_value.unwrap_or_default())
         }
         (Some(old), None) => format!("{}: removed", key(old)),
         (None, None) => panic!("a change has an old row or a new one"),

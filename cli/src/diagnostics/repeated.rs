@@ -1,6 +1,6 @@
-//! Groups findings that repeat, so that each is printed once, with its subjects.
+//! Groups findings that repeat, so that each is printed once, with its subjects: the names or lines that it concerns.
 
-use super::{group, renderer};
+use super::{renderer, report_group};
 use crate::input::CheckedInput;
 use annotate_snippets::Level;
 use quorate_manifest::diagnostic::{Diagnostic, Severity};
@@ -20,7 +20,7 @@ type Occurrence<'a> = (&'a CheckedInput, &'a Diagnostic);
 pub(crate) struct RepeatedFinding<'a>(Vec<Occurrence<'a>>);
 
 impl<'a> RepeatedFinding<'a> {
-    /// Groups the findings: errors, then warnings, then notes. `files` must come from [`CheckedInput::by_file`].
+    /// Groups the findings by code, most severe first. `files` must come from [`CheckedInput::by_file`].
     pub(crate) fn all(files: &'a [CheckedInput]) -> Vec<Self> {
         let mut groups: BTreeMap<_, Vec<(usize, Occurrence<'a>)>> = BTreeMap::new();
         for (at, one) in super::by_severity(files).into_iter().enumerate() {
@@ -30,9 +30,9 @@ impl<'a> RepeatedFinding<'a> {
             groups.entry(key).or_default().push((at, one));
         }
         let mut ordered = BTreeMap::new();
-        for ((severity, ..), all) in groups {
-            let is_separate = severity == Severity::Error && all.len() <= SEPARATE_ERRORS;
-            for chunk in all.chunks(if is_separate { 1 } else { all.len() }) {
+        for ((severity, ..), members) in groups {
+            let is_separate = severity == Severity::Error && members.len() <= SEPARATE_ERRORS;
+            for chunk in members.chunks(if is_separate { 1 } else { members.len() }) {
                 ordered.insert(chunk[0].0, Self(chunk.iter().map(|it| it.1).collect()));
             }
         }
@@ -73,7 +73,7 @@ impl<'a> RepeatedFinding<'a> {
             Severity::Error => std::str::from_utf8(&file.bytes).unwrap_or_default(),
             Severity::Warning | Severity::Note => "",
         };
-        let mut report = group(&file.name, source, first);
+        let mut report = report_group(&file.name, source, first);
         if self.count() > 1 {
             report = report.element(Level::NOTE.message(plain(&self.other_subjects())));
         }
@@ -97,9 +97,9 @@ impl<'a> RepeatedFinding<'a> {
 
     /// Returns the first backquoted name that differs from the first finding's. For errors, and for findings without
     /// such a name, returns the position instead, with the message if it differs.
-    fn subject(&self, (file, one): Occurrence<'_>) -> String {
+    fn subject(&self, (file, other): Occurrence<'_>) -> String {
         let (first_file, first) = self.0[0];
-        let messages = [&one.finding.message, &first.finding.message];
+        let messages = [&other.finding.message, &first.finding.message];
         let [names, first_names] = messages.map(|text| text.split('`').skip(1).step_by(2));
         let name = names.zip(first_names).find(|(a, b)| a != b);
         let name = name.filter(|_| self.severity() != Severity::Error);
@@ -111,8 +111,8 @@ impl<'a> RepeatedFinding<'a> {
         match (name, file.name == first_file.name) {
             (Some((name, _)), true) => format!("`{name}`"),
             (Some((name, _)), false) => format!("`{name}` in {}", file.name),
-            (None, true) => format!("line {}{message}", one.span.line),
-            (None, false) => format!("{}:{}{message}", file.name, one.span.line),
+            (None, true) => format!("line {}{message}", other.span.line),
+            (None, false) => format!("{}:{}{message}", file.name, other.span.line),
         }
     }
 }

@@ -16,7 +16,7 @@ use std::time::UNIX_EPOCH;
 
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Writes the reports, and prints the summary to a stream that none of them uses.
+/// Writes the reports, and prints the summary to whichever of stdout and stderr no report uses.
 pub(super) fn write(
     summary: &str,
     args: &ExistingArgs,
@@ -30,9 +30,9 @@ pub(super) fn write(
     write_reports(outputs)
 }
 
-pub(super) fn export_metrics(answer: &ImpactReport<'_>, args: &ExistingArgs) -> Result<(), Exit> {
+pub(super) fn export_metrics(report: &ImpactReport<'_>, args: &ExistingArgs) -> Result<(), Exit> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-    let text = || quorate_impact::metrics(answer, now);
+    let text = || quorate_impact::metrics(report, now);
     match &args.metrics {
         Some(file) if file.as_os_str() == "-" => terminal::print(&text()),
         Some(file) => crate::gate::replace_file(file, &text())?,
@@ -49,20 +49,20 @@ fn push_metrics(_: &str, _: &str) -> Result<(), Exit> {
     Err(Exit::Usage)
 }
 
-pub(super) fn html(answer: &ImpactReport<'_>) -> String {
-    html_with_opening(&page(answer, VERSION, PageUse::Web), &opening(answer))
+pub(super) fn html(report: &ImpactReport<'_>) -> String {
+    html_with_opening(&page(report, VERSION, PageUse::Web), &opening(report))
 }
 
-pub(super) fn json(answer: &ImpactReport<'_>, price: Option<serde_json::Value>) -> String {
+pub(super) fn json(report: &ImpactReport<'_>, price: Option<serde_json::Value>) -> String {
     let mut document = json!({
         "version": VERSION,
-        "check": answer.verdict(),
-        "hosts": answer.hosts,
-        "workloads": answer.workloads,
-        "cluster": answer.assessment,
+        "check": report.verdict(),
+        "hosts": report.hosts,
+        "workloads": report.workloads,
+        "cluster": report.assessment,
     });
-    if answer.check.baseline.is_used() {
-        document["baseline"] = json!(answer.check.baseline);
+    if report.check.baseline.is_used() {
+        document["baseline"] = json!(report.check.baseline);
     }
     if let Some(price) = price {
         document["price"] = price;
@@ -71,10 +71,10 @@ pub(super) fn json(answer: &ImpactReport<'_>, price: Option<serde_json::Value>) 
 }
 
 /// Renders SARIF: one result per workload and kind of failure that fails the check, and one per unknown input.
-pub(super) fn sarif_report(answer: &ImpactReport<'_>, objects: &Objects) -> String {
+pub(super) fn sarif_report(report: &ImpactReport<'_>, objects: &Objects) -> String {
     let (mut results, root) = (Vec::new(), Path::root());
     let mut add = |finding: Finding, line: usize, identity: String| {
-        let (file, line) = objects.position(line).unwrap_or((answer.source, line));
+        let (file, line) = objects.position(line).unwrap_or((report.source, line));
         let span = TextSpan {
             line: line.max(1),
             column: 1,
@@ -87,7 +87,7 @@ pub(super) fn sarif_report(answer: &ImpactReport<'_>, objects: &Objects) -> Stri
             identity,
         });
     };
-    for workload in &answer.workloads {
+    for workload in &report.workloads {
         for impact in workload.impacts.iter().filter(|it| it.fails_check()) {
             let message = impact.description();
             let finding = match impact.verdict {
@@ -102,9 +102,9 @@ pub(super) fn sarif_report(answer: &ImpactReport<'_>, objects: &Objects) -> Stri
             );
         }
     }
-    let unknowns = answer.assessment.unknowns.iter();
-    for unknown in unknowns.filter(|it| answer.check.accepts_unknown(it).is_none()) {
-        let finding = if answer.check.fails_on(unknown) {
+    let unknowns = report.assessment.unknowns.iter();
+    for unknown in unknowns.filter(|it| report.check.accepts_unknown(it).is_none()) {
+        let finding = if report.check.fails_on(unknown) {
             Finding::warning("input-not-understood", &root, unknown.why.clone())
         } else {
             Finding::note("input-not-understood", &root, unknown.why.clone())

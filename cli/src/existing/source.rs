@@ -1,4 +1,4 @@
-//! Reads the objects of an existing cluster from files or from its API server, and applies the overlay.
+//! Reads an existing cluster's objects from files or its API server, and applies the proposed changes (`--overlay`).
 
 use crate::args::ExistingArgs;
 use crate::exit::Exit;
@@ -21,7 +21,7 @@ pub(super) struct Source {
     pub(super) changes: Overlaid,
 }
 
-/// Prints an error, and returns the exit code.
+/// Prints the error `why`, and returns `exit`.
 pub(super) fn refuse(why: impl Display, exit: Exit) -> Exit {
     terminal::error(&why);
     exit
@@ -33,14 +33,14 @@ pub(super) fn read(
     args: &ExistingArgs,
     on_error: Exit,
 ) -> Result<Option<Source>, Exit> {
-    let into = match args.save_dump {
+    let collector = match args.save_dump {
         Some(_) => Objects::sanitizing(),
         None => Objects::default(),
     };
     let (name, objects) = if args.is_live() {
-        list(args, into, on_error)?
+        list(args, collector, on_error)?
     } else {
-        match input::dump(files, into) {
+        match input::dump(files, collector) {
             Some((name, Ok(objects))) => (name, objects),
             Some((_, Err(error))) if error.is_usage() => return Err(refuse(error, Exit::Usage)),
             Some((_, Err(error))) => return Err(refuse(error, on_error)),
@@ -113,13 +113,13 @@ pub(crate) fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Resul
     if files.iter().any(|it| it.as_os_str() != "-" && !it.exists()) {
         return Ok(());
     }
-    let (flag, instead) = match (args.objective_flag(), args.dump_option()) {
+    let (flag, hint) = match (args.objective_flag(), args.dump_flag()) {
         (Some(flag), _) => (flag, "; in a manifest, set `spec.resilience`"),
         (None, Some(flag)) => (flag, ", not to a manifest or a scenario"),
         (None, None) => return Ok(()),
     };
     Err(refuse(
-        format!("`{flag}` applies only to a kubectl dump{instead}"),
+        format!("`{flag}` applies only to a kubectl dump{hint}"),
         Exit::Usage,
     ))
 }

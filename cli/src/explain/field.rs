@@ -14,7 +14,7 @@ pub(crate) struct Field {
     /// An example value, for a type with its own syntax such as a duration.
     pub(crate) example: Option<String>,
     pub(crate) required: bool,
-    /// The default as it would be written in the file. `None` if it is empty, or if the child fields show it.
+    /// The default as it would be written in the file. `None` if it is empty, or if the child fields have the defaults.
     pub(crate) default: Option<String>,
     /// The description, on one line.
     pub(crate) description: String,
@@ -22,7 +22,7 @@ pub(crate) struct Field {
     pub(crate) values: Vec<FieldValue>,
     /// The child fields, or the fields of each element of a list.
     pub(crate) fields: Vec<Field>,
-    /// Whether exactly one of its fields has to be given.
+    /// Whether exactly one of the child fields must be set.
     pub(crate) is_choice: bool,
 }
 
@@ -101,13 +101,17 @@ impl<'a> SchemaReader<'a> {
         if let Some(reference) = schema["$ref"].as_str() {
             return self.read_definition(reference, field);
         }
-        let words = list(&schema["const"]).iter().chain(list(&schema["enum"]));
+        let words = as_slice(&schema["const"])
+            .iter()
+            .chain(as_slice(&schema["enum"]));
         for word in words.filter_map(Value::as_str) {
             let (word, description) = (word.to_owned(), description(schema));
             field.values.push(FieldValue { word, description });
         }
         let mut kinds = Vec::new();
-        let variants = list(&schema["oneOf"]).iter().chain(list(&schema["anyOf"]));
+        let variants = as_slice(&schema["oneOf"])
+            .iter()
+            .chain(as_slice(&schema["anyOf"]));
         for variant in variants {
             let first_new = field.fields.len();
             kinds.extend(self.read(variant, field));
@@ -119,7 +123,7 @@ impl<'a> SchemaReader<'a> {
                 field.is_choice = true;
             }
         }
-        for kind in list(&schema["type"]).iter().filter_map(Value::as_str) {
+        for kind in as_slice(&schema["type"]).iter().filter_map(Value::as_str) {
             match kind {
                 "null" => {}
                 "array" => kinds.push(self.collection("list", &schema["items"], field)),
@@ -163,7 +167,7 @@ impl<'a> SchemaReader<'a> {
         };
         for (name, property) in properties {
             let mut child = self.field(name, property);
-            child.required = list(&schema["required"]).iter().any(|it| it == name);
+            child.required = as_slice(&schema["required"]).iter().any(|it| it == name);
             field.fields.push(child);
         }
         "object".to_owned()
@@ -171,7 +175,7 @@ impl<'a> SchemaReader<'a> {
 }
 
 /// Returns the elements of a keyword whose value is either an array or a single value.
-fn list(value: &Value) -> &[Value] {
+fn as_slice(value: &Value) -> &[Value] {
     match value {
         Value::Null => &[],
         Value::Array(items) => items,

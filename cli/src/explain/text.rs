@@ -32,7 +32,7 @@ pub(super) fn render_field(path: &str, field: &Field, recursive: bool, columns: 
     if recursive {
         return text + &tree(&field.fields, 2);
     }
-    let entries = field.fields.iter().map(|below| entry(below, columns));
+    let entries = field.fields.iter().map(|child| entry(child, columns));
     text + &entries.collect::<Vec<_>>().join("\n")
 }
 
@@ -48,8 +48,13 @@ fn entry(field: &Field, columns: usize) -> String {
 
 fn tree(fields: &[Field], indent: usize) -> String {
     let lines = fields.iter().map(|field| {
-        let below = tree(&field.fields, indent + 2);
-        format!("{:indent$}{} {}\n{below}", "", field.name, summary(field))
+        let children = tree(&field.fields, indent + 2);
+        format!(
+            "{:indent$}{} {}\n{children}",
+            "",
+            field.name,
+            summary(field)
+        )
     });
     lines.collect()
 }

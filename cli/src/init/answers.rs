@@ -65,11 +65,11 @@ pub(super) fn words(text: &str) -> Vec<&str> {
     distinct(words.filter(|word| !word.is_empty()))
 }
 
-pub(super) fn distinct<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
+pub(super) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut unique = Vec::new();
-    for one in all {
-        if !unique.contains(&one) {
-            unique.push(one);
+    for item in items {
+        if !unique.contains(&item) {
+            unique.push(item);
         }
     }
     unique
@@ -88,13 +88,13 @@ pub(super) fn value<T: ValueEnum>(text: &str) -> Result<T, AnswerError> {
     })
 }
 
-/// Finds the region with this name at one of these clouds. No two clouds have a region with the same name.
+/// Finds the region with this name at one of `clouds`. No two clouds have a region with the same name.
 pub(super) fn region(
     clouds: &[ProviderKind],
     name: &str,
 ) -> Result<(ProviderKind, &'static str), AnswerError> {
-    let found = |kind: &ProviderKind| Some((*kind, catalog::region(*kind, name)?.name));
-    clouds.iter().find_map(found).ok_or_else(|| {
+    let lookup = |kind: &ProviderKind| Some((*kind, catalog::region(*kind, name)?.name));
+    clouds.iter().find_map(lookup).ok_or_else(|| {
         let known = clouds.iter().flat_map(|kind| catalog::regions(*kind));
         let known: Vec<&str> = known.map(|region| region.name).collect();
         let answer = name.to_owned();

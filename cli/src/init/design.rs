@@ -41,7 +41,7 @@ pub(super) struct StarterCluster {
     pub(super) sized: Option<SizedParts>,
 }
 
-/// The parts of a starter manifest that depend on the workloads of an existing cluster.
+/// The parts of a *sized* starter manifest: one that is dimensioned for the workloads of an existing cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SizedParts {
     pub(super) workloads_file: String,
@@ -55,9 +55,9 @@ pub(super) struct SizedParts {
     pub(super) databases: String,
     /// The minimum capacity that each existing host needs, once it is known.
     pub(super) host_capacity: Option<Resources>,
-    /// Whether the old cluster has several zones, so that it may survive the loss of one.
+    /// Whether the existing cluster has several availability zones, and so may survive the loss of one.
     pub(super) had_zones: bool,
-    /// Whether worker nodes have another CPU architecture than the control plane nodes.
+    /// Whether any worker nodes are ARM machines, unlike the control plane nodes.
     pub(super) has_arm: bool,
 }
 
@@ -70,7 +70,7 @@ pub(super) struct StarterFiles {
     pub(super) exit: Exit,
 }
 
-/// Returns how many existing hosts get etcd members: they do as the only provider, or as the third that a quorum needs.
+/// Returns how many existing hosts run etcd. They do so if they are the only provider, or the third one for a quorum.
 pub(super) fn control_hosts(locations: &[StarterLocation], hosts: u32, control_planes: u32) -> u32 {
     match distinct(locations.iter().map(|location| location.kind)).len() {
         0 => control_planes,
@@ -97,8 +97,8 @@ impl StarterCluster {
                 self.load_balancers,
             ),
         };
-        let all = locations.len() as u32;
-        let counts = (0..all).map(|at| nodes / all + u32::from(at < nodes % all));
+        let total = locations.len() as u32;
+        let counts = (0..total).map(|at| nodes / total + u32::from(at < nodes % total));
         let groups = locations.into_iter().zip(counts).filter(|it| it.1 > 0);
         groups
             .map(|(location, count)| (location, size, count))
@@ -129,7 +129,7 @@ impl StarterCluster {
         })
     }
 
-    /// Returns all locations. The leading ones, which are one per provider, are sorted by `key`.
+    /// Returns all locations. Only the leading ones, which are the first region of each provider, are sorted by `key`.
     fn locations_by<K: Ord>(&self, key: impl Fn(&StarterLocation) -> K) -> Vec<&StarterLocation> {
         let mut locations = Vec::from_iter(&self.locations);
         // A sized cluster is ordered by price, and its worker pools are chosen later.
@@ -151,7 +151,7 @@ impl StarterCluster {
         )
     }
 
-    /// Whether failover is enabled. It needs enough witnesses, and one architecture: a source build has one agent.
+    /// Whether to enable failover. It needs three witnesses, and one architecture: a source build has only one agent.
     pub(super) fn has_failover(&self) -> bool {
         let machines = self.created_control_planes()
             + self.workers
@@ -170,7 +170,7 @@ impl StarterCluster {
     /// Lists the single machines whose loss the cluster does not survive, each with a remedy.
     pub(super) fn weak_points(&self) -> Vec<&'static str> {
         let workers = self.workers as usize + self.hosts.len();
-        let all = [
+        let checks = [
             (
                 self.control_planes < 3,
                 "a control plane node: etcd needs three members to tolerate a failure",
@@ -185,7 +185,11 @@ impl StarterCluster {
                 "a load balancer: clients need a DNS record that points to all (`--zone`)",
             ),
         ];
-        all.into_iter().filter(|it| it.0).map(|it| it.1).collect()
+        checks
+            .into_iter()
+            .filter(|it| it.0)
+            .map(|it| it.1)
+            .collect()
     }
 
     /// Returns the largest kind of failure domain whose loss the cluster survives, as in `resilience.survive`.
@@ -193,14 +197,14 @@ impl StarterCluster {
         if !self.weak_points().is_empty() {
             return None;
         }
-        let hosts_zone =
+        let hosts_dns =
             |location: &StarterLocation| self.zone.as_ref().is_some_and(|it| it.1 == location.kind);
         let survives_each = |same: fn(&StarterLocation, &StarterLocation) -> bool| {
             let mut locations = self.locations.iter();
             !self.locations.is_empty()
                 && locations.all(|lost| self.works_without(&|it| same(it, lost)))
         };
-        if survives_each(|a, b| a.kind == b.kind) && !self.locations.iter().any(hosts_zone) {
+        if survives_each(|a, b| a.kind == b.kind) && !self.locations.iter().any(hosts_dns) {
             Some("provider")
         } else if survives_each(|a, b| a == b) {
             Some("region")

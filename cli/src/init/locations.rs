@@ -90,7 +90,7 @@ pub(super) fn cloud_defaults(kind: ProviderKind) -> Option<(&'static str, &'stat
 }
 
 /// Returns the environment variable with a provider's token. Other clouds use the login of the vendor's own tools.
-pub(super) fn credentials(kind: ProviderKind) -> Option<&'static str> {
+pub(super) fn token_variable(kind: ProviderKind) -> Option<&'static str> {
     Some(match kind {
         ProviderKind::Hetzner => "HCLOUD_TOKEN",
         ProviderKind::Digitalocean => "DIGITALOCEAN_TOKEN",

@@ -3,7 +3,7 @@
 use super::SCHEMA_FILE;
 use super::answers::distinct;
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
-use super::locations::credentials;
+use super::locations::token_variable;
 use crate::args::{DEFAULT_MANIFEST, InitArgs};
 use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::ProviderKind;
@@ -44,19 +44,19 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
     }
     lines.extend(remarks(cluster).iter().flat_map(|it| wrapped(it, 78)));
     lines.push("\nNext steps:".to_owned());
-    let named = if file == DEFAULT_MANIFEST {
+    let file_arg = if file == DEFAULT_MANIFEST {
         ""
     } else {
         file.as_str()
     };
-    let width = "providers test ".len() + named.chars().count();
+    let width = "providers test ".len() + file_arg.chars().count();
     for (command, purpose, _) in STEPS.into_iter().filter(|it| it.2) {
-        let command = format!("{command} {named}");
+        let command = format!("{command} {file_arg}");
         lines.push(format!("  quorate {command:width$}  # {purpose}"));
     }
-    let kinds = cluster.locations.iter().map(|place| place.kind);
+    let kinds = cluster.locations.iter().map(|location| location.kind);
     let kinds = kinds.chain(cluster.zone.as_ref().map(|it| it.1));
-    let variables = distinct(kinds.filter_map(credentials));
+    let variables = distinct(kinds.filter_map(token_variable));
     if cfg!(feature = "live") && !variables.is_empty() {
         lines.push(format!(
             "For the last two steps, set {}.",
@@ -69,7 +69,7 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
 /// Returns the remarks on existing hosts: each is a worker node, and `init` cannot know its size.
 fn host_remarks(cluster: &StarterCluster) -> Vec<String> {
     let (hosts, created) = (cluster.hosts.len(), cluster.workers as usize);
-    let sum = (hosts > 0 && created > 0).then(|| {
+    let total_remark = (hosts > 0 && created > 0).then(|| {
         format!(
             "It has {} worker nodes: {} and {}.",
             created + hosts,
@@ -77,12 +77,12 @@ fn host_remarks(cluster: &StarterCluster) -> Vec<String> {
             count_text(hosts, "existing host")
         )
     });
-    let size = (hosts > 0).then(|| {
+    let size_remark = (hosts > 0).then(|| {
         format!(
             "Assumption: each existing host has {ASSUMED_CAPACITY}. Enter its size in `capacity`."
         )
     });
-    sum.into_iter().chain(size).collect()
+    total_remark.into_iter().chain(size_remark).collect()
 }
 
 fn remarks(cluster: &StarterCluster) -> Vec<String> {

@@ -12,7 +12,7 @@ const TESTED_KUBERNETES: &str = "1.36.8";
 
 /// Two load balancers, so that one may fail.
 const LOAD_BALANCERS: u32 = 2;
-const LIBVIRT: &str = "qemu:///system";
+const LIBVIRT_URI: &str = "qemu:///system";
 
 /// Why the flags and answers do not describe a valid cluster.
 #[derive(Debug, thiserror::Error)]
@@ -59,7 +59,7 @@ pub(super) fn cluster(
         (true, hosts) => (3, hosts.min(7)),
         (false, _) => (3, 7),
     };
-    let control_planes = number(
+    let control_planes = ask_number(
         args.control_planes,
         "Control plane nodes",
         default,
@@ -73,18 +73,18 @@ pub(super) fn cluster(
     let (mut workers, mut size, mut zone) = (0, StarterSize::Small, None);
     if !places.is_empty() {
         // Each location gets at least one machine.
-        let all = places.len() as u32;
-        let default = if all > (control_planes - control_hosts).max(2) {
-            all
+        let total = places.len() as u32;
+        let default = if total > (control_planes - control_hosts).max(2) {
+            total
         } else {
             2
         };
         workers = default;
-        if !args.is_sized() {
-            workers = number(args.workers, "Worker nodes", default, 100, ask)?;
-            size = self::size(args.size, ask)?;
+        if !args.sizes_from_cluster() {
+            workers = ask_number(args.workers, "Worker nodes", default, 100, ask)?;
+            size = self::ask_size(args.size, ask)?;
         }
-        zone = self::zone(args, &name, ask)?;
+        zone = self::ask_dns_zone(args, &name, ask)?;
     }
     // Without a DNS record, clients know only one load balancer, so a second one would not help them.
     let default = if zone.is_some() { LOAD_BALANCERS } else { 0 };
@@ -105,7 +105,7 @@ pub(super) fn cluster(
             .unwrap_or(TESTED_KUBERNETES)
             .to_owned(),
         ssh_user: args.ssh_user.clone(),
-        libvirt: args.libvirt.as_deref().unwrap_or(LIBVIRT).to_owned(),
+        libvirt: args.libvirt.as_deref().unwrap_or(LIBVIRT_URI).to_owned(),
         sized: None,
     })
 }
@@ -115,9 +115,9 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
     let no_libvirt = !providers.contains(&ProviderKind::Libvirt);
     let no_cloud = providers == [ProviderKind::Static];
     let has_dns = args.zone.is_some() || args.dns_provider.is_some();
-    let all = [
+    let checks = [
         (
-            args.is_sized() && !no_libvirt,
+            args.sizes_from_cluster() && !no_libvirt,
             StarterError::SizedWithoutPrices,
         ),
         (
@@ -141,7 +141,7 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
             StarterError::UnusedDns,
         ),
     ];
-    all.into_iter().find(|it| it.0).map(|it| it.1)
+    checks.into_iter().find(|it| it.0).map(|it| it.1)
 }
 
 fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<ProviderKind>, AnswerError> {
@@ -149,7 +149,7 @@ fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<ProviderKind>, An
         cloudrift, libvirt, bare-metal.\n\
         With three providers, the cluster survives the loss of any one.\n\
         Enter one or more: ";
-    let named = match (args.providers.is_empty(), args.hosts.is_empty()) {
+    let chosen = match (args.providers.is_empty(), args.hosts.is_empty()) {
         (false, _) => args.providers.clone(),
         (true, false) => vec![StarterProvider::Static],
         (true, true) => ask_until_valid(ask, question, |answer| match words(answer) {
@@ -157,7 +157,7 @@ fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<ProviderKind>, An
             words => words.into_iter().map(value).collect(),
         })?,
     };
-    Ok(distinct(named.into_iter().map(ProviderKind::from)))
+    Ok(distinct(chosen.into_iter().map(ProviderKind::from)))
 }
 
 /// Returns each provider's first region, then each one's second, and so on, to spread machines over providers first.
@@ -173,7 +173,7 @@ fn locations(
         all.collect::<Result<Vec<_>, _>>().map(distinct)
     };
     let given = regions_in(providers, &args.regions.join(","))?;
-    let mut places = Vec::new();
+    let mut ranked = Vec::new();
     for &kind in providers {
         let location = |region: &str, image: &str| StarterLocation {
             kind,
@@ -184,7 +184,7 @@ fn locations(
             image: image.to_owned(),
         };
         if kind == ProviderKind::Libvirt {
-            places.push((0, location("lab", &image(args, ask)?)));
+            ranked.push((0, location("lab", &image(args, ask)?)));
         }
         let Some((default, image)) = cloud_defaults(kind) else {
             continue;
@@ -200,20 +200,20 @@ fn locations(
                 }
             })?;
         }
-        places.extend(regions.iter().map(|it| location(it.1, image)).enumerate());
+        ranked.extend(regions.iter().map(|it| location(it.1, image)).enumerate());
     }
-    places.sort_by_key(|(round, _)| *round);
-    Ok(places.into_iter().map(|(_, location)| location).collect())
+    ranked.sort_by_key(|(rank, _)| *rank);
+    Ok(ranked.into_iter().map(|(_, location)| location).collect())
 }
 
 fn image(args: &InitArgs, ask: &mut Ask<'_>) -> Result<String, AnswerError> {
-    let read = |answer: &str| match answer {
+    let parse = |answer: &str| match answer {
         "" => Err(AnswerError::NoImage),
         image => Ok(image.to_owned()),
     };
     match &args.image {
-        Some(image) => read(image),
-        None => ask_until_valid(ask, "Cloud image for libvirt (a volume or a file): ", read),
+        Some(image) => parse(image),
+        None => ask_until_valid(ask, "Cloud image for libvirt (a volume or a file): ", parse),
     }
 }
 
@@ -222,7 +222,7 @@ fn hosts(
     providers: &[ProviderKind],
     ask: &mut Ask<'_>,
 ) -> Result<Vec<String>, AnswerError> {
-    let read = |answer: &str| match words(answer) {
+    let parse = |answer: &str| match words(answer) {
         none if none.is_empty() => Err(AnswerError::NoHosts),
         words => words.into_iter().map(answers::host).collect(),
     };
@@ -230,8 +230,8 @@ fn hosts(
         args.hosts.is_empty(),
         providers.contains(&ProviderKind::Static),
     ) {
-        (false, _) => read(&args.hosts.join(",")),
-        (true, true) => ask_until_valid(ask, "Addresses of your existing hosts: ", read),
+        (false, _) => parse(&args.hosts.join(",")),
+        (true, true) => ask_until_valid(ask, "Addresses of your existing hosts: ", parse),
         (true, false) => Ok(Vec::new()),
     }
 }
@@ -253,9 +253,9 @@ fn host_price(
     }
 }
 
-fn number(
+fn ask_number(
     given: Option<u32>,
-    what: &str,
+    label: &str,
     default: u32,
     max: u32,
     ask: &mut Ask<'_>,
@@ -265,7 +265,7 @@ fn number(
     }
     ask_until_valid(
         ask,
-        &format!("{what} [{default}]: "),
+        &format!("{label} [{default}]: "),
         |answer| match answer.parse() {
             _ if answer.is_empty() => Ok(default),
             Ok(number) if (1..=max).contains(&number) => Ok(number),
@@ -277,7 +277,7 @@ fn number(
     )
 }
 
-fn size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, AnswerError> {
+fn ask_size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, AnswerError> {
     if let Some(given) = given {
         return Ok(given);
     }
@@ -288,7 +288,7 @@ fn size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, An
     })
 }
 
-fn zone(
+fn ask_dns_zone(
     args: &InitArgs,
     name: &str,
     ask: &mut Ask<'_>,

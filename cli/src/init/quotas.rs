@@ -4,7 +4,7 @@ use super::locations::StarterLocation;
 use crate::args::StarterSize;
 use quorate_manifest::manifest::ProviderKind;
 
-/// Machines of one size in one region.
+/// A location, a machine size, and the number of such machines there.
 pub(super) type MachineGroup<'a> = (&'a StarterLocation, StarterSize, u32);
 
 /// Returns a sentence about the quota that these machines exceed at a location, if any.
@@ -19,10 +19,10 @@ pub(super) fn exceeded(
     let vcpus: u32 = in_region
         .map(|(_, size, count)| [2, 4, 8][*size as usize] * count)
         .sum();
-    let regional = format!("vCPUs in {}", location.region);
+    let vcpu_unit = format!("vCPUs in {}", location.region);
     let (needed, limit, unit) = match kind {
-        ProviderKind::Aws => (vcpus, 5, &*regional),
-        ProviderKind::Azure => (vcpus, 10, &*regional),
+        ProviderKind::Aws => (vcpus, 5, &*vcpu_unit),
+        ProviderKind::Azure => (vcpus, 10, &*vcpu_unit),
         ProviderKind::Hetzner => (count, 5, "machines"),
         ProviderKind::Digitalocean => (count, 3, "machines"),
         _ => return None,

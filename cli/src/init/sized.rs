@@ -51,11 +51,11 @@ pub(super) enum SizingError {
 
 /// Reads the existing cluster and sizes the new one. Prints any error.
 pub(super) fn files(cluster: StarterCluster, args: &InitArgs) -> Result<StarterFiles, Exit> {
-    let into = Objects::with_ties().also_sanitizing();
+    let collector = Objects::with_ties().also_sanitizing();
     let objects = match args.from.first() {
-        None => listed(args, into)?,
-        Some(first) => match input::dump(&args.from, into) {
-            Some((_, read)) => read.map_err(failed)?,
+        None => listed(args, collector)?,
+        Some(first) => match input::dump(&args.from, collector) {
+            Some((_, result)) => result.map_err(failed)?,
             None => {
                 input::text(first).map_err(failed)?;
                 let (name, command) = (first.display(), ties::dump_command());
@@ -65,7 +65,7 @@ pub(super) fn files(cluster: StarterCluster, args: &InitArgs) -> Result<StarterF
             }
         },
     };
-    sized(cluster, &objects, args).map_err(failed)
+    size_cluster(cluster, &objects, args).map_err(failed)
 }
 
 fn failed(why: impl std::fmt::Display) -> Exit {
@@ -74,13 +74,13 @@ fn failed(why: impl std::fmt::Display) -> Exit {
 }
 
 #[cfg(feature = "live")]
-fn listed(args: &InitArgs, into: Objects) -> Result<Objects, Exit> {
+fn listed(args: &InitArgs, collector: Objects) -> Result<Objects, Exit> {
     let source = crate::args::ExistingArgs {
         kubeconfig: args.kubeconfig.clone(),
         context: args.context.clone(),
         ..Default::default()
     };
-    Ok(crate::live::existing::objects(&source, into, Exit::Failed)?.1)
+    Ok(crate::live::existing::objects(&source, collector, Exit::Failed)?.1)
 }
 
 #[cfg(not(feature = "live"))]
@@ -90,7 +90,7 @@ fn listed(_: &InitArgs, _: Objects) -> Result<Objects, Exit> {
     ))
 }
 
-fn sized(
+fn size_cluster(
     mut cluster: StarterCluster,
     objects: &Objects,
     args: &InitArgs,
@@ -112,7 +112,7 @@ fn sized(
     let (cluster, portable) = found.ok_or(SizingError::NoMachines)?;
     let workloads = workloads::file(&portable);
     let text = cluster.text();
-    let design = validated(imported(&text, &name, &workloads)?)?;
+    let design = validated(load_manifest(&text, &name, &workloads)?)?;
     let verdict = SizingVerdict::of(&design, survived_domain(&cluster), &data);
     Ok(StarterFiles {
         summary: summary::text(
@@ -144,17 +144,17 @@ fn survived_domain(cluster: &StarterCluster) -> Domain {
 }
 
 /// Returns the cluster with its worker pools, and the workloads with their added scheduling rules, or `None` if no
-/// machines suit them. `file` names the workloads file. With `is_local`, databases use local volumes.
+/// machines suit the workloads. `file` names the workloads file.
 fn with_pools(
     mut cluster: StarterCluster,
     mut portable: PortableWorkloads,
     file: &str,
-    is_local: bool,
+    local_databases: bool,
     data: &PlanningData,
 ) -> Result<Option<(StarterCluster, PortableWorkloads)>, SizingError> {
     let mut parts = SizedParts {
         workloads_file: file.to_owned(),
-        has_local_databases: is_local,
+        has_local_databases: local_databases,
         had_zones: portable.old_zones > 1,
         has_arm: portable.groups.iter().any(|it| it.is_arm),
         ..SizedParts::default()
@@ -164,27 +164,27 @@ fn with_pools(
     let has_claims = portable.objects.iter().any(|it| {
         it["kind"] == "PersistentVolumeClaim" || it["spec"]["volumeClaimTemplates"].is_array()
     });
-    let needs_storage = has_claims && (!is_local || portable.has_other_volumes);
+    let needs_storage = has_claims && (!local_databases || portable.has_other_volumes);
     parts.storage = needs_storage.then(|| (2, cluster.survives().unwrap_or("node")));
-    if needs_storage && is_local {
+    if needs_storage && local_databases {
         portable.store_databases_locally();
     }
     cluster.sized = Some(parts.clone());
     let text = cluster.text();
-    let (mut draft, _) = imported(&text, file, &workloads::file(&portable))?;
+    let (mut draft, _) = load_manifest(&text, file, &workloads::file(&portable))?;
     if add_rules(&draft, &mut portable, survive) {
-        (draft, _) = imported(&text, file, &workloads::file(&portable))?;
+        (draft, _) = load_manifest(&text, file, &workloads::file(&portable))?;
     }
     let domains = pools::domains(&cluster, &draft, survive);
-    let groups = worker_pools(&draft, &portable, &domains, survive, data);
-    let Some(groups) = groups.filter(|it| !it[0].is_empty()) else {
+    let group_pools = worker_pools(&draft, &portable, &domains, survive, data);
+    let Some(group_pools) = group_pools.filter(|it| !it[0].is_empty()) else {
         return Ok(None);
     };
     cluster.sized = Some(SizedParts {
         databases: workloads::database_entries(&draft, &portable),
         ..parts
     });
-    pools::adopt(&mut cluster, &portable.groups, &groups);
+    pools::set_worker_pools(&mut cluster, &portable.groups, &group_pools);
     Ok(Some((cluster, portable)))
 }
 
@@ -218,7 +218,7 @@ fn invalid(finding: &Finding) -> SizingError {
 }
 
 /// Loads a manifest with its workloads, as `quorate check` does after both files are written.
-fn imported(
+fn load_manifest(
     text: &str,
     name: &str,
     workloads: &str,

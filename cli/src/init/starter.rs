@@ -1,7 +1,7 @@
 //! Renders a starter manifest: a small cluster that can be applied unchanged.
 
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
-use super::locations::{StarterLocation, credentials, fallback_types};
+use super::locations::{StarterLocation, fallback_types, token_variable};
 use quorate_manifest::manifest::{ProviderKind, Role, major_minor};
 use quorate_manifest::yaml::scalar_text;
 use quorate_model::catalog::has_networks;
@@ -27,7 +27,7 @@ impl StarterCluster {
         }
         let addons = self.addons();
         // Each mesh address needs a /24 subnet of the pod range.
-        let (addresses, prefix, pods) = if self.workers > 100 {
+        let (addresses, prefix, pod_cidr) = if self.workers > 100 {
             (4_094, 20, "\n    podCidr: 10.240.0.0/12")
         } else {
             (254, 24, "")
@@ -46,7 +46,7 @@ spec:
   kubernetes:
     version: {}
     # Pods communicate over the mesh, without an add-on.
-    cni: {{ name: bridge }}{pods}
+    cni: {{ name: bridge }}{pod_cidr}
     networkPolicy: {{}}   # enforces NetworkPolicies; remove it if you choose `calico` or `cilium`
 {addons}
   # Addresses for {addresses} machines. You can enlarge this range later if its first address stays the same.
@@ -137,7 +137,7 @@ spec:
                 continue;
             }
             kinds.push(kind);
-            let number = match kind {
+            let octet = match kind {
                 // Avoid the first ranges: DigitalOcean's public interfaces also have an address in one of them.
                 ProviderKind::Digitalocean => 70,
                 _ if kinds.len() >= 7 => 64 + kinds.len(),
@@ -145,7 +145,7 @@ spec:
             };
             let mut fields = self.provider_fields(kind);
             if has_networks(kind) {
-                let _ = write!(fields, ", networkCidr: 10.{number}.0.0/16");
+                let _ = write!(fields, ", networkCidr: 10.{octet}.0.0/16");
             }
             let _ = writeln!(out, "    - {{ {fields} }}");
         }
@@ -162,7 +162,7 @@ spec:
             ProviderKind::Libvirt => {
                 format!(", endpoint: {}", serde_json::Value::from(&*self.libvirt))
             }
-            _ => credentials(kind).map_or(String::new(), |name| {
+            _ => token_variable(kind).map_or(String::new(), |name| {
                 format!(", credentials: {{ env: {name} }}")
             }),
         };
@@ -190,14 +190,14 @@ spec:
             ("workers", "worker", Role::Worker),
             ("lb", "load-balancer", Role::LoadBalancer),
         ];
-        for (pool, role_name, role) in roles {
+        for (prefix, role_name, role) in roles {
             let sized = self.sized.as_ref().and_then(|it| it.worker_pools.as_ref());
             if let Some(pools) = sized.filter(|_| role == Role::Worker) {
                 out.push_str(pools);
                 continue;
             }
             for (location, size, count) in self.machine_groups(role) {
-                let (name, provider) = (self.pool_name(pool, location), location.kind);
+                let (name, provider) = (self.pool_name(prefix, location), location.kind);
                 let machine = location.machine_type(size);
                 let fallback = fallback_types(machine);
                 let [region, image] =
@@ -257,7 +257,7 @@ spec:
         format!("      monthlyPrice: {price}   # {remark}per machine, including traffic\n")
     }
 
-    /// Writes the pools of existing hosts. Control plane hosts are workers too, unless two other hosts are.
+    /// Writes the pools of existing hosts. With fewer than two other hosts, control plane hosts are workers too.
     fn write_static_pools(&self, out: &mut String) {
         let (control, workers) = self.hosts.split_at(self.control_hosts as usize);
         let (name, roles) = match workers.len() {

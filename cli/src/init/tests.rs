@@ -1,7 +1,7 @@
 //! Tests the conversion of flags and answers into a manifest, and what `check` reports about it.
 
 use super::design::StarterCluster;
-use super::{name_of, questions, wrapped};
+use super::{cluster_name, questions, wrapped};
 use crate::args::{Command, CommandLine};
 use clap::Parser as _;
 use quorate_manifest::diagnostic::Severity;
@@ -297,7 +297,7 @@ fn name_of_a_file_is_a_dns_label() {
         ("eu/My Shop_2.yaml", "my-shop-2"),
         ("-", "cluster"),
     ] {
-        assert_eq!(name_of(Path::new(file)), name);
+        assert_eq!(cluster_name(Path::new(file)), name);
     }
 }
 

@@ -2,9 +2,9 @@
 
 use super::file::{FileError, bytes_up_to};
 use super::helm_ignore::is_ignored;
-use super::object_files::{ALL_BYTES, ENTRIES_MAX, ObjectFilesError, files_below};
+use super::object_files::{BYTES_MAX, ENTRIES_MAX, ObjectFilesError, files_below};
 use super::opaque_files::opaque_file;
-use super::paths::below;
+use super::paths::resolve;
 use quorate_kubernetes::{ObjectId, ReadError, whole_objects};
 use quorate_manifest::diagnostic::{Finding, Path as Place, Severity};
 use quorate_manifest::manifest::{Addon, AddonContent, AddonFile, AddonFiles, Manifest};
@@ -53,12 +53,12 @@ impl From<FileError> for AddonFilesError {
     }
 }
 
-pub(super) fn addon_place(at: usize) -> Place {
+pub(super) fn addon_path(at: usize) -> Place {
     Place::root().field("spec").field("addons").index(at)
 }
 
 /// Sets each add-on's content and digest. Inline values move into the content, so that they are never stored. Returns a
-/// finding for each add-on that cannot be installed. A missing secret file is only a warning, as is common in CI.
+/// finding for each add-on that cannot be installed: only a warning for a missing secret file, which is common in CI.
 pub(super) fn read_addons(manifest: &mut Manifest, dir: &Path) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (at, addon) in manifest.spec.addons.iter_mut().enumerate() {
@@ -75,7 +75,7 @@ pub(super) fn read_addons(manifest: &mut Manifest, dir: &Path) -> Vec<Finding> {
                     "fix the file, or list only files that contain Kubernetes objects".to_owned(),
                 ),
             };
-            let finding = Finding::error("objects-unreadable", &addon_place(at), message).fix(fix);
+            let finding = Finding::error("objects-unreadable", &addon_path(at), message).fix(fix);
             findings.push(Finding {
                 severity,
                 ..finding
@@ -118,9 +118,10 @@ fn read_addon(addon: &mut Addon, dir: &Path) -> Result<(), AddonFilesError> {
 /// Computes [`Addon::legacy_digest`].
 fn legacy_digest(addon: &Addon, dir: &Path, loaded: &AddonFiles) -> Option<String> {
     let chart = dir.join(addon.chart.as_ref()?.path.as_ref()?);
-    let all = chart_files(&chart, ChartScope::All).ok()?;
+    let all_files = chart_files(&chart, ChartScope::All).ok()?;
     // Reading a pipe would block.
-    if all.len() == loaded.chart.len() || all.iter().any(|it| !chart.join(it).is_file()) {
+    if all_files.len() == loaded.chart.len() || all_files.iter().any(|it| !chart.join(it).is_file())
+    {
         return None;
     }
     Some(digest(addon, &files_of(addon, dir, ChartScope::All).ok()?))
@@ -128,15 +129,15 @@ fn legacy_digest(addon: &Addon, dir: &Path, loaded: &AddonFiles) -> Option<Strin
 
 /// Sets the digest of each built-in add-on that names a file.
 pub(super) fn digest_builtins(manifest: &mut Manifest) {
-    let Some(it) = &mut manifest.spec.kubernetes else {
+    let Some(kubernetes) = &mut manifest.spec.kubernetes else {
         return;
     };
-    let all = [
-        &mut it.network_policy,
-        &mut it.local_storage,
-        &mut it.metrics_server,
+    let builtins = [
+        &mut kubernetes.network_policy,
+        &mut kubernetes.local_storage,
+        &mut kubernetes.metrics_server,
     ];
-    for settings in all.into_iter().flatten() {
+    for settings in builtins.into_iter().flatten() {
         settings.digest = settings.manifest.as_deref().and_then(file_digest);
         settings.unreadable = settings.manifest.is_some() && settings.digest.is_none();
     }
@@ -147,7 +148,7 @@ fn file_digest(path: &str) -> Option<String> {
     if !path.is_file() {
         return None;
     }
-    let (_, bytes) = bytes_up_to(path, ALL_BYTES).ok()?;
+    let (_, bytes) = bytes_up_to(path, BYTES_MAX).ok()?;
     Some(format!("{:x}", Sha256::digest(bytes))[..16].to_owned())
 }
 
@@ -161,7 +162,7 @@ pub(super) fn digests(manifest: &Manifest, dir: &Path) -> String {
         .collect()
 }
 
-/// Moving a file does not change the digest, except within a chart.
+/// Hashes an add-on's settings and files. Moving a file does not change the digest, except within a chart.
 fn digest(addon: &Addon, files: &AddonFiles) -> String {
     let remote = addon.chart.as_ref().filter(|it| it.path.is_none());
     let names: Vec<&str> = files.chart.iter().map(|it| it.name.as_str()).collect();
@@ -179,9 +180,9 @@ fn digest(addon: &Addon, files: &AddonFiles) -> String {
 }
 
 fn files_of(addon: &Addon, dir: &Path, scope: ChartScope) -> Result<AddonFiles, AddonFilesError> {
-    let mut bytes_left = ALL_BYTES;
+    let mut bytes_left = BYTES_MAX;
     let mut read = |path: &Path, name: &Path| -> Result<AddonFile, AddonFilesError> {
-        let (_, bytes) = bytes_up_to(&below(dir, path), ALL_BYTES)?;
+        let (_, bytes) = bytes_up_to(&resolve(dir, path), BYTES_MAX)?;
         bytes_left = bytes_left
             .checked_sub(bytes.len())
             .ok_or(ObjectFilesError::TooLarge)?;
@@ -189,11 +190,11 @@ fn files_of(addon: &Addon, dir: &Path, scope: ChartScope) -> Result<AddonFiles, 
         Ok(AddonFile { name, bytes })
     };
     let mut files = AddonFiles::default();
-    for named in &addon.files {
-        if named.contains("://") {
+    for listed_path in &addon.files {
+        if listed_path.contains("://") {
             return Err(AddonFilesError::Url);
         }
-        for path in files_below(dir, Path::new(named))? {
+        for path in files_below(dir, Path::new(listed_path))? {
             if files.objects.iter().all(|it| Path::new(&it.name) != path) {
                 files.objects.push(read(&path, &path)?);
             }
@@ -210,7 +211,7 @@ fn files_of(addon: &Addon, dir: &Path, scope: ChartScope) -> Result<AddonFiles, 
         None => {}
     }
     for path in addon.values_files.iter().map(Path::new) {
-        if below(dir, path).try_exists().is_ok_and(|exists| !exists) && path != Path::new("-") {
+        if resolve(dir, path).try_exists().is_ok_and(|exists| !exists) && path != Path::new("-") {
             return Err(AddonFilesError::NoValues(path.display().to_string()));
         }
         files.values.push(read(path, path)?);
@@ -234,11 +235,11 @@ pub(super) fn chart_files(
         return Err(AddonFilesError::NoChart(chart.to_owned()));
     }
     let rules = match chart.join(HELM_IGNORE) {
-        path if path.exists() => bytes_up_to(&path, ALL_BYTES)?.1,
+        path if path.exists() => bytes_up_to(&path, BYTES_MAX)?.1,
         _ => Vec::new(),
     };
     let rules = String::from_utf8_lossy(&rules);
-    let (mut files, mut dirs, mut seen) = (Vec::new(), vec![PathBuf::new()], 0);
+    let (mut files, mut dirs, mut visited) = (Vec::new(), vec![PathBuf::new()], 0);
     while let Some(dir) = dirs.pop() {
         let unreadable = |error| ObjectFilesError::Directory(chart.join(&dir), error);
         for entry in chart.join(&dir).read_dir().map_err(unreadable)? {
@@ -251,8 +252,8 @@ pub(super) fn chart_files(
             {
                 continue;
             }
-            seen += 1;
-            if seen > ENTRIES_MAX {
+            visited += 1;
+            if visited > ENTRIES_MAX {
                 return Err(ObjectFilesError::TooMany(chart.to_owned()).into());
             } else if !is_directory {
                 files.push(name);

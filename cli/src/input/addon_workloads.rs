@@ -1,8 +1,8 @@
 //! Collects the objects of `spec.addons` for checks, simulations and reports. Charts are rendered with Helm.
 
-use super::addon_files::addon_place;
+use super::addon_files::addon_path;
 use super::object_files::{IncludedFile, rendered_name};
-use super::paths::{below, is_out_of_bounds};
+use super::paths::{is_out_of_bounds, resolve};
 use quorate_kubernetes::{HelmInput, addon_secrets};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{
@@ -48,7 +48,7 @@ pub(super) fn addon_objects(
                 addon.name
             );
             let finding =
-                Finding::warning("input-not-understood", &addon_place(at), message.clone());
+                Finding::warning("input-not-understood", &addon_path(at), message.clone());
             findings
                 .push(finding.fix(
                     "correct or remove it; to accept it, use the baseline of `quorate chaos`",
@@ -70,7 +70,7 @@ pub(super) fn addon_objects(
         };
         included.extend(files.objects.iter().map(|file| IncludedFile {
             name: file.name.clone(),
-            path: below(dir, &file.name).display().to_string(),
+            path: resolve(dir, &file.name).display().to_string(),
             bytes: file.bytes.clone(),
         }));
         let Some(chart) = &addon.chart else { continue };
@@ -94,14 +94,14 @@ fn check_bounds(
     dir: &Path,
 ) -> Result<(), RenderError> {
     let root = chart.path.as_deref().unwrap_or_default();
-    let inner = files.chart.iter().map(|it| format!("{root}/{}", it.name));
-    let mut all = chart
+    let chart_files = files.chart.iter().map(|it| format!("{root}/{}", it.name));
+    let mut paths = chart
         .path
         .iter()
         .chain(&addon.values_files)
         .cloned()
-        .chain(inner);
-    let outside = all.find(|it| is_out_of_bounds(dir, &below(dir, it)));
+        .chain(chart_files);
+    let outside = paths.find(|it| is_out_of_bounds(dir, &resolve(dir, it)));
     outside.map_or(Ok(()), |it| Err(RenderError::OutOfBounds(it)))
 }
 

@@ -3,33 +3,33 @@
 use super::addon_files::digests;
 use super::file::read;
 use super::object_files::IncludedFile;
-use super::paths::{below, directory, is_out_of_bounds};
+use super::paths::{directory, is_out_of_bounds, resolve};
 use quorate_claudie::Claudie;
 use quorate_manifest::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
 use std::path::Path;
 
-/// Loads a manifest from the named file's bytes, and also returns the files that it extends.
+/// Loads a manifest from `bytes`, the content of the file `name`. Also returns the files that it extends.
 pub(crate) fn load_files(
     name: &str,
     bytes: &[u8],
     cluster: Option<&str>,
 ) -> (Loaded, Vec<IncludedFile>) {
     let dir = directory(Path::new(name));
-    let loaded = load_reading(bytes, cluster, &|path| read_base(&dir, path));
+    let loaded = load_with_reader(bytes, cluster, &|path| read_base(&dir, path));
     let bases = loaded.bases.iter().map(|base| IncludedFile {
         name: base.path.clone(),
-        path: below(&dir, &base.path).display().to_string(),
+        path: resolve(&dir, &base.path).display().to_string(),
         bytes: base.bytes.clone(),
     });
     let bases = bases.collect();
     (loaded, bases)
 }
 
-fn read_base(dir: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
-    let path = below(dir, named);
+fn read_base(dir: &Path, base_path: &str) -> Result<Vec<u8>, UnreadableFile> {
+    let path = resolve(dir, base_path);
     if is_out_of_bounds(dir, &path) {
         return Err(UnreadableFile(format!(
-            "{named} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
+            "{base_path} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
         )));
     }
     match read(&path) {
@@ -40,14 +40,14 @@ fn read_base(dir: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
 
 /// Loads a text with the base files that [`load_files`] returned, even if they have since changed on disk.
 pub(crate) fn load_again(bytes: &[u8], bases: &[IncludedFile], cluster: Option<&str>) -> Loaded {
-    load_reading(bytes, cluster, &|path| {
+    load_with_reader(bytes, cluster, &|path| {
         let base = bases.iter().find(|base| base.name == path);
         base.map(|base| base.bytes.clone())
             .ok_or_else(|| UnreadableFile(format!("{path} was not read")))
     })
 }
 
-fn load_reading(
+fn load_with_reader(
     bytes: &[u8],
     cluster: Option<&str>,
     file: &dyn Fn(&str) -> Result<Vec<u8>, UnreadableFile>,
@@ -61,10 +61,10 @@ fn load_reading(
     )
 }
 
-/// Returns bytes that change with the manifest or anything that it extends or installs. `None` if it is unreadable.
+/// Returns bytes for detecting changes to a manifest, its base files or its add-ons. `None` if it is unreadable.
 pub(crate) fn all_bytes(file: &Path, cluster: Option<&str>) -> Option<Vec<u8>> {
     let (name, mut bytes) = read(file).ok()?;
-    // The service calls this every second, so avoid parsing manifests that refer to no other files.
+    // `quorate run` calls this every second, so avoid parsing manifests that refer to no other files.
     let text = String::from_utf8_lossy(&bytes);
     let fields = ["extends", "addons", "manifest:", "\"manifest\""];
     if fields.iter().any(|it| text.contains(it)) {

@@ -12,7 +12,7 @@ use std::path::Path;
 /// A file that `quorate chaos` can run.
 pub(crate) enum ChaosInput {
     Scenario(Box<ScenarioInput>),
-    /// A manifest. It may miss its own objectives, and the runs then show by how much.
+    /// A manifest. It may fail to meet its `resilience` objectives; the runs then show by how much.
     Manifest(Box<ManifestInput>),
 }
 

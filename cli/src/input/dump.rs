@@ -42,10 +42,10 @@ impl DumpError {
     }
 }
 
-/// Returns a dump's name and objects, or `None` if no file is a dump. The files can then still be read normally.
+/// Returns a dump's name and objects, or `None` if no file is a dump. In that case even pipes can be read again.
 pub(crate) fn dump(
     files: &[PathBuf],
-    into: Objects,
+    collector: Objects,
 ) -> Option<(String, Result<Objects, DumpError>)> {
     let sources: Vec<_> = files.iter().map(|file| Source::open(file)).collect();
     if !sources.iter().flatten().any(Source::is_dump) {
@@ -60,7 +60,7 @@ pub(crate) fn dump(
         0 => name_of(&files[0]),
         more => format!("{} and {more} more", name_of(&files[0])),
     };
-    Some((name, read_all(files.iter().zip(sources), None, into)))
+    Some((name, read_all(files.iter().zip(sources), None, collector)))
 }
 
 /// Reads the objects of an overlay. Objects without a namespace get `namespace`.
@@ -166,11 +166,11 @@ impl<'a> Stream<'a> {
 
     fn format(&self) -> Format {
         // ZIP, xz, bzip2 and Zstandard.
-        let others: [&[u8]; 4] = [b"PK\x03\x04", b"\xFD7zXZ", b"BZh9", b"\x28\xB5\x2F\xFD"];
+        let other_magics: [&[u8]; 4] = [b"PK\x03\x04", b"\xFD7zXZ", b"BZh9", b"\x28\xB5\x2F\xFD"];
         match &self.head[..] {
             [0x1F, 0x8B, ..] => Format::Gzip,
             bytes if matches!(bytes.get(256..262), Some(b"\0ustar")) => Format::Tar,
-            bytes if others.iter().any(|it| bytes.starts_with(it)) => Format::OtherArchive,
+            bytes if other_magics.iter().any(|it| bytes.starts_with(it)) => Format::OtherArchive,
             _ => Format::Text,
         }
     }

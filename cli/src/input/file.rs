@@ -20,7 +20,7 @@ const STDIN: &str = "-";
 pub(crate) const STDIN_NAME: &str = "(standard input)";
 
 /// Bytes that were read from pipes to detect their format. They are kept because a pipe can be read only once.
-static PUT_BACK: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
+static PIPE_HEADS: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
 /// Why a file could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,7 @@ pub(crate) enum FileError {
 
 /// Stores the first bytes of a pipe for its next reader.
 pub(super) fn put_back(file: &Path, bytes: Vec<u8>) {
-    let mut buffers = PUT_BACK.lock().expect("no thread panics with the lock");
+    let mut buffers = PIPE_HEADS.lock().expect("no thread panics with the lock");
     buffers.entry(file.to_owned()).or_default().extend(bytes);
 }
 
@@ -42,14 +42,14 @@ pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
     let (name, bytes) = read_up_to(file, yaml::MAX_BYTES)?;
     // The author of a pull request could replace the manifest with a link to any file of the CI job.
     let text = String::from_utf8_lossy(&bytes);
-    let is_ours = ["quorate.dev/v", "claudie.io/v"]
+    let has_api_version = ["quorate.dev/v", "claudie.io/v"]
         .iter()
         .any(|it| text.contains(it));
     let mut dirs = file.ancestors().skip(1).filter(|it| it.is_relative());
     let parent = file.parent().unwrap_or(file);
     let escapes = |dir| super::paths::is_out_of_bounds(dir, file);
     let is_link = || file.ancestors().any(Path::is_symlink);
-    if !is_ours && is_link() && (escapes(parent) || dirs.any(escapes)) {
+    if !has_api_version && is_link() && (escapes(parent) || dirs.any(escapes)) {
         let message = format!(
             "{name} is a link to a file outside the Git repository, which is not a manifest"
         );
@@ -88,26 +88,26 @@ pub(super) fn read_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>),
 
 /// Reads a file, or the standard input, and returns its name and content. UTF-16 becomes UTF-8.
 pub(super) fn bytes_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>), FileError> {
-    let stdin = file.as_os_str() == STDIN;
-    let name = if stdin {
+    let is_stdin = file.as_os_str() == STDIN;
+    let name = if is_stdin {
         STDIN_NAME.to_owned()
     } else {
         file.display().to_string()
     };
-    let buffered = PUT_BACK
+    let buffered = PIPE_HEADS
         .lock()
         .ok()
         .and_then(|mut buffered| buffered.remove(file));
     let head = buffered.as_deref().unwrap_or_default();
-    let read = if buffered.is_some() && head.len() <= yaml::MAX_BYTES {
+    let result = if buffered.is_some() && head.len() <= yaml::MAX_BYTES {
         // The whole pipe was already read. Opening a named pipe again would wait for another writer.
         read_bounded(head, limit)
-    } else if stdin {
+    } else if is_stdin {
         read_bounded(head.chain(io::stdin().lock()), limit)
     } else {
         File::open(file).and_then(|opened| read_bounded(head.chain(opened), limit))
     };
-    match read {
+    match result {
         Ok(Some(bytes)) => {
             let decoded = match to_utf8(&bytes) {
                 Cow::Borrowed(_) => None,
@@ -121,9 +121,9 @@ pub(super) fn bytes_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>)
 }
 
 /// Reads all bytes, or returns `None` if there are more than `limit`. Reads at most one byte beyond the limit.
-fn read_bounded(from: impl Read, limit: usize) -> io::Result<Option<Vec<u8>>> {
+fn read_bounded(reader: impl Read, limit: usize) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
-    from.take(limit as u64 + 1).read_to_end(&mut bytes)?;
+    reader.take(limit as u64 + 1).read_to_end(&mut bytes)?;
     Ok((bytes.len() <= limit).then_some(bytes))
 }
 

@@ -3,7 +3,7 @@
 /// Helm adds this rule to those of every chart.
 const DEFAULT_RULE: &str = "templates/.?*";
 
-/// Whether a `.helmignore` with this text excludes a path, which is relative to the chart.
+/// Whether the `.helmignore` text `rules` excludes `path`, which is relative to the chart.
 pub(super) fn is_ignored(rules: &str, path: &str, is_directory: bool) -> bool {
     let lines = rules.trim_start_matches('\u{feff}').lines().map(str::trim);
     let rules = lines.filter(|it| !it.is_empty() && !it.starts_with('#'));
@@ -18,14 +18,14 @@ pub(super) fn is_ignored(rules: &str, path: &str, is_directory: bool) -> bool {
 
 fn applies(rule: &str, path: &str, is_directory: bool) -> bool {
     let pattern = rule.strip_suffix('/').unwrap_or(rule);
-    let subject = if pattern.contains('/') {
+    let target = if pattern.contains('/') {
         path
     } else {
         path.rsplit('/').next().unwrap_or(path)
     };
     let pattern = pattern.strip_prefix('/').unwrap_or(pattern);
-    let [pattern, subject] = [pattern, subject].map(|it| Vec::from_iter(it.chars()));
-    (is_directory || !rule.ends_with('/')) && matches(&pattern, &subject)
+    let [pattern, target] = [pattern, target].map(|it| Vec::from_iter(it.chars()));
+    (is_directory || !rule.ends_with('/')) && matches(&pattern, &target)
 }
 
 /// Matches like Go's `filepath.Match`. A malformed pattern matches nothing, and Helm reports it.

@@ -31,7 +31,7 @@ pub(crate) fn inline_secrets(source: &str, range: Range<usize>) -> Vec<String> {
 
 /// Whether the last line of an invalid YAML text seems to belong to `values`, based on its indentation.
 fn ends_in_values(text: &str) -> bool {
-    let mut outer = usize::MAX;
+    let mut min_indent = usize::MAX;
     let lines = text
         .lines()
         .rev()
@@ -39,8 +39,8 @@ fn ends_in_values(text: &str) -> bool {
     lines
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
         .any(|(indentation, line)| {
-            let encloses = indentation < outer;
-            outer = outer.min(indentation);
+            let encloses = indentation < min_indent;
+            min_indent = min_indent.min(indentation);
             encloses && line.contains("values:")
         })
 }
@@ -54,25 +54,25 @@ pub(super) fn redact_finding(finding: &mut Finding, secrets: &[String]) {
 
 /// Returns a warning for each field that would put a secret into the state.
 pub(super) fn stored_secrets(manifest: &Manifest) -> Vec<Finding> {
-    let (mut spec, mut found) = (json!(manifest.spec), Vec::new());
+    let (mut spec, mut findings) = (json!(manifest.spec), Vec::new());
     // The values of add-ons are not stored, and validation refuses a secret in the endpoint of a provider.
     for field in ["addons", "providers"] {
         spec[field] = Value::Null;
     }
-    find_stored(&spec, &Place::root().field("spec"), &mut found);
-    found
+    find_stored(&spec, &Place::root().field("spec"), &mut findings);
+    findings
 }
 
-fn find_stored(value: &Value, place: &Place, found: &mut Vec<Finding>) {
+fn find_stored(value: &Value, place: &Place, findings: &mut Vec<Finding>) {
     match value {
         Value::Object(fields) => {
             for (name, field) in fields {
-                find_stored(field, &place.field(name), found);
+                find_stored(field, &place.field(name), findings);
             }
         }
         Value::Array(items) => {
             for (at, item) in items.iter().enumerate() {
-                find_stored(item, &place.index(at), found);
+                find_stored(item, &place.index(at), findings);
             }
         }
         Value::String(text) => {
@@ -80,7 +80,7 @@ fn find_stored(value: &Value, place: &Place, found: &mut Vec<Finding>) {
             let is_flag = path.contains(".extraArgs.") && is_secret_name(path);
             if is_flag || text.contains("PRIVATE KEY-----") || !named_secrets(text).is_empty() {
                 let message = format!("`{path}` seems to contain a secret");
-                found.push(
+                findings.push(
                     Finding::warning("secret-in-manifest", place, message)
                         .why("the manifest is stored in the state, which is not encrypted")
                         .fix("remove the secret: a command can read an environment variable, and a pool's file can use `from`"),

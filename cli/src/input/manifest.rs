@@ -19,8 +19,8 @@ use std::path::Path;
 /// The purpose for which the caller reads a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ManifestPurpose {
-    /// Builds the cluster, so the manifest must meet its own objectives. `workloadsFrom` is not read, so that an
-    /// application's files cannot block a repair.
+    /// Builds the cluster, so the manifest must meet its `resilience` objectives. `workloadsFrom` is not read, so that
+    /// an application's files cannot block a repair.
     Build,
     /// Like `Build`, but also reads the workloads of `workloadsFrom`.
     Check,
@@ -46,9 +46,9 @@ pub(super) fn manifest_of(
     let document = loaded.document().cloned();
     if let Some(manifest) = &mut loaded.manifest {
         data.add_to(manifest);
-        let entries = manifest.spec.workloads.len();
+        let inline_count = manifest.spec.workloads.len();
         let has_sources = !manifest.spec.workloads_from.is_empty();
-        let mut findings = invalid_addons(manifest);
+        let mut findings = validate_addons(manifest);
         findings.extend(stored_secrets(manifest));
         if has_no_errors(&findings) {
             included = read_named_files(
@@ -61,7 +61,7 @@ pub(super) fn manifest_of(
         }
         if has_no_errors(&findings) {
             let found = findings_of(manifest, purpose).into_iter();
-            findings.extend(found.map(|it| at_object(manifest, entries, it)));
+            findings.extend(found.map(|it| at_object(manifest, inline_count, it)));
         }
         #[cfg(feature = "live")]
         if purpose == ManifestPurpose::Check && has_no_errors(&findings) {
@@ -87,8 +87,8 @@ pub(super) fn manifest_of(
     }
 }
 
-/// Add-ons are validated before their files are read and their fields are passed to Helm.
-fn invalid_addons(manifest: &Manifest) -> Vec<Finding> {
+/// Validates the add-ons. This must precede reading their files and passing their fields to Helm.
+fn validate_addons(manifest: &Manifest) -> Vec<Finding> {
     if manifest.spec.addons.is_empty() {
         return Vec::new();
     }
@@ -111,14 +111,14 @@ fn read_named_files(
     let mut unusable = read_addons(manifest, dir);
     unusable.extend(check_values(manifest, document));
     if purpose == ManifestPurpose::Build {
-        // Only the add-on's own step fails, so that repairs continue.
+        // Only warn: then just the step that installs the add-on fails, and repairs continue.
         let severity = Severity::Warning;
         findings.extend(unusable.into_iter().map(|one| Finding { severity, ..one }));
         return Vec::new();
     }
     findings.extend(unusable);
-    let read = read_all(manifest, dir).map_err(|finding| findings.push(*finding));
-    let mut files = read.unwrap_or_default();
+    let result = read_all(manifest, dir).map_err(|finding| findings.push(*finding));
+    let mut files = result.unwrap_or_default();
     if has_no_errors(findings) {
         files.extend(addon_objects(manifest, dir, findings));
         let addons = manifest.spec.addons.clone();

@@ -39,12 +39,12 @@ impl MeasuredData {
         let Some(directory) = directory else {
             return Ok(Self::default());
         };
-        let (name, bytes) = input::bytes(&rtt_file(directory)).map_err(|mut missing| {
-            for one in &mut missing.diagnostics {
+        let (name, bytes) = input::bytes(&rtt_file(directory)).map_err(|mut failure| {
+            for one in &mut failure.diagnostics {
                 one.finding.fix =
                     "create this file with `quorate measure rtt MANIFEST --data DIR`".to_owned();
             }
-            missing
+            failure
         })?;
         let text = String::from_utf8_lossy(&bytes);
         match read_distances(&text) {
@@ -52,8 +52,8 @@ impl MeasuredData {
                 directory: Some(directory.display().to_string()),
                 distances,
             }),
-            Err(bad) => {
-                let diagnostics = bad.iter().map(|row| diagnostic(&text, row)).collect();
+            Err(bad_rows) => {
+                let diagnostics = bad_rows.iter().map(|row| diagnostic(&text, row)).collect();
                 Err(CheckedInput::new(name, bytes, diagnostics))
             }
         }

@@ -29,8 +29,8 @@ pub(crate) fn named_files(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     let manifests = scenario.iter().flat_map(|it| references(&it.value));
     let mut files = vec![file.to_owned()];
     files.extend(manifests.map(|(_, path)| directory(file).join(path)));
-    let named = files.iter().flat_map(|it| files_of_manifest(it, cluster));
-    [named.collect(), files].concat()
+    let indirect = files.iter().flat_map(|it| files_of_manifest(it, cluster));
+    [indirect.collect(), files].concat()
 }
 
 /// Reads a regular file. Pipes are skipped, because they can be read only once.

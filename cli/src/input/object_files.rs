@@ -1,7 +1,7 @@
 //! Finds and reads the files that `spec.workloadsFrom` names.
 
 use super::file::{FileError, bytes_up_to};
-use super::paths::below;
+use super::paths::resolve;
 use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use quorate_manifest::manifest::{Addon, Manifest, NamespacedSource, WorkloadSource};
@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The total size limit of all files. The objects of a large chart take a few megabytes.
-pub(super) const ALL_BYTES: usize = 64 << 20;
+pub(super) const BYTES_MAX: usize = 64 << 20;
 /// The maximum number of files and directories that are examined.
 pub(super) const ENTRIES_MAX: usize = 10_000;
 
@@ -48,7 +48,7 @@ pub(super) fn rendered_name(addon: &Addon) -> String {
 pub(super) enum ObjectFilesError {
     #[error(transparent)]
     File(#[from] FileError),
-    #[error("these files total more than {} MiB", ALL_BYTES >> 20)]
+    #[error("these files total more than {} MiB", BYTES_MAX >> 20)]
     TooLarge,
     #[error("{dir} has a {marker}, so its files are not the final objects")]
     NotRendered {
@@ -92,34 +92,34 @@ pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Fi
     if sources.is_empty() {
         return Vec::new();
     }
-    let (mut named, mut seen) = (Vec::new(), BTreeSet::new());
+    let (mut object_files, mut seen) = (Vec::new(), BTreeSet::new());
     for source in &sources {
         let namespace = source.namespace();
         let matching = files.iter().filter(|file| {
-            let rest = Path::new(&file.name).strip_prefix(source.path());
-            rest.is_ok_and(|it| !it.starts_with("..")) && seen.insert((&file.name, namespace))
+            let relative = Path::new(&file.name).strip_prefix(source.path());
+            relative.is_ok_and(|it| !it.starts_with("..")) && seen.insert((&file.name, namespace))
         });
-        named.extend(matching.map(|file| ObjectFile {
+        object_files.extend(matching.map(|file| ObjectFile {
             name: &file.name,
             namespace,
             bytes: &file.bytes,
         }));
     }
-    import(manifest, &named)
+    import(manifest, &object_files)
 }
 
 /// Reads the `workloadsFrom` files of a manifest in `dir`. The files of a listed directory are sorted by path.
 pub(super) fn read_all(manifest: &Manifest, dir: &Path) -> Result<Vec<IncludedFile>, Box<Finding>> {
-    let (mut files, mut bytes_left) = (Vec::new(), ALL_BYTES);
-    for (at, named) in manifest.spec.workloads_from.iter().enumerate() {
+    let (mut files, mut bytes_left) = (Vec::new(), BYTES_MAX);
+    for (at, source) in manifest.spec.workloads_from.iter().enumerate() {
         let place = Place::root().field("spec").field("workloadsFrom").index(at);
         let fail = |error: ObjectFilesError| {
             let finding = Finding::error("objects-unreadable", &place, error.to_string());
             Box::new(finding.fix(error.fix()))
         };
-        for name in files_below(dir, Path::new(named.path())).map_err(fail)? {
-            let path = below(dir, &name);
-            let (path, bytes) = bytes_up_to(&path, ALL_BYTES).map_err(|it| fail(it.into()))?;
+        for name in files_below(dir, Path::new(source.path())).map_err(fail)? {
+            let path = resolve(dir, &name);
+            let (path, bytes) = bytes_up_to(&path, BYTES_MAX).map_err(|it| fail(it.into()))?;
             let left = bytes_left.checked_sub(bytes.len());
             bytes_left = left.ok_or_else(|| fail(ObjectFilesError::TooLarge))?;
             let name = name.display().to_string();
@@ -130,11 +130,11 @@ pub(super) fn read_all(manifest: &Manifest, dir: &Path) -> Result<Vec<IncludedFi
 }
 
 /// Returns the file itself, or all JSON and YAML files in a directory and its subdirectories.
-pub(super) fn files_below(base: &Path, named: &Path) -> Result<Vec<PathBuf>, ObjectFilesError> {
-    if !base.join(named).is_dir() {
-        return Ok(vec![named.to_owned()]);
+pub(super) fn files_below(base: &Path, start: &Path) -> Result<Vec<PathBuf>, ObjectFilesError> {
+    if !base.join(start).is_dir() {
+        return Ok(vec![start.to_owned()]);
     }
-    let (mut files, mut dirs, mut seen) = (Vec::new(), vec![named.to_owned()], 0);
+    let (mut files, mut dirs, mut visited) = (Vec::new(), vec![start.to_owned()], 0);
     while let Some(dir) = dirs.pop() {
         let path = base.join(&dir);
         if let Some(&(marker, command)) = NOT_RENDERED.iter().find(|it| path.join(it.0).exists()) {
@@ -148,9 +148,9 @@ pub(super) fn files_below(base: &Path, named: &Path) -> Result<Vec<PathBuf>, Obj
             .read_dir()
             .and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let entries = entries.map_err(|error| ObjectFilesError::Directory(dir.clone(), error))?;
-        seen += entries.len();
-        if seen > ENTRIES_MAX {
-            return Err(ObjectFilesError::TooMany(named.to_owned()));
+        visited += entries.len();
+        if visited > ENTRIES_MAX {
+            return Err(ObjectFilesError::TooMany(start.to_owned()));
         }
         for entry in entries {
             let name = dir.join(entry.file_name());

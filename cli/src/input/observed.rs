@@ -1,7 +1,7 @@
 //! Reads a saved observation: the output of `quorate status --json`, or only its `observation`.
 
 use super::file::read_up_to;
-use super::{BYTE_ORDER_MARK, CheckedInput, OBSERVED_BYTES};
+use super::{BYTE_ORDER_MARK, CheckedInput, LARGE_FILE_MAX};
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
 use quorate_model::observation::Observation;
 use serde::Deserialize;
@@ -11,7 +11,7 @@ use std::path::Path;
 /// The code of all findings in this module.
 const CODE: &str = "not-an-observation";
 
-/// The fix that these findings suggest.
+/// The fix that this module's findings suggest.
 const SAVE: &str = "save an observation with `quorate status MANIFEST --json > FILE`";
 
 /// Fields that distinguish the JSON files that Quorate writes.
@@ -34,16 +34,16 @@ struct StatusOutput {
 
 /// Reads an observation that was saved as JSON.
 pub(crate) fn observed(file: &Path) -> Result<Observation, CheckedInput> {
-    let (name, bytes) = read_up_to(file, OBSERVED_BYTES)?;
-    let mark = BYTE_ORDER_MARK.as_bytes();
-    let json = bytes.strip_prefix(mark).unwrap_or(&bytes);
+    let (name, bytes) = read_up_to(file, LARGE_FILE_MAX)?;
+    let bom = BYTE_ORDER_MARK.as_bytes();
+    let json = bytes.strip_prefix(bom).unwrap_or(&bytes);
     let fields: KnownFields = serde_json::from_slice(json).unwrap_or_default();
     let wrong_file = |what: &str, fix: &str| {
         let message = format!("{name} is {what}, not an observation");
         let finding = Finding::error(CODE, &Place::root(), message);
         CheckedInput::failed(name.clone(), finding.fix(fix))
     };
-    let read = if fields.observation.is_some() {
+    let parsed = if fields.observation.is_some() {
         serde_json::from_slice(json).map(|status: StatusOutput| status.observation)
     } else if fields.fingerprint.is_some() {
         let fix = format!("apply it with `quorate apply MANIFEST --plan {name}`, or {SAVE}");
@@ -53,7 +53,7 @@ pub(crate) fn observed(file: &Path) -> Result<Observation, CheckedInput> {
     } else {
         serde_json::from_slice(json)
     };
-    read.map_err(|error| invalid(name, &error))
+    parsed.map_err(|error| invalid(name, &error))
 }
 
 fn invalid(name: String, error: &serde_json::Error) -> CheckedInput {

@@ -1,6 +1,6 @@
-//! Finds a file of an add-on that is still encrypted, or is only a placeholder.
+//! Finds an *opaque* file of an add-on: one that is still encrypted, or is only a placeholder.
 
-use super::object_files::ALL_BYTES;
+use super::object_files::BYTES_MAX;
 use flate2::read::GzDecoder;
 use quorate_manifest::manifest::{AddonFile, AddonFiles};
 use quorate_manifest::opaque::Opaque;
@@ -17,10 +17,10 @@ pub(super) fn opaque_file(files: &AddonFiles, chart: &str) -> Option<(String, Op
         .or_else(|| in_chart(&files.chart, chart, ARCHIVE_DEPTH))
 }
 
-fn in_chart(files: &[AddonFile], chart: &str, depth: usize) -> Option<(String, Opaque)> {
+fn in_chart(files: &[AddonFile], chart: &str, depth_left: usize) -> Option<(String, Opaque)> {
     // Only a template with `.Files` can install the files that Helm does not read itself.
-    let mut read = files.iter().filter(|it| is_read_by_helm(&it.name));
-    let uses_files = read.any(|it| String::from_utf8_lossy(&it.bytes).contains(".Files"));
+    let mut helm_files = files.iter().filter(|it| is_read_by_helm(&it.name));
+    let uses_files = helm_files.any(|it| String::from_utf8_lossy(&it.bytes).contains(".Files"));
     files.iter().find_map(|AddonFile { name, bytes }| {
         let path = format!("{chart}/{name}").trim_end_matches('/').to_owned();
         let found = if is_read_by_helm(name) {
@@ -32,7 +32,7 @@ fn in_chart(files: &[AddonFile], chart: &str, depth: usize) -> Option<(String, O
         };
         match found {
             None if is_chart_archive(name) => {
-                in_chart(&unpacked(bytes)?, &path, depth.checked_sub(1)?)
+                in_chart(&unpacked(bytes)?, &path, depth_left.checked_sub(1)?)
             }
             found => Some((path, found?)),
         }
@@ -44,19 +44,19 @@ fn is_chart_archive(name: &str) -> bool {
 }
 
 fn is_read_by_helm(name: &str) -> bool {
-    let read = [
+    let helm_names = [
         "Chart.yaml",
         "crds",
         "templates",
         "values.schema.json",
         "values.yaml",
     ];
-    is_chart_archive(name) || name.split('/').any(|it| read.contains(&it))
+    is_chart_archive(name) || name.split('/').any(|it| helm_names.contains(&it))
 }
 
 /// Returns the files of an archive. Reporting a damaged archive is left to Helm.
 fn unpacked(bytes: &[u8]) -> Option<Vec<AddonFile>> {
-    let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(2 * ALL_BYTES as u64));
+    let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(2 * BYTES_MAX as u64));
     let files = archive.entries().ok()?.map_while(|entry| {
         let (mut entry, mut bytes) = (entry.ok()?, Vec::new());
         entry.read_to_end(&mut bytes).ok()?;

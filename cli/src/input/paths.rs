@@ -13,8 +13,8 @@ pub(super) fn directory(file: &Path) -> PathBuf {
 }
 
 /// Resolves a path that a manifest in `dir` names. `-` is treated as a file, not as the standard input.
-pub(super) fn below(dir: &Path, named: impl AsRef<Path>) -> PathBuf {
-    match dir.join(named) {
+pub(super) fn resolve(dir: &Path, file: impl AsRef<Path>) -> PathBuf {
+    match dir.join(file) {
         path if path.as_os_str() == "-" => Path::new(".").join(path),
         path => path,
     }

@@ -18,7 +18,7 @@ pub(crate) struct ScenarioInput {
     pub(crate) file: String,
     pub(crate) document: Document<Scenario>,
     /// The directory of measured data, as the user gave it.
-    pub(crate) data: Option<String>,
+    pub(crate) data_dir: Option<String>,
     /// The manifests, keyed by the path that the scenario gives.
     pub(crate) manifests: BTreeMap<String, Manifest>,
     /// Warnings and notes of all files.
@@ -51,7 +51,7 @@ pub(super) fn scenario_of(
             return Err(vec![CheckedInput::new(name, bytes, diagnostics)]);
         }
     };
-    let mut own = document.warnings.clone();
+    let mut own_findings = document.warnings.clone();
     let mut checked = Vec::new();
     let mut manifests = BTreeMap::new();
     for (place, path) in references(&document.value) {
@@ -68,7 +68,7 @@ pub(super) fn scenario_of(
             }
             Err(failed) if failed.bytes.is_empty() => {
                 // The manifest could not be read: report that at the reference in the scenario.
-                own.extend(failed.diagnostics.into_iter().map(|one| {
+                own_findings.extend(failed.diagnostics.into_iter().map(|one| {
                     let finding = Finding {
                         path: place.clone(),
                         ..one.finding
@@ -81,18 +81,18 @@ pub(super) fn scenario_of(
     }
     if let Some(manifest) = manifests.get(&document.value.manifest) {
         let findings = quorate_chaos::run::validate(&document.value, manifest);
-        own.extend(findings.into_iter().map(|finding| document.locate(finding)));
+        own_findings.extend(findings.into_iter().map(|finding| document.locate(finding)));
     }
     checked.insert(
         0,
-        CheckedInput::new(name.clone(), bytes, sort_diagnostics(own)),
+        CheckedInput::new(name.clone(), bytes, sort_diagnostics(own_findings)),
     );
     if checked.iter().any(CheckedInput::has_errors) {
         return Err(checked);
     }
     Ok(ScenarioInput {
         file: name,
-        data: data.directory(),
+        data_dir: data.directory(),
         document,
         manifests,
         checked,
@@ -102,15 +102,15 @@ pub(super) fn scenario_of(
 /// Returns every manifest that a scenario refers to, with the field path of the reference.
 pub(super) fn references(scenario: &Scenario) -> Vec<(Place, String)> {
     let root = Place::root();
-    let mut all = vec![(root.field("manifest"), scenario.manifest.clone())];
-    for (number, phase) in scenario.phases.iter().enumerate() {
-        let place = root.field("phases").index(number).field("changes");
-        for (number, change) in phase.changes.iter().enumerate() {
+    let mut paths = vec![(root.field("manifest"), scenario.manifest.clone())];
+    for (index, phase) in scenario.phases.iter().enumerate() {
+        let place = root.field("phases").index(index).field("changes");
+        for (index, change) in phase.changes.iter().enumerate() {
             let apply = change.apply.clone();
-            all.extend(apply.map(|path| (place.index(number).field("apply"), path)));
+            paths.extend(apply.map(|path| (place.index(index).field("apply"), path)));
         }
     }
-    all
+    paths
 }
 
 #[cfg(test)]

@@ -31,12 +31,12 @@ struct ApplyRequest<'a> {
     manifest: Arc<Manifest>,
     /// Printed after the plan and before the confirmation prompt.
     warnings: ManifestWarnings,
-    /// `None` if the command line names only the state.
+    /// The arguments that name the manifest file. `None` if there is no such file, as in `destroy --state DIR`.
     cluster_args: Option<&'a ClusterArgs>,
     json: bool,
     /// Whether to show the table of all steps. Commands without a `--full` flag always show it, to hide nothing.
     full: bool,
-    progress: bool,
+    show_progress: bool,
     /// If set, collects the failed steps, and no summary is printed.
     failed_steps: Option<&'a RefCell<Vec<String>>>,
 }
@@ -51,7 +51,7 @@ impl<'a> ApplyRequest<'a> {
             cluster_args,
             json: false,
             full: true,
-            progress: true,
+            show_progress: true,
             failed_steps: None,
         }
     }
@@ -101,7 +101,7 @@ fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
         warnings,
         json: args.json,
         full: args.full,
-        progress: !args.no_progress,
+        show_progress: !args.no_progress,
         ..ApplyRequest::new(Mode::Apply, manifest, Some(cluster_args))
     };
     let context = context_of(&request.manifest, &cluster_args.live);
@@ -169,7 +169,7 @@ pub(crate) fn run_temporary(
 
 /// Runs `quorate destroy`.
 pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
-    let read = match &args.file {
+    let loaded = match &args.file {
         Some(file) => {
             read_manifest_and_warnings(file, args.cluster.as_deref(), args.live.data.as_deref())
         }
@@ -177,8 +177,8 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
             last_applied(args.live.state.as_deref()).map(|it| (it, ManifestWarnings::default()))
         }
     };
-    let (manifest, warnings) = match read {
-        Ok(read) => read,
+    let (manifest, warnings) = match loaded {
+        Ok(loaded) => loaded,
         Err(exit) => return exit,
     };
     let cluster_args = args.file.clone().map(|file| ClusterArgs {
@@ -197,7 +197,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         warnings,
         json: args.json,
         full: args.full,
-        progress: !args.no_progress,
+        show_progress: !args.no_progress,
         ..ApplyRequest::new(Mode::Destroy, manifest, cluster_args.as_ref())
     };
     let context = context_of(&request.manifest, &args.live);

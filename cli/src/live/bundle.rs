@@ -27,9 +27,9 @@ fn write(args: &BundleArgs) -> Result<(), Exit> {
 
     let now = unix_ms();
     let version = env!("CARGO_PKG_VERSION");
-    let about = format!("quorate {version}, {}\n", calendar::format_minute(now));
+    let header = format!("quorate {version}, {}\n", calendar::format_minute(now));
     let written = bundle
-        .into_archive(about, now, STDERR)
+        .into_archive(header, now, STDERR)
         .and_then(|it| private_file::write(&args.to, &it));
     written.map_err(|error| {
         terminal::unwritable(&args.to, &error);

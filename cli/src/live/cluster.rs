@@ -10,8 +10,8 @@ use quorate_hosts::SshRunner;
 use quorate_manifest::manifest::{EtcdBackup, Manifest};
 use quorate_manifest::text::plain;
 use quorate_model::call::ApiError;
-use quorate_operations::backup::{EtcdBackups, SnapshotError, backup_of};
-use quorate_operations::{runtime, size, snapshot_dir, state};
+use quorate_operations::backup::{EtcdBackups, SnapshotError, backup_settings};
+use quorate_operations::{format_size, runtime, snapshot_dir, state};
 use quorate_state::StateStore;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -25,11 +25,11 @@ const DEFAULT_BACKUPS_KEPT: u32 = 30;
 
 /// Prints the administrator's or a user's kubeconfig, or writes it to a file that only its owner can read.
 pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
-    let valid = args
+    let validity = args
         .valid_for
-        .map_or(WORKING_DAY, |valid| Duration::from_nanos(valid.0.0));
+        .map_or(WORKING_DAY, |validity| Duration::from_nanos(validity.0.0));
     let user = args.user.as_ref();
-    let user = user.map(|name| UserCertificate::new(name, &args.group, valid));
+    let user = user.map(|name| UserCertificate::new(name, &args.group, validity));
     let user = match user.transpose() {
         Ok(user) => user,
         Err(why) => return refuse(&why),
@@ -72,10 +72,13 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
     let response = query_cluster(&args.wanted, async |context| {
         let default_dir = || snapshot_dir::claim(&context.local_dir, context.uid);
         let dir = args.to.clone().unwrap_or_else(default_dir);
-        let keep = args.keep.map_or(context.keep, usize::from);
-        let to = SnapshotDir::new(dir, keep);
-        let taken = context.cluster.snapshot(&context.addresses, &to).await?;
-        Ok((taken, upload(args, context, &to).await))
+        let keep = args.keep.map_or(context.keep_count, usize::from);
+        let storage = SnapshotDir::new(dir, keep);
+        let taken = context
+            .cluster
+            .snapshot(&context.addresses, &storage)
+            .await?;
+        Ok((taken, upload(args, context, &storage).await))
     });
     match response {
         Ok((snapshot, uploaded)) => {
@@ -95,7 +98,7 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
 async fn upload(
     args: &EtcdSnapshotArgs,
     context: &ClusterCommand,
-    from: &SnapshotDir,
+    storage: &SnapshotDir,
 ) -> Result<(), SnapshotError> {
     let backups = match &args.backup {
         None => EtcdBackups::of(&context.manifest, context.uid, STDERR)?,
@@ -104,7 +107,7 @@ async fn upload(
                 to: to.clone(),
                 provider: None,
                 recipients: args.recipient.clone(),
-                keep: backup_of(&context.manifest).map_or(DEFAULT_BACKUPS_KEPT, |known| known.keep),
+                keep: backup_settings(&context.manifest).map_or(DEFAULT_BACKUPS_KEPT, |it| it.keep),
             };
             Some(EtcdBackups::new(
                 &backup,
@@ -117,7 +120,7 @@ async fn upload(
     let Some(backups) = backups else {
         return Ok(());
     };
-    let uploaded = backups.upload_newest(&context.cluster, &context.addresses, from);
+    let uploaded = backups.upload_newest(&context.cluster, &context.addresses, storage);
     uploaded.await.map(drop)
 }
 
@@ -163,7 +166,7 @@ fn snapshot_line(snapshot: &StoredSnapshot) -> String {
         "{:.0}  revision {:<10} {:>9}  {state}  {}\n",
         snapshot.taken,
         snapshot.revision,
-        size(snapshot.bytes),
+        format_size(snapshot.bytes),
         snapshot.path.display()
     )
 }
@@ -192,7 +195,7 @@ struct ClusterCommand {
     addresses: Vec<(quorate_model::resource::ResourceId, Ipv4Addr)>,
     uid: u64,
     local_dir: std::path::PathBuf,
-    keep: usize,
+    keep_count: usize,
 }
 
 fn query_cluster<T>(
@@ -212,7 +215,7 @@ fn query_cluster<T>(
         addresses: world.addresses(&store),
         uid: world.uid,
         local_dir: state::local_dir_of(&store),
-        keep: snapshot_dir::keep_count(&manifest),
+        keep_count: snapshot_dir::keep_count(&manifest),
     };
     let response = runtime::runtime().block_on(query(&context));
     response.map_err(|fault| refuse(&fault))

@@ -193,9 +193,9 @@ fn event_line(json: bool, event: &DnsServerEvent) -> String {
             refused.problems.join("; ")
         ),
         DnsServerEvent::Health(HealthChange::Sick { target, votes }) => {
-            let (against, all) = votes;
+            let (unhealthy, total) = votes;
             format!(
-                "{target} is unhealthy ({against} of {all} votes) and is removed from DNS \
+                "{target} is unhealthy ({unhealthy} of {total} votes) and is removed from DNS \
                  responses"
             )
         }

@@ -1,7 +1,7 @@
 //! `quorate drill`: runs a scenario on real machines, evaluates it like a simulated run, and undoes every fault.
 //!
-//! Before it injects the first fault, the drill checks that it is allowed to use the machines: they must belong to the
-//! lab or be listed in a file.
+//! Before it injects the first fault, the drill checks that it is allowed to use the machines: they must belong to
+//! Quorate's test lab or be listed in the file that the user names.
 
 mod error;
 mod output;

@@ -8,10 +8,10 @@ use quorate_cluster::KubeconfigSearch;
 use quorate_kubernetes::Objects;
 use quorate_operations::read_objects;
 
-/// Returns the context's name and the cluster's objects. If reading fails, prints the error and returns `on_error`.
+/// Returns the kubeconfig context's name and the cluster's objects. Prints any error and fails with `on_error`.
 pub(crate) fn objects(
     args: &ExistingArgs,
-    into: Objects,
+    collector: Objects,
     on_error: Exit,
 ) -> Result<(String, Objects), Exit> {
     // A namespace becomes a part of a URL.
@@ -27,7 +27,7 @@ pub(crate) fn objects(
     }
     let search = KubeconfigSearch::new(args.kubeconfig.as_deref());
     let context = args.context.as_deref();
-    let read = read_objects(&search, context, &args.namespaces, into, STDERR);
+    let read = read_objects(&search, context, &args.namespaces, collector, STDERR);
     until_stopped(read)?.map_err(|why| {
         terminal::error(&format!("{search}: {why}"));
         on_error

@@ -77,8 +77,8 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
 
 /// Returns Ansible's connection variables as pairs of a name and a YAML value.
 fn login_variables(login: &SshLogin) -> Vec<(&'static str, String)> {
-    let to = &login.destination;
-    let key = match &to.key {
+    let target = &login.destination;
+    let key = match &target.key {
         SshIdentity::File(path) => Some(std::path::absolute(path).unwrap_or_else(|_| path.clone())),
         SshIdentity::Agent | SshIdentity::Text(_) => None,
     };
@@ -86,17 +86,17 @@ fn login_variables(login: &SshLogin) -> Vec<(&'static str, String)> {
     let options: Vec<_> = options.map(|it| format!("-o {}", shell_word(it))).collect();
     let options = (!options.is_empty()).then(|| options.join(" "));
     let variables = [
-        ("ansible_host", Some(scalar(&to.address))),
-        ("ansible_port", to.port.map(|it| it.to_string())),
-        ("ansible_user", to.user.as_deref().map(scalar)),
+        ("ansible_host", Some(scalar(&target.address))),
+        ("ansible_port", target.port.map(|it| it.to_string())),
+        ("ansible_user", target.user.as_deref().map(scalar)),
         (
             "ansible_ssh_private_key_file",
             key.map(|it| scalar(&it.to_string_lossy())),
         ),
         ("ansible_ssh_common_args", options.as_deref().map(scalar)),
     ];
-    let given = variables.into_iter();
-    given.filter_map(|(name, it)| Some((name, it?))).collect()
+    let pairs = variables.into_iter();
+    pairs.filter_map(|(name, it)| Some((name, it?))).collect()
 }
 
 /// Quotes `text` so that neither YAML nor Ansible's templating interprets it.
@@ -105,7 +105,7 @@ fn scalar(text: &str) -> String {
     format!("{tag}{}", json!(text))
 }
 
-/// Returns the groups for a machine's pool, provider and roles; only the first if the pool has left the manifest.
+/// Returns the groups for a machine's pool, provider and roles; only the pool's if it is no longer in the manifest.
 fn groups_of(manifest: &Manifest, machine: &ResourceId) -> Vec<String> {
     let mut groups = vec![format!("pool_{}", machine.pool())];
     let mut pools = manifest.spec.node_pools.iter();

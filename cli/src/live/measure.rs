@@ -98,8 +98,8 @@ fn existing_rows(dir: &Path) -> Result<Vec<Distance>, MeasureError> {
     if !rtt_file(dir).exists() {
         return Ok(Vec::new());
     }
-    let data = MeasuredData::read(Some(dir)).map_err(|bad| {
-        let text = diagnostics::render(&[bad], terminal::stderr_coloured());
+    let data = MeasuredData::read(Some(dir)).map_err(|checked| {
+        let text = diagnostics::render(&[checked], terminal::stderr_coloured());
         terminal::eprint(&text);
         MeasureError::InvalidRows
     })?;

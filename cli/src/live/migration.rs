@@ -50,7 +50,7 @@ fn run(args: &MigrationArgs, goal: MigrationGoal) -> Result<(), Exit> {
         confirm,
     );
     if goal == MigrationGoal::Share(0) {
-        // A rollback does not resume a switchover. Report this afterwards, so that nothing delays or prevents it.
+        // A rollback does not resume a switchover. Report one afterwards, so that this cannot hold up the rollback.
         let report = UnfinishedReport {
             args: &args.wanted,
             manifest: &context.manifest,
@@ -90,19 +90,19 @@ fn intent(settings: &Migration, goal: MigrationGoal) -> String {
             .map(|it| it.name.clone())
             .collect(),
     ));
-    let data = |side: &str| {
+    let switchover_text = |side: &str| {
         format!(
             "Quorate will switch {names} over to the {side} cluster where needed, which pauses writes.\n"
         )
     };
     match goal {
-        MigrationGoal::Data(side) => data(side.name()),
+        MigrationGoal::Data(side) => switchover_text(side.name()),
         MigrationGoal::Share(percent) => format!(
             "{}The share of the new cluster will change to {percent}%, with {} of health checks after each step.\n",
             if names.is_empty() {
                 String::new()
             } else {
-                data("new")
+                switchover_text("new")
             },
             settings.interval
         ),
@@ -163,7 +163,7 @@ fn status_lines(status: &MigrationStatus) -> Vec<String> {
             status.share
         ));
     }
-    let side = |it: SideTraffic| {
+    let traffic_text = |it: SideTraffic| {
         format!(
             "{}, {}/{} healthy",
             count_text(it.connections as usize, "connection"),
@@ -175,8 +175,8 @@ fn status_lines(status: &MigrationStatus) -> Vec<String> {
         lines.push(format!(
             "  {}: old {}; new {}",
             it.name,
-            side(it.old),
-            side(it.new)
+            traffic_text(it.old),
+            traffic_text(it.new)
         ));
     }
     lines

@@ -42,9 +42,9 @@ pub(crate) fn from_world(args: &PlanArgs, manifest: &Arc<Manifest>) -> Result<Pl
         observed,
         unfinished,
     )?;
-    if let Some(what) = unconfirmed.as_deref().map(plain) {
+    if let Some(removals) = unconfirmed.as_deref().map(plain) {
         terminal::eprint(&format!(
-            "warning: {what}; the confirmation code is {code:016x}\n"
+            "warning: {removals}; the confirmation code is {code:016x}\n"
         ));
     }
     Ok(input)

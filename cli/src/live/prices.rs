@@ -15,7 +15,7 @@ pub(crate) fn query_vendor(
 ) -> Result<Option<ListedPrices>, Exit> {
     let (user, mut problems) = (UserEnvironment::of_process(), Vec::new());
     let secret = provider_token(provider, &user, &mut problems);
-    // Nothing is created, so there is no owner.
+    // Nothing is created, so the cluster name and UID that would own resources are empty.
     let instance = ProviderInstance::new("", 0, provider.clone(), secret);
     let endpoint = quorate_providers::endpoint(provider.kind, &user);
     // Unreadable credentials matter only if the vendor requires credentials.

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a standby that may not act waits before it exits, because each restart reads the whole state.
+/// How long a standby that is not allowed to run waits before it exits, because each restart reads the whole state.
 const RESTART_DELAY: Duration = Duration::from_secs(300);
 
 pub(crate) fn run(args: &RunArgs) -> Exit {
@@ -37,16 +37,16 @@ pub(crate) fn run(args: &RunArgs) -> Exit {
         file: Some(Arc::new(args.wanted.clone())),
         state: args.wanted.live.state.clone(),
         agent: args.wanted.live.agent.clone(),
-        interval: args.interval,
-        repair_timeout: args.patience,
-        removal_delay: args.notice,
+        interval_s: args.interval,
+        repair_timeout_s: args.patience,
+        removal_delay_s: args.notice,
         listen: args.listen,
         messages: STDERR,
     };
     serve(&settings, manifest)
 }
 
-/// AWS and Azure have no hard reset, so their restarts need the default repair timeout.
+/// Warns about a repair timeout below the default at AWS or Azure, whose restarts are slow: they have no hard reset.
 fn short_timeout_warning(manifest: &Manifest, timeout_s: u64) -> Option<String> {
     let spec = &manifest.spec;
     let slow = spec.providers.iter().find(|provider| {
@@ -95,9 +95,9 @@ pub(crate) fn standby(args: &StandbyArgs) -> Exit {
         file: None,
         state: Some(args.state.clone()),
         agent: None,
-        interval: DEFAULT_INTERVAL_S,
-        repair_timeout: DEFAULT_REPAIR_TIMEOUT_S,
-        removal_delay: DEFAULT_REMOVAL_DELAY_S,
+        interval_s: DEFAULT_INTERVAL_S,
+        repair_timeout_s: DEFAULT_REPAIR_TIMEOUT_S,
+        removal_delay_s: DEFAULT_REMOVAL_DELAY_S,
         listen: args.listen,
         messages: STDERR,
     };

@@ -92,9 +92,9 @@ async fn serve_until_stopped(args: &SimServeArgs, settings: FakeCloudSettings) -
         served = handle.wait() => return served.map(|()| Exit::Fine),
         _ = stop_signals.recv() => {}
     }
-    let (requests, left) = (handle.requests().len(), handle.objects().len());
+    let (requests, remaining) = (handle.requests().len(), handle.objects().len());
     terminal::print(&format!(
-        "stopped after {requests} requests; {left} resources still exist\n"
+        "stopped after {requests} requests; {remaining} resources still exist\n"
     ));
     handle.stop().await?;
     if let Some(host) = host {

@@ -82,7 +82,7 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
     Ok(out)
 }
 
-/// Lists the forgotten machines, each with the time and the reason.
+/// Lists the machines that `quorate forget` has removed, each with the time and the reason.
 fn forgotten_table(journal: &[JournalEntry]) -> String {
     let rows = journal.iter().filter_map(|entry| match entry {
         JournalEntry::Forgotten {
@@ -134,9 +134,9 @@ fn forget_ca(dir: &Path) -> Result<String, StoreError> {
     if !state::forget_ca(&mut store)? {
         return Ok("The state has no certificate authorities.\n".to_owned());
     }
-    let done =
+    let message =
         "The next run trusts the CAs that the cluster presents, and stores them in the state.\n";
-    Ok(done.to_owned())
+    Ok(message.to_owned())
 }
 
 fn unlock_state(dir: &Path, force: bool) -> Result<String, StoreError> {

@@ -85,8 +85,8 @@ fn print_once(manifest: &Arc<Manifest>, args: &Args) -> Exit {
         terminal::print(&format!("{:#}\n", status.json()));
     } else {
         let view = text::View {
-            nodes: args.nodes || args.full,
-            resources: args.resources || args.full,
+            show_nodes: args.nodes || args.full,
+            show_resources: args.resources || args.full,
             width: terminal::list_width(),
             plan: args.wanted.command("plan"),
             apply: args.wanted.command("apply"),
@@ -112,8 +112,8 @@ fn standbys_text(manifest: &Manifest, args: &LiveArgs) -> String {
     if manifest.spec.standbys.is_none() {
         return String::new();
     }
-    let place = state::state_dir(args.state.as_deref(), &manifest.metadata.name);
-    let store = state::read_state(&place).ok().flatten();
+    let location = state::state_dir(args.state.as_deref(), &manifest.metadata.name);
+    let store = state::read_state(&location).ok().flatten();
     store.as_ref().map(waiting_note).unwrap_or_default()
 }
 
@@ -151,8 +151,8 @@ impl Status {
             health::survey(world, tests_mesh).await
         })
         .map_err(fail)?;
-        let preview = engine.preview(Mode::Apply).map_err(|full| {
-            terminal::error(&full.to_string());
+        let preview = engine.preview(Mode::Apply).map_err(|error| {
+            terminal::error(&error.to_string());
             Exit::Failed
         })?;
         let observed = engine.observation().expect("the world was observed");

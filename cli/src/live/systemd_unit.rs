@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// Prints a unit that runs this program with `arguments`. `service` contains additional lines for the `[Service]`
 /// section.
-pub(crate) fn print(description: &str, arguments: &[String], service: &str) -> Exit {
+pub(crate) fn print(description: &str, arguments: &[String], extra_lines: &str) -> Exit {
     if cfg!(not(target_os = "linux")) {
         terminal::error(
             "`--unit` needs Linux, because the unit contains this computer's paths. Run the command on the server.",
@@ -22,7 +22,7 @@ pub(crate) fn print(description: &str, arguments: &[String], service: &str) -> E
         "[Unit]\nDescription={description}\nWants=network-online.target\n\
          After=network-online.target\n# systemd restarts the service without a limit.\n\
          StartLimitIntervalSec=0\n\n[Service]\nType=exec\nExecStart={}\n\
-         ExecReload=/bin/kill -HUP $MAINPID\n{service}\n[Install]\nWantedBy=multi-user.target\n",
+         ExecReload=/bin/kill -HUP $MAINPID\n{extra_lines}\n[Install]\nWantedBy=multi-user.target\n",
         words.join(" ")
     ));
     Exit::Fine

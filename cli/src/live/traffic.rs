@@ -101,12 +101,12 @@ fn with_avoid(
     provider: &str,
     avoid: bool,
 ) -> Result<String, AvoidError> {
-    let read = |text: &str| {
+    let load = |text: &str| {
         let loaded = load_again(text.as_bytes(), bases, cluster);
         loaded.document()?;
         loaded.manifest
     };
-    let mut expected = read(text).ok_or(AvoidError::NoManifest)?;
+    let mut expected = load(text).ok_or(AvoidError::NoManifest)?;
     let providers = &mut expected.spec.providers;
     let Some(index) = providers.iter().position(|it| it.name == provider) else {
         return Err(AvoidError::UnknownProvider {
@@ -126,9 +126,9 @@ fn with_avoid(
     } else {
         PatchOperation::Remove { path }
     };
-    let new = apply_to_overlay(text, bases, cluster, &operation)
-        .filter(|new| read(new) == Some(expected));
-    new.ok_or_else(|| AvoidError::NotEditable {
+    let new_text = apply_to_overlay(text, bases, cluster, &operation)
+        .filter(|new_text| load(new_text) == Some(expected));
+    new_text.ok_or_else(|| AvoidError::NotEditable {
         provider: provider.to_owned(),
         avoid,
     })

@@ -4,7 +4,7 @@
 use quorate_manifest::text::plain;
 use quorate_model::observation::Observation;
 
-/// More names would bury the message.
+/// The maximum number of nodes to name. More would bury the message.
 const MAX_NAMES: usize = 10;
 
 /// Returns a note about the nodes that are not ready. It is empty if there are none or the cluster was not observed.

@@ -26,7 +26,7 @@ fn back_up(args: &ClusterArgs) -> Result<(), Exit> {
     print_line(&match (results.len(), failed) {
         (0, _) => "The cluster has no local volumes to back up.".to_owned(),
         (_, 0) => "All backups are complete.".to_owned(),
-        (all, _) => format!("{failed} of {all} backups failed."),
+        (total, _) => format!("{failed} of {total} backups failed."),
     });
     for result in &results {
         let state = match &result.error {
@@ -83,7 +83,7 @@ fn restore(args: &VolumeRestoreArgs) -> Result<(), Exit> {
     let options = VolumeRestoreOptions {
         claims: &args.claims,
         in_place: args.in_place,
-        to: args.to.as_deref(),
+        new_name: args.to.as_deref(),
         backup: args.backup.as_deref(),
         node: args.node.as_deref(),
     };

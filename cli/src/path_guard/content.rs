@@ -1,6 +1,6 @@
 //! Recognizes manifests, states and keys, even if they have syntax errors.
 //!
-//! Reports can quote a manifest, so only the top level of a file counts.
+//! Reports can quote a manifest, so only fields at the top level of a file identify it.
 
 use crate::args::PathRole;
 use quorate_manifest::text::to_utf8;
@@ -49,7 +49,7 @@ pub(super) enum Content {
     Manifest,
     /// Any other YAML file, such as the values of a chart. No report has this format.
     Configuration,
-    /// A table of `--data`. Some have the same names as the sheets of a report.
+    /// A CSV table of planning data (`--data`). Some have the same names as the CSV files of a report.
     Table,
     Dump,
     State,
@@ -149,7 +149,7 @@ impl Content {
     }
 }
 
-/// Decides by the file name, because the command itself may be about to create the file.
+/// Whether a file is part of a state. Decides by its name, because the command may be about to create the file.
 fn belongs_to_state(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let matches = |it: &str| name == it || (it.ends_with('-') && name.starts_with(it));

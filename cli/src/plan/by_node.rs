@@ -46,7 +46,7 @@ pub(super) fn text(steps: &[Step], width: Width) -> String {
     out
 }
 
-/// Consecutive steps with the same remark share a line.
+/// Renders the steps of one node. Consecutive steps with the same remark share a line.
 fn lines(steps: &[&Step]) -> Vec<String> {
     steps
         .chunk_by(|a, b| remark(a) == remark(b))
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn equal_nodes_share_an_entry_and_the_rest_is_counted() {
-        let mut steps = sample::long(300).plan.steps;
+        let mut steps = sample::with_steps(300).plan.steps;
         let equal = text(&steps, Width::Unlimited);
         let end = "shop/w/9 and 290 more\n      create machine\n";
         assert!(equal.ends_with(end), "{equal}");

@@ -18,7 +18,7 @@ pub(super) struct Consequences {
 }
 
 impl Consequences {
-    /// Also lists the changed fields in the plan's updates. `former` has the manifests of earlier runs, newest first.
+    /// Also adds the changed fields to the update steps of `plan`. `former` has earlier runs' manifests, newest first.
     pub(super) fn explain(
         plan: &mut Plan,
         manifest: &Arc<Manifest>,

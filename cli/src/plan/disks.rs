@@ -53,7 +53,7 @@ fn is_missing_disks(pool: &NodePool, machine: &ProviderResource) -> Option<bool>
     actual.sort_unstable();
     desired.sort_unstable();
     let mut pairs = actual.iter().rev().zip(desired.iter().rev());
-    Some(actual.len() < desired.len() || pairs.any(|(has, needs)| has < needs))
+    Some(actual.len() < desired.len() || pairs.any(|(size, declared)| size < declared))
 }
 
 #[cfg(test)]

@@ -6,11 +6,11 @@ use quorate_manifest::text::plain;
 use quorate_reconcile::plan::{Reversibility, Step};
 use std::fmt::Write as _;
 
-pub(super) fn dot(planned: &ShownPlan) -> String {
+pub(super) fn dot(shown: &ShownPlan) -> String {
     let mut out = String::from("digraph plan {\n  rankdir=LR;\n");
-    let _ = writeln!(out, "  label={};", quoted(&planned.cluster));
+    let _ = writeln!(out, "  label={};", quoted(&shown.cluster));
     out.push_str("  node [shape=box, fontname=\"sans-serif\"];\n");
-    for (index, step) in planned.plan.steps.iter().enumerate() {
+    for (index, step) in shown.plan.steps.iter().enumerate() {
         let border = match step.reversible {
             Reversibility::ReadOnly => ", style=dotted",
             Reversibility::Reversible | Reversibility::Costly => "",
@@ -22,7 +22,7 @@ pub(super) fn dot(planned: &ShownPlan) -> String {
             quoted(&label(index, step))
         );
     }
-    for (index, step) in planned.plan.steps.iter().enumerate() {
+    for (index, step) in shown.plan.steps.iter().enumerate() {
         for before in &step.after {
             let _ = writeln!(out, "  s{before} -> s{index};");
         }

@@ -109,25 +109,25 @@ struct TotalsJson {
 }
 
 /// Renders the plan as indented JSON with a trailing newline.
-pub(super) fn json(planned: &ShownPlan) -> String {
-    let plan = &planned.plan;
+pub(super) fn json(shown: &ShownPlan) -> String {
+    let plan = &shown.plan;
     let totals = PlanTotals::of(plan);
     let report = PlanJson {
-        cluster: &planned.cluster,
-        unfinished: planned.unfinished.as_ref(),
-        observed: planned.source != PlanSource::Nothing,
+        cluster: &shown.cluster,
+        unfinished: shown.unfinished.as_ref(),
+        observed: shown.source != PlanSource::Nothing,
         changes: !plan.is_empty(),
         fingerprint: format!("{:016x}", plan.fingerprint()),
-        overview: &planned.consequences.overview,
-        egress: planned.consequences.egress.as_ref().map(|(_, json)| json),
+        overview: &shown.consequences.overview,
+        egress: shown.consequences.egress.as_ref().map(|(_, json)| json),
         etcd: plan.tolerance.map(etcd),
         data: plan.data_tolerance.as_ref(),
-        timing: planned.timing.as_ref().map(|timing| EtcdTimingJson {
+        timing: shown.timing.as_ref().map(|timing| EtcdTimingJson {
             heartbeat_ms: timing.heartbeat.as_ms(),
             election_ms: timing.election.as_ms(),
             reason: timing.reason(),
         }),
-        certificates: planned.certificates,
+        certificates: shown.certificates,
         steps: plan.steps.iter().enumerate().map(step_json).collect(),
         held: &plan.blocked,
         closed: &plan.closed,
@@ -135,12 +135,12 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         kept: &plan.kept,
         lost_volumes: &plan.lost_volumes,
         without_adapter: &[],
-        disk_warnings: &planned.disk_warnings,
+        disk_warnings: &shown.disk_warnings,
         totals: TotalsJson {
             steps: plan.steps.len(),
             by_verb: totals.by_verb,
             critical_path_ms: totals.critical_path.as_ms(),
-            sum_ms: totals.sum.as_ms(),
+            sum_ms: totals.sequential.as_ms(),
         },
     };
     let mut text = serde_json::to_string_pretty(&report).expect("a plan is plain data");

@@ -45,7 +45,7 @@ pub(crate) fn by_reason(pairs: Vec<(String, String)>, full: bool) -> Vec<String>
 }
 
 /// Like [`by_reason`], for the resources that a plan does not change.
-pub(crate) fn unchanged(resources: &[BlockedResource], full: bool) -> Vec<String> {
+pub(crate) fn unchanged_lines(resources: &[BlockedResource], full: bool) -> Vec<String> {
     let pair = |it: &BlockedResource| (it.reason.clone(), it.resource.to_string());
     by_reason(resources.iter().map(pair).collect(), full)
 }

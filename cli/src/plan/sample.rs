@@ -95,7 +95,7 @@ pub(super) fn with_blocked_drain() -> ShownPlan {
         name: "default/db".to_owned(),
         cause: BudgetCause::Never,
     }];
-    let mut planned = long(0);
+    let mut planned = with_steps(0);
     planned.plan.steps = steps;
     planned
 }
@@ -123,7 +123,7 @@ pub(super) fn with_data() -> ShownPlan {
     planned
 }
 
-pub(super) fn long(steps: u32) -> ShownPlan {
+pub(super) fn with_steps(steps: u32) -> ShownPlan {
     let step = |n: u32| {
         let before: Vec<u32> = (0..n.min(9)).collect();
         step(

@@ -38,7 +38,7 @@ impl PlanInput {
         observed: &Observation,
         unfinished: serde_json::Value,
     ) -> Result<Self, Exit> {
-        refuse_fixed_settings(&preview)?;
+        refuse_immutable(&preview)?;
         refuse_blind_plan(&preview.plan, observed)?;
         let mut shown = ShownPlan::new(manifest, former, PlanSource::World, preview.plan, observed);
         shown.unfinished = Some(unfinished);
@@ -64,8 +64,8 @@ pub(super) fn offline(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput
         ));
     };
     let preview =
-        Preview::of(manifest, &observed).map_err(|full| report_error(&full.to_string()))?;
-    refuse_fixed_settings(&preview)?;
+        Preview::of(manifest, &observed).map_err(|error| report_error(&error.to_string()))?;
+    refuse_immutable(&preview)?;
     refuse_blind_plan(&preview.plan, &observed)?;
     Ok(PlanInput {
         shown: ShownPlan::new(manifest, &[], source, preview.plan, &observed),
@@ -74,7 +74,7 @@ pub(super) fn offline(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput
 }
 
 /// Fails if the manifest changes a setting that is immutable in an existing cluster.
-fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
+fn refuse_immutable(preview: &Preview) -> Result<(), Exit> {
     for setting in &preview.refused {
         let (what, fix) = (setting.to_string(), setting.fix());
         terminal::error(&what);

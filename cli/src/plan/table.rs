@@ -66,16 +66,16 @@ fn row(index: usize, step: &Step) -> [String; HEAD.len()] {
 
 /// Returns the reason for a step, followed by the PodDisruptionBudgets that would block it.
 pub(super) fn reason(step: &Step, full: bool) -> String {
-    let shown = if full {
+    let count = if full {
         step.budgets.len()
     } else {
         BUDGETS_SHOWN.min(step.budgets.len())
     };
     let mut text = step.reason.clone();
-    for budget in &step.budgets[..shown] {
+    for budget in &step.budgets[..count] {
         let _ = write!(text, "; {budget}");
     }
-    if let more @ 1.. = step.budgets.len() - shown {
+    if let more @ 1.. = step.budgets.len() - count {
         let _ = write!(text, "; and {more} more PodDisruptionBudgets");
     }
     text
@@ -104,7 +104,7 @@ fn write_totals(out: &mut String, plan: &Plan) {
     let _ = writeln!(
         out,
         "Expected duration: {} with parallel steps, {} one by one.",
-        totals.critical_path, totals.sum
+        totals.critical_path, totals.sequential
     );
     if plan.steps.iter().any(|step| !step.settled.is_empty()) {
         let _ = writeln!(
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn table_has_all_steps_and_dependencies() {
-        let full = table(&sample::long(300).plan, Width::Unlimited);
+        let full = table(&sample::with_steps(300).plan, Width::Unlimited);
         assert!(
             full.contains("shop/w/299") && full.contains("1 2 3 4 5 6 7 8 9"),
             "{full}"

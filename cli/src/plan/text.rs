@@ -1,6 +1,6 @@
 //! Renders a plan for people: the verdict, blocked resources, the impact on data, the consequences, and the steps.
 
-use super::lists::{item, unchanged};
+use super::lists::{item, unchanged_lines};
 use super::{PlanSource, ShownPlan, by_node, table};
 use quorate_manifest::text::{count_text, plain};
 use quorate_model::call::{CertificateReport, Verb};
@@ -12,9 +12,9 @@ use std::fmt::Write as _;
 const REASONS_SHOWN: usize = 5;
 
 /// With `full`, the steps are shown as a table, and no list is truncated.
-pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
-    let plan = &planned.plan;
-    let mut out = verdict(planned);
+pub(super) fn text(shown: &ShownPlan, full: bool, width: Width) -> String {
+    let plan = &shown.plan;
+    let mut out = verdict(shown);
     out.push_str(&section("Blocked", &plan.blocked, full, width));
     if !plan.blocked.is_empty() {
         out.push_str(
@@ -33,7 +33,7 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
         Width::Unlimited if !full => Width::Columns(100),
         width => width,
     };
-    for line in obstacles(planned).into_iter().chain(facts(planned)) {
+    for line in warnings(shown).into_iter().chain(facts(shown)) {
         out.push_str(&item(&line, 0, prose_width));
     }
     for (title, resources) in [
@@ -58,9 +58,9 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
 }
 
 /// Renders the first line of the plan.
-fn verdict(planned: &ShownPlan) -> String {
-    let plan = &planned.plan;
-    let world = match planned.source {
+fn verdict(shown: &ShownPlan) -> String {
+    let plan = &shown.plan;
+    let origin = match shown.source {
         PlanSource::Nothing => "nothing",
         PlanSource::Saved => "the saved observation",
         PlanSource::World => "what exists now",
@@ -82,8 +82,8 @@ fn verdict(planned: &ShownPlan) -> String {
     if let count @ 1.. = plan.blocked.len() {
         let _ = write!(summary, ", {} blocked", count_text(count, "resource"));
     }
-    let cluster = plain(&planned.cluster);
-    format!("Plan for cluster {cluster}, starting from {world}: {summary}\n")
+    let cluster = plain(&shown.cluster);
+    format!("Plan for cluster {cluster}, starting from {origin}: {summary}\n")
 }
 
 /// Lists resources that the plan does not change, with the reasons. Returns an empty string if there are none.
@@ -91,7 +91,7 @@ fn section(title: &str, resources: &[BlockedResource], full: bool, width: Width)
     if resources.is_empty() {
         return String::new();
     }
-    let mut lines = unchanged(resources, full);
+    let mut lines = unchanged_lines(resources, full);
     if !full && lines.len() > REASONS_SHOWN {
         let more = count_text(lines.len() - REASONS_SHOWN, "more reason");
         lines.truncate(REASONS_SHOWN);
@@ -102,19 +102,19 @@ fn section(title: &str, resources: &[BlockedResource], full: bool, width: Width)
 }
 
 /// Returns warnings about anything that would make `apply` fail or fall short of the manifest.
-fn obstacles(planned: &ShownPlan) -> Vec<String> {
-    let disks = planned.disk_warnings.iter();
+fn warnings(shown: &ShownPlan) -> Vec<String> {
+    let disks = shown.disk_warnings.iter();
     let mut lines = Vec::from_iter(disks.map(|it| format!("Warning: {it}")));
-    if !planned.diskless_pools.is_empty() {
+    if !shown.diskless_pools.is_empty() {
         lines.push(format!(
             "This version cannot add `disks` at the providers of these node pools: {}. Longhorn \
              stores volumes on the machine's system disk; Ceph needs worker nodes with an empty \
              disk at AWS, Azure, Google Cloud, Hetzner or OpenStack, or existing hosts (type \
              static).",
-            planned.diskless_pools.join(", ")
+            shown.diskless_pools.join(", ")
         ));
     }
-    let mut steps = planned.plan.steps.iter();
+    let mut steps = shown.plan.steps.iter();
     if let Some(drain) = steps.find(|step| !step.budgets.is_empty()) {
         lines.push(format!(
             "PodDisruptionBudgets block a drain, which fails after {}. Before you apply the plan, \
@@ -126,18 +126,18 @@ fn obstacles(planned: &ShownPlan) -> Vec<String> {
 }
 
 /// Describes the consequences of the steps, and the state of the cluster before they run.
-fn facts(planned: &ShownPlan) -> Vec<String> {
-    let plan = &planned.plan;
+fn facts(shown: &ShownPlan) -> Vec<String> {
+    let plan = &shown.plan;
     let mut lines: Vec<String> = Vec::new();
     if !plan.is_empty() {
-        lines.extend(planned.consequences.sentences());
+        lines.extend(shown.consequences.sentences());
         lines.extend(plan.tolerance.map(|it| format!("etcd now: {it}")));
         let data = plan.data_tolerance.as_ref();
         lines.extend(data.map(|it| format!("Data now: {}", it.describe())));
-        let timing = planned.timing.as_ref().filter(|it| !it.is_default());
+        let timing = shown.timing.as_ref().filter(|it| !it.is_default());
         lines.extend(timing.map(|it| format!("etcd has {}", it.reason())));
     }
-    if let Some(expiry) = planned.certificates.and_then(certificate_expiry) {
+    if let Some(expiry) = shown.certificates.and_then(certificate_expiry) {
         lines.push(format!(
             "The first control plane certificate expires on {expiry}."
         ));
@@ -202,13 +202,13 @@ mod tests {
 
     #[test]
     fn verdict_comes_first_and_each_reason_is_printed_once() {
-        let mut planned = sample::with_data();
+        let mut shown = sample::with_data();
         let blocked = |number: usize| {
             let resource = ResourceId::new(format!("shop/a/{number}"));
             BlockedResource::new(resource, format!("cause {}", number.saturating_sub(6)))
         };
-        planned.plan.blocked = (1..=12).map(blocked).collect();
-        let short = text(&planned, false, Width::Unlimited);
+        shown.plan.blocked = (1..=12).map(blocked).collect();
+        let short = text(&shown, false, Width::Unlimited);
         let lines: Vec<_> = short.lines().collect();
         assert!(lines[0].contains(": 2 steps in about "), "{short}");
         assert!(
@@ -221,7 +221,7 @@ mod tests {
         );
         assert_eq!(lines[7], "  and 2 more reasons; use --full");
         assert!(short.contains("delete machine (irreversible)"), "{short}");
-        let full = text(&planned, true, Width::Unlimited);
+        let full = text(&shown, true, Width::Unlimited);
         assert_eq!(full.matches("shop/a/").count(), 12, "{full}");
     }
 
@@ -246,11 +246,11 @@ mod tests {
 
     #[test]
     fn data_and_the_claims_that_lose_them_are_shown() {
-        let planned = sample::with_data();
-        let now = planned.plan.data_tolerance.as_ref().unwrap().describe();
+        let shown = sample::with_data();
+        let now = shown.plan.data_tolerance.as_ref().unwrap().describe();
         let now = format!("Data now: {now}");
         for (full, after) in [(false, "data afterward"), (true, "data after it")] {
-            let text = text(&planned, full, Width::Unlimited);
+            let text = text(&shown, full, Width::Unlimited);
             for expected in [
                 now.as_str(),
                 after,
@@ -267,7 +267,7 @@ mod tests {
     #[test]
     fn empty_plan_is_reported() {
         assert_eq!(
-            text(&sample::long(0), false, Width::Unlimited),
+            text(&sample::with_steps(0), false, Width::Unlimited),
             "Plan for cluster shop, starting from nothing: nothing to do\n"
         );
     }

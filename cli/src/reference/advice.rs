@@ -7,11 +7,11 @@ use regex::Regex;
 use std::path::Path;
 
 /// Collects the text of all sources except tests, with comments removed and continued strings joined.
-fn read_sources(dir: &Path, found: &mut Vec<(String, String)>) {
+fn read_sources(dir: &Path, sources: &mut Vec<(String, String)>) {
     for entry in std::fs::read_dir(dir).unwrap().flatten() {
         let (path, name) = (entry.path(), entry.file_name().into_string().unwrap());
         if path.is_dir() && !["tests", "reference"].contains(&name.as_str()) {
-            read_sources(&path, found);
+            read_sources(&path, sources);
         } else if path.extension().is_some_and(|it| it == "rs" || it == "sh") && name != "tests.rs"
         {
             let text = std::fs::read_to_string(&path).unwrap();
@@ -20,7 +20,7 @@ fn read_sources(dir: &Path, found: &mut Vec<(String, String)>) {
                 .map(str::trim)
                 .filter(|it| !it.starts_with(['/', '#']));
             let text = lines.collect::<Vec<_>>().join("\n").replace("\\\n", "");
-            found.push((path.display().to_string(), text));
+            sources.push((path.display().to_string(), text));
         }
     }
 }
@@ -72,7 +72,7 @@ fn commands_in_messages_exist() {
 
 #[test]
 fn fields_in_messages_exist() {
-    let cluster = format_of("manifest");
+    let manifest = format_of("manifest");
     let mut paths =
         find_in_sources(r#""[^"\n]*[ `](spec(?:\.[a-zA-Z]+)+)(?:[^a-zA-Z("\n][^"\n]*)?""#);
     assert!(paths.len() > 30, "{paths:?}");
@@ -81,7 +81,7 @@ fn fields_in_messages_exist() {
     paths.retain(|(path, _)| {
         let mut names = path.split('.');
         names
-            .try_fold(&cluster, |field, name| field.field(name))
+            .try_fold(&manifest, |field, name| field.field(name))
             .is_none()
     });
     assert_eq!(paths, []);

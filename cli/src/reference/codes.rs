@@ -1,4 +1,4 @@
-//! Compares the codes that `quorate explain` knows with those in the source files.
+//! Compares the finding codes that `quorate explain` knows with those in the source files.
 //!
 //! A code is a plain string, so it is recognized by its position: among the first arguments of a function that has a
 //! parameter named `code`.
@@ -41,7 +41,7 @@ fn is_code(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_lowercase()) && text.chars().all(is_allowed)
 }
 
-/// If a variable or a constant is passed, every string of the file that looks like a code counts.
+/// Returns the codes passed to `functions`. For a variable or constant, every code-like string in the file counts.
 fn codes_in<'a>(source: &'a str, functions: &BTreeSet<&str>) -> Vec<&'a str> {
     let mut codes = Vec::new();
     let has_findings = source.contains("diagnostic::") || source.contains("Finding::");
@@ -52,12 +52,12 @@ fn codes_in<'a>(source: &'a str, functions: &BTreeSet<&str>) -> Vec<&'a str> {
                 let literal = argument
                     .strip_prefix('"')
                     .and_then(|it| it.strip_suffix('"'));
-                let is_constant = |c: char| c.is_ascii_uppercase() || c == '_';
-                let is_name = !argument.is_empty() && argument.chars().all(is_constant);
+                let is_upper = |c: char| c.is_ascii_uppercase() || c == '_';
+                let is_constant = !argument.is_empty() && argument.chars().all(is_upper);
                 if let Some(code) = literal {
                     codes.extend((code.contains('-') || has_findings).then_some(code));
                     break;
-                } else if has_findings && (argument == "code" || is_name) {
+                } else if has_findings && (argument == "code" || is_constant) {
                     codes.extend(source.split('"').filter(|text| text.contains('-')));
                 }
             }

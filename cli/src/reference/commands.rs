@@ -52,15 +52,15 @@ fn values(arg: &Arg) -> String {
     if let (false, [default]) = (arg.is_hide_default_value_set(), arg.get_default_values()) {
         text += &format!(" [default: {}]", default.display());
     }
-    let mut bare = Vec::new();
+    let mut without_help = Vec::new();
     for value in arg.get_possible_values() {
         match value.get_help() {
             Some(help) => text += &format!("\n`{}`: {help}", value.get_name()),
-            None => bare.push(format!("`{}`", value.get_name())),
+            None => without_help.push(format!("`{}`", value.get_name())),
         }
     }
-    if !bare.is_empty() {
-        text += &format!(" [values: {}]", bare.join(", "));
+    if !without_help.is_empty() {
+        text += &format!(" [values: {}]", without_help.join(", "));
     }
     text
 }

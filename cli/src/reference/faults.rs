@@ -46,7 +46,7 @@ operator.interrupt, when: changing, for: 5m
 operator.apply, at: 1m
 operator.old-state, at: 1m";
 
-/// Removes the description of faults from the description of a scenario, and returns it.
+/// Removes the child fields of `phases.faults` from `scenario`, and returns the complete `faults` field.
 pub(super) fn take_faults(scenario: &mut Field) -> Field {
     let faults = child_field(child_field(scenario, "phases"), "faults");
     let whole = faults.clone();
@@ -86,7 +86,7 @@ fn page_of_faults_is_current() {
 #[test]
 fn examples_of_faults_are_valid() {
     let bytes = std::fs::read(in_repository(MANIFEST)).unwrap();
-    let cluster = manifest::load(&bytes, None).manifest.unwrap();
+    let manifest = manifest::load(&bytes, None).manifest.unwrap();
     for line in EXAMPLES.lines() {
         let text = format!(
             "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, orchestrator: {{safeguards: {{}}}},
@@ -95,7 +95,7 @@ fn examples_of_faults_are_valid() {
         );
         let read = document::read::<Scenario>(text.as_bytes(), &[]);
         let scenario = read.unwrap_or_else(|found| panic!("{line}: {found:#?}"));
-        let found = quorate_chaos::run::validate(&scenario.value, &cluster);
+        let found = quorate_chaos::run::validate(&scenario.value, &manifest);
         assert!(found.is_empty(), "{line}: {found:#?}");
     }
 }

@@ -22,8 +22,8 @@ fn service_metrics() -> Vec<ServedMetric> {
 
 /// The metrics of `quorate dns serve`, with one health-checked address.
 fn name_server_metrics() -> Vec<ServedMetric> {
-    let checked = TcpListener::bind("127.0.0.1:0").unwrap();
-    let check = json!({"protocol": "tcp", "port": checked.local_addr().unwrap().port()});
+    let target = TcpListener::bind("127.0.0.1:0").unwrap();
+    let check = json!({"protocol": "tcp", "port": target.local_addr().unwrap().port()});
     let record = json!({"name": "www", "type": "A", "values": ["127.0.0.1"], "check": check});
     let file = json!({"zones": [{"zone": "example.test", "records": [record]}]});
     let any_port = "127.0.0.1:0".parse().unwrap();

@@ -1,4 +1,4 @@
-//! Reports with a column for each file: a comparison of designs and dumps, or an exit plan.
+//! Reports with a column for each file: a comparison of manifests and dumps, or the exit plan of `--move`.
 
 use super::inputs::Inputs;
 use crate::args::ReportArgs as Args;
@@ -67,8 +67,8 @@ pub(super) fn complete_document(
         cluster: it.assessment.clone(),
     });
     document.existing = existing.collect();
-    let mut made_of = super::page_inputs(args, &inputs.manifests, document);
-    made_of.extend(inputs.dumps.iter().map(|it| {
+    let mut page_inputs = super::page_inputs(args, &inputs.manifests, document);
+    page_inputs.extend(inputs.dumps.iter().map(|it| {
         (
             it.name.clone(),
             format!(
@@ -109,7 +109,7 @@ pub(super) fn complete_document(
             let plan = document
                 .exit_plan
                 .insert(ExitPlan::of(old, manifest, &comparison, options));
-            made_of.push(("date".to_owned(), crate::data::today().0));
+            page_inputs.push(("date".to_owned(), crate::data::today().0));
             (
                 "Exit plan",
                 format!("Move to {}", new.cluster),
@@ -123,7 +123,7 @@ pub(super) fn complete_document(
         title,
         subtitle: names.join(if args.is_move { " to " } else { ", " }),
         version: document.version.clone(),
-        inputs: made_of,
+        inputs: page_inputs,
         sections,
     };
     (page, summary)

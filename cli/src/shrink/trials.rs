@@ -10,8 +10,8 @@ use std::thread;
 pub(super) struct ShrinkTrials<'a> {
     kind: &'a FailureKind,
     jobs: usize,
-    /// The world in which the last runs started. As long as only faults are removed, all runs start in it.
-    started: Option<(PreparedScenario, StartedWorld)>,
+    /// A started world and its scenario. Trials that only remove faults all start from a clone of it.
+    shared_world: Option<(PreparedScenario, StartedWorld)>,
 }
 
 impl<'a> ShrinkTrials<'a> {
@@ -19,7 +19,7 @@ impl<'a> ShrinkTrials<'a> {
         Self {
             kind,
             jobs: jobs.max(1),
-            started: None,
+            shared_world: None,
         }
     }
 
@@ -31,8 +31,8 @@ impl<'a> ShrinkTrials<'a> {
         let prepared: Vec<PreparedScenario> = prepared.collect();
         self.start_world(&prepared);
         let trials = &*self;
-        for (number, batch) in prepared.chunks(self.jobs).enumerate() {
-            let fail: Vec<bool> = thread::scope(|scope| {
+        for (batch_index, batch) in prepared.chunks(self.jobs).enumerate() {
+            let results: Vec<bool> = thread::scope(|scope| {
                 let fails = |one| scope.spawn(move || trials.fails(one));
                 let running: Vec<_> = batch.iter().map(fails).collect();
                 let ended = running.into_iter().map(|run| run.join());
@@ -40,8 +40,8 @@ impl<'a> ShrinkTrials<'a> {
                     .map(|fails| fails.expect("panics are caught"))
                     .collect()
             });
-            if let Some(first) = fail.iter().position(|fails| *fails) {
-                return Some(number * self.jobs + first);
+            if let Some(first) = results.iter().position(|fails| *fails) {
+                return Some(batch_index * self.jobs + first);
             }
         }
         None
@@ -52,22 +52,22 @@ impl<'a> ShrinkTrials<'a> {
         let Some(first) = runs.first() else {
             return;
         };
-        let is_known = self
-            .started
+        let is_started = self
+            .shared_world
             .as_ref()
             .is_some_and(|(known, _)| start_identically(known, first));
         let is_shared = runs[1..]
             .iter()
             .any(|other| start_identically(first, other));
-        if !is_known && is_shared {
+        if !is_started && is_shared {
             let start = || (first.clone(), first.start(first.scenario().first_seed));
-            self.started = caught::catch(start).ok();
+            self.shared_world = caught::catch(start).ok();
         }
     }
 
     fn fails(&self, prepared: &PreparedScenario) -> bool {
         let scenario = prepared.scenario();
-        let started = self.started.as_ref();
+        let started = self.shared_world.as_ref();
         let started = started.filter(|(known, _)| start_identically(known, prepared));
         let run = caught::run(&scenario.name, scenario.first_seed, || match started {
             Some((_, world)) => prepared.run_in(world.clone()),

@@ -4,7 +4,7 @@
 use super::retry::{seeds_of, simulate_all};
 use crate::advised_file::{ManifestText, no_advice_message, write_copy};
 use crate::args::ChaosArgs;
-use crate::campaign::{bar, jobs};
+use crate::campaign::{jobs, progress_bar};
 use crate::data;
 use crate::exit::Exit;
 use crate::input::CheckedInput;
@@ -22,7 +22,7 @@ use std::cell::OnceCell;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-/// Renders the changes that help. `scenarios` are the campaign's scenarios, in the same order.
+/// Renders the manifest changes that help. `scenarios` has the scenario of each entry of `campaign.suites`, in order.
 pub(crate) fn advice(
     args: &ChaosArgs,
     scenarios: &[RunnableScenario],
@@ -30,7 +30,7 @@ pub(crate) fn advice(
     campaign: &ChaosCampaign,
 ) -> Result<String, Exit> {
     let data = data::load_with(args.data.as_deref(), &args.terms)?;
-    let bar = bar(args, scenarios.len());
+    let bar = progress_bar(args, scenarios.len());
     let simulated: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
     let mut out = String::new();
     for suite in simulated.chunk_by(|(one, _), (next, _)| one.file == next.file) {
@@ -138,8 +138,8 @@ impl AdvisedManifest {
         data: &PlanningData,
         simulate: &FailureRunner<'_>,
     ) -> String {
-        let (name, [failed, _]) = (&runs.scenario, seeds_of(runs));
-        if self.trial.survives(name, &failed, simulate) != Some(false) {
+        let (name, [failed_seeds, _]) = (&runs.scenario, seeds_of(runs));
+        if self.trial.survives(name, &failed_seeds, simulate) != Some(false) {
             return "the advice above is enough".to_owned();
         }
         let (mut tried, mut first_regression) = (0, None);
@@ -147,24 +147,24 @@ impl AdvisedManifest {
             tried += 1;
             let mut trial = SuiteTrial::new(&change.manifest, &self.seeds);
             trial
-                .survives(name, &failed, simulate)
+                .survives(name, &failed_seeds, simulate)
                 .filter(|passes| *passes)?;
-            let Some(broken) = self.trial.find_regression(&mut trial, simulate) else {
+            let Some(regressed) = self.trial.find_regression(&mut trial, simulate) else {
                 return Some((change.clone(), trial));
             };
-            first_regression.get_or_insert((change.figures.changes.join(", "), broken));
+            first_regression.get_or_insert((change.figures.changes.join(", "), regressed));
             None
         });
         let Some((change, trial)) = found else {
-            let none = format!("none of {} is enough", count_text(tried, "change"));
+            let summary = format!("none of {} is enough", count_text(tried, "change"));
             let result = match first_regression {
-                Some((change, broken)) => {
+                Some((change, regressed)) => {
                     format!(
-                        "{none}; with \"{change}\" the cluster survives this failure, but not \
-                         \"{broken}\""
+                        "{summary}; with \"{change}\" the cluster survives this failure, but not \
+                         \"{regressed}\""
                     )
                 }
-                None => none,
+                None => summary,
             };
             let limits = provider_limits(&self.changes.manifest, data);
             return format!("{result}\n{limits}");

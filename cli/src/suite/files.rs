@@ -32,11 +32,11 @@ pub(crate) fn write(args: &ChaosArgs, dir: &Path) -> Exit {
         }
         Err(checked) => return invalid(&checked),
     };
-    let manifest = match relative_path(dir, file) {
+    let manifest_path = match relative_path(dir, file) {
         Ok(path) => path,
         Err(error) => return refuse(&format!("{}: {error}", dir.display())),
     };
-    let failures = match failures(&input, &manifest, &args.failures) {
+    let failures = match failures(&input, &manifest_path, &args.failures) {
         Ok(failures) => failures,
         Err(checked) => return invalid(&[checked]),
     };

@@ -21,8 +21,11 @@ pub(super) fn simulate_all(failures: &[(&PreparedScenario, &[u64])], jobs: usize
 
 /// Returns the seeds of a failure's failed runs, and the seeds of all its runs.
 pub(super) fn seeds_of(runs: &ScenarioRuns) -> [Vec<u64>; 2] {
-    [false, true].map(|all| {
-        let selected = runs.runs.iter().filter(|run| all || !run.passes());
+    [false, true].map(|include_passed| {
+        let selected = runs
+            .runs
+            .iter()
+            .filter(|run| include_passed || !run.passes());
         selected.map(|run| run.seed).collect()
     })
 }
@@ -34,6 +37,7 @@ pub(crate) fn survives_with(
     runs: &ScenarioRuns,
     jobs: usize,
 ) -> Option<bool> {
-    let [failed, all] = seeds_of(runs);
-    SuiteTrial::new(manifest, &all).survives(&runs.scenario, &failed, &|it| simulate_all(it, jobs))
+    let [failed_seeds, all] = seeds_of(runs);
+    SuiteTrial::new(manifest, &all)
+        .survives(&runs.scenario, &failed_seeds, &|it| simulate_all(it, jobs))
 }

@@ -1,4 +1,4 @@
-//! Compares the runs of standard suites with the failure tables of their manifests.
+//! Compares the runs of standard suites with their manifests' failure tables, which predict outcomes by calculation.
 
 use crate::scenario_world::RunnableScenario;
 use quorate_chaos::outcome::RunOutcome;
@@ -18,7 +18,7 @@ pub(crate) fn compare_with_tables<'a, Runs: IntoIterator<Item = &'a mut RunOutco
             .into_iter()
             .filter(|run| run.diagnosis.aftermath.is_some())
         {
-            let entry = tables.entry(scenario.manifest);
+            let entry = tables.entry(scenario.manifest_hash);
             let table = entry.or_insert_with(|| SuiteCheck::of(manifest).expect("it has a suite"));
             table.compare(run, demand);
         }

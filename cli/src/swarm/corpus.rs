@@ -1,4 +1,4 @@
-//! The directory of seeds that reached new coverage. Each seed has its own file, so several searches can add to it.
+//! The corpus: a directory of seeds that reached new coverage, one file each, so that several searches can add to it.
 
 use crate::exit::Exit;
 use crate::terminal;
@@ -35,7 +35,7 @@ fn read_seeds(dir: &Path) -> io::Result<Vec<(SwarmSeed, BTreeSet<Sometimes>)>> {
         let path = entry?.path();
         let name = path.file_stem().and_then(|name| name.to_str());
         let seed = name.and_then(|name| name.parse().ok());
-        let (Some(seed), true) = (seed, path.extension().is_some_and(|is| is == "json")) else {
+        let (Some(seed), true) = (seed, path.extension().is_some_and(|it| it == "json")) else {
             continue;
         };
         let text = fs::read_to_string(&path)?;
@@ -52,12 +52,12 @@ pub(super) fn save<'a>(
     runs: impl Iterator<Item = (SwarmSeed, &'a BTreeSet<Sometimes>)>,
 ) {
     let mut corpus = earlier.clone();
-    let new = runs.filter(|(seed, reached)| corpus.add(seed, reached));
-    let mut new = new.map(|(seed, reached)| {
+    let writes = runs.filter(|(seed, reached)| corpus.add(seed, reached));
+    let mut writes = writes.map(|(seed, reached)| {
         let text = serde_json::to_string_pretty(reached).expect("names are plain data");
         fs::write(dir.join(format!("{seed}.json")), text + "\n")
     });
-    let saved = fs::create_dir_all(dir).and_then(|()| new.try_for_each(|written| written));
+    let saved = fs::create_dir_all(dir).and_then(|()| writes.try_for_each(|written| written));
     if let Err(error) = saved {
         terminal::unwritable(dir, &error);
     }

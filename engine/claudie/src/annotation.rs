@@ -15,7 +15,7 @@ pub(super) fn annotation(input: &InputManifest) -> Option<&Value> {
     input.metadata.get("annotations")?.get(KEY)
 }
 
-/// Each field of the annotation replaces the translated one, and `null` removes it.
+/// Applies the annotation to `translated`. Each of its fields replaces the translated one, and `null` removes it.
 pub(super) fn with_annotation(
     translated: Kubernetes,
     input: &InputManifest,
@@ -36,11 +36,11 @@ pub(super) fn with_annotation(
     fields.extend(overrides);
     fields.retain(|_, value| !value.is_null());
     let merged = yaml::parse(Value::Object(fields).to_string().as_bytes());
-    let read = merged
+    let decoded = merged
         .documents
         .first()
         .map(|root| document::read_node::<Kubernetes>(root, &[]));
-    let (settings, diagnostics) = read
+    let (settings, diagnostics) = decoded
         .unwrap_or(Err(merged.diagnostics))
         .unwrap_or_else(|errors| (translated, errors));
     report

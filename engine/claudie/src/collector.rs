@@ -56,8 +56,8 @@ impl<'n> FindingCollector<'n> {
             .push(Finding::note(code, path, message).fix(fix));
     }
 
-    /// Checks that a name has 1 to `max` characters. The translation changes a name that is not a DNS label; Claudie
-    /// would fail only when it creates machines.
+    /// Checks that a name has 1 to `max` characters, and warns if it is not a DNS label. The translation then changes
+    /// the name, whereas Claudie would fail only when it creates machines.
     pub(super) fn validate_name(&mut self, path: &Path, name: &str, max: usize) {
         let length = name.chars().count();
         if length == 0 || length > max {
@@ -135,7 +135,7 @@ impl<'n> FindingCollector<'n> {
     ) {
         let message = format!("there is no {what} {}", quote(name));
         let fix = match nearest(name, known) {
-            Some(near) => format!("write `{near}`"),
+            Some(closest) => format!("write `{closest}`"),
             None => format!("define the {what}, or refer to one that is defined"),
         };
         self.error("claudie-undefined", path, message, fix);

@@ -1,7 +1,7 @@
-//! The state that all parts of a translation share: names, uses of pools, and the origin of each part in the input.
+//! The state that all parts of a translation from Claudie's format share: names, pools, and positions in the input.
 
 use super::input::{ClaudieCluster, DynamicPool, LbCluster, ProviderType, SecretRef};
-use super::names::{free_name, provider_label};
+use super::names::{provider_label, reserve_name};
 use super::pool_uses::{PoolUse, pool_uses};
 use super::rules::{ClaudieIndex, ClaudiePool, clusters_path, load_balancers_path};
 use quorate_manifest::diagnostic::{Path, TextSpan};
@@ -19,9 +19,9 @@ pub(super) struct Origins<'n> {
 }
 
 impl Origins<'_> {
-    /// Records that the path `ours` in the translation comes from the path `theirs` in the input.
-    pub(super) fn record(&mut self, ours: Path, theirs: &Path) {
-        self.spans.insert(ours, self.root.locate(theirs));
+    /// Records that the path `target` in the translation comes from the path `source` in the input.
+    pub(super) fn record(&mut self, target: Path, source: &Path) {
+        self.spans.insert(target, self.root.locate(source));
     }
 }
 
@@ -32,24 +32,24 @@ pub(super) struct ClusterTranslation<'i> {
     /// The cluster's load balancers, with their paths in the input.
     pub(super) load_balancers: Vec<(&'i LbCluster, Path)>,
     pub(super) pool_uses: Vec<PoolUse<'i>>,
-    /// Quorate's names for the providers in use, keyed by Claudie's name and, for a split provider, by region.
+    /// Quorate's names for the providers in use, by Claudie's name and region (empty unless split by region).
     providers: BTreeMap<(&'i str, &'i str), String>,
     /// Quorate's name for the provider of all static pools.
     pub(super) static_provider: String,
 }
 
 impl<'i> ClusterTranslation<'i> {
-    pub(super) fn new(index: &'i ClaudieIndex<'i>, number: usize) -> Self {
-        let cluster = &index.input.spec.kubernetes.clusters[number];
+    pub(super) fn new(index: &'i ClaudieIndex<'i>, position: usize) -> Self {
+        let cluster = &index.input.spec.kubernetes.clusters[position];
         let balancers = load_balancers_of(index, cluster);
-        let mut used: BTreeSet<&str> = BTreeSet::new();
-        let instances = pool_uses(index, cluster, &clusters_path().index(number), &balancers);
-        for instance in &instances {
+        let mut in_use: BTreeSet<&str> = BTreeSet::new();
+        let uses = pool_uses(index, cluster, &clusters_path().index(position), &balancers);
+        for instance in &uses {
             if let ClaudiePool::Dynamic(pool, _) = &instance.pool {
-                used.insert(&pool.provider_spec.name);
+                in_use.insert(&pool.provider_spec.name);
             }
         }
-        used.extend(
+        in_use.extend(
             balancers
                 .iter()
                 .filter_map(|(b, _)| Some(&*b.dns.as_ref()?.provider)),
@@ -59,7 +59,7 @@ impl<'i> ClusterTranslation<'i> {
         for provider in &index.input.spec.providers {
             let name = provider.name.as_str();
             // A provider that nothing uses stays, because it may still have machines to delete.
-            if !used.contains(name) && index.input.spec.uses_provider(name) {
+            if !in_use.contains(name) && index.input.spec.uses_provider(name) {
                 continue;
             }
             // The OpenStack adapter serves one region, so such a provider is split by region.
@@ -67,29 +67,32 @@ impl<'i> ClusterTranslation<'i> {
                 provider.provider_type,
                 ProviderType::Openstack | ProviderType::Ovh
             );
-            let mut regions = regions_at(name, &instances);
+            let mut regions = regions_at(name, &uses);
             if !is_regional || regions.len() < 2 {
                 regions = BTreeSet::from([""]);
             }
             for region in regions {
                 let label = provider_label(&format!("{region}-{name}"));
-                providers.insert((name, region), free_name(&label, &mut taken));
+                providers.insert((name, region), reserve_name(&label, &mut taken));
             }
         }
-        let static_name = free_name(STATIC_PROVIDER, &mut taken);
+        let static_name = reserve_name(STATIC_PROVIDER, &mut taken);
         Self {
             index,
             cluster,
             load_balancers: balancers,
-            pool_uses: instances,
+            pool_uses: uses,
             providers,
             static_provider: static_name,
         }
     }
 
     /// Quorate's names for a provider: none if this cluster does not use it, and several if it is split by region.
-    pub(super) fn provider_names<'a>(&'a self, theirs: &'a str) -> Vec<&'a String> {
-        let all = self.providers.iter().filter(|(key, _)| key.0 == theirs);
+    pub(super) fn provider_names<'a>(&'a self, claudie_name: &'a str) -> Vec<&'a String> {
+        let all = self
+            .providers
+            .iter()
+            .filter(|(key, _)| key.0 == claudie_name);
         all.map(|(_, name)| name).collect()
     }
 
@@ -103,8 +106,8 @@ impl<'i> ClusterTranslation<'i> {
     }
 
     /// Quorate's name for a provider.
-    pub(super) fn provider_name(&self, theirs: &str) -> String {
-        self.provider_names(theirs)
+    pub(super) fn provider_name(&self, claudie_name: &str) -> String {
+        self.provider_names(claudie_name)
             .into_iter()
             .next()
             .expect("every provider in use has a name")
@@ -130,8 +133,8 @@ impl<'i> ClusterTranslation<'i> {
 /// The regions in which these pools have machines at a provider.
 fn regions_at<'i>(provider: &str, pools: &[PoolUse<'i>]) -> BTreeSet<&'i str> {
     let mut regions = BTreeSet::new();
-    for instance in pools {
-        if let ClaudiePool::Dynamic(pool, _) = instance.pool
+    for pool_use in pools {
+        if let ClaudiePool::Dynamic(pool, _) = pool_use.pool
             && pool.provider_spec.name == provider
         {
             regions.insert(pool.provider_spec.region.as_str());
@@ -140,17 +143,17 @@ fn regions_at<'i>(provider: &str, pools: &[PoolUse<'i>]) -> BTreeSet<&'i str> {
     regions
 }
 
-/// The load balancers of a cluster. A load balancer without machines or without roles has no effect and is omitted.
+/// The load balancers of a cluster. One without machines or roles (Claudie's listeners) has no effect and is omitted.
 pub(super) fn load_balancers_of<'i>(
     index: &ClaudieIndex<'i>,
     cluster: &ClaudieCluster,
 ) -> Vec<(&'i LbCluster, Path)> {
-    let theirs = &index.input.spec.load_balancers;
+    let section = &index.input.spec.load_balancers;
     let forwards = |balancer: &LbCluster| {
-        let mut roles = theirs.roles.iter();
+        let mut roles = section.roles.iter();
         roles.any(|role| role.is_forwarded() && balancer.roles.contains(&role.name))
     };
-    let all = theirs.clusters.iter().enumerate();
+    let all = section.clusters.iter().enumerate();
     all.filter(|(_, balancer)| balancer.targeted_k8s == cluster.name)
         .filter(|(_, balancer)| !balancer.pools.is_empty() && forwards(balancer))
         .map(|(n, balancer)| (balancer, load_balancers_path().index(n)))

@@ -29,8 +29,8 @@ pub fn converted(loaded: &Loaded) -> Option<String> {
     let comments: Vec<_> = differences(&manifest.spec)
         .map(|(field, it)| (line_of(field), it))
         .collect();
-    for (number, line) in (1..).zip(text.split_inclusive('\n')) {
-        for (_, difference) in comments.iter().filter(|it| it.0 == number) {
+    for (line_number, line) in (1..).zip(text.split_inclusive('\n')) {
+        for (_, difference) in comments.iter().filter(|it| it.0 == line_number) {
             out += &wrap_comment(difference, "  # ", "  # ");
         }
         out += line;
@@ -105,13 +105,13 @@ fn differences(spec: &Cluster) -> impl Iterator<Item = (&'static str, &'static s
     all.into_iter().filter(|it| it.0).map(|it| (it.1, it.2))
 }
 
-/// Wraps `text` into lines. The first line starts with `first`, and the others with `next`.
-fn wrap_comment(text: &str, first: &str, next: &str) -> String {
-    let (mut out, mut line) = (String::new(), first.to_owned());
+/// Wraps `text` into lines. The first line starts with `bullet`, and the others with `indent`.
+fn wrap_comment(text: &str, bullet: &str, indent: &str) -> String {
+    let (mut out, mut line) = (String::new(), bullet.to_owned());
     for word in plain(text).split_whitespace() {
         if line.len() + word.len() > WIDTH {
             out = out + line.trim_end() + "\n";
-            next.clone_into(&mut line);
+            indent.clone_into(&mut line);
         }
         line = line + word + " ";
     }

@@ -5,8 +5,8 @@ use crate::input::InputManifest;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{ForeignFormat as _, Loaded};
 
-/// Adapts findings so that the author of an `InputManifest` can follow their fixes. A fix that sets a field which
-/// Claudie's format does not have gets a note to convert the file first.
+/// Adapts findings so that the author of an `InputManifest` can follow their fixes. If a fix sets a field that
+/// Claudie's format lacks, it is prefixed with the advice to convert the file first.
 #[must_use]
 pub fn with_possible_fixes(loaded: &Loaded, mut findings: Vec<Finding>) -> Vec<Finding> {
     if loaded.format != Some(Claudie.api_version()) {

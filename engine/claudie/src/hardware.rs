@@ -10,14 +10,14 @@ const DATA_DISK_GIB: i32 = 50;
 const NODE_DISK_GIB: i32 = 100;
 const LOAD_BALANCER_DISK_GIB: i32 = 50;
 
-/// The rules have checked that no size is negative.
-fn gibibytes(number: i32) -> Bytes {
-    Bytes(u64::from(number.unsigned_abs()) << 30)
+/// Converts GiB to bytes. Validation has already rejected negative sizes.
+fn gibibytes(gib: i32) -> Bytes {
+    Bytes(u64::from(gib.unsigned_abs()) << 30)
 }
 
 pub(super) fn set_hardware(
     pool: &mut NodePool,
-    from: &DynamicPool,
+    source: &DynamicPool,
     vendor: ProviderType,
     role: Role,
 ) {
@@ -34,24 +34,24 @@ pub(super) fn set_hardware(
     } else {
         0
     };
-    let size = gibibytes(from.storage_disk_size.unwrap_or(default));
+    let size = gibibytes(source.storage_disk_size.unwrap_or(default));
     if role == Role::Worker && size.0 > 0 {
         pool.disks.push(Disk { size });
     }
-    let Some(spec) = &from.machine_spec else {
+    let Some(spec) = &source.machine_spec else {
         return;
     };
-    let name = &from.server_type;
+    let server_type = &source.server_type;
     if let (Some(cores @ 1..), Some(memory)) = (spec.cpu_count, spec.memory) {
         // OCI counts OCPUs, which have two vCPUs except on A1.
-        let threads = if vendor == Oci && !name.contains(".A1.") {
+        let threads = if vendor == Oci && !server_type.contains(".A1.") {
             2
         } else {
             1
         };
         let vcpus = u64::from(cores.unsigned_abs()) * threads;
-        if vendor == Oci && name.ends_with("Flex") {
-            pool.machine_type = Some(format!("{name} {vcpus}/{memory}"));
+        if vendor == Oci && server_type.ends_with("Flex") {
+            pool.machine_type = Some(format!("{server_type} {vcpus}/{memory}"));
         }
         pool.capacity = Some(Resources {
             cpu: Cpu(vcpus * 1_000),
@@ -59,13 +59,13 @@ pub(super) fn set_hardware(
         });
     }
     if let Some(count) = NonZeroU32::new(spec.gpus().unsigned_abs())
-        && can_have_gpus(vendor, name)
+        && can_have_gpus(vendor, server_type)
     {
         if role != Role::LoadBalancer {
             pool.extended_resources
                 .insert("nvidia.com/gpu".to_owned(), u64::from(count.get()));
         }
-        if vendor == Gcp && is_n1(name) {
+        if vendor == Gcp && is_n1(server_type) {
             pool.gpus = spec
                 .nvidia_gpu_type
                 .clone()

@@ -100,44 +100,44 @@ impl ForeignFormat for Claudie {
 
 /// Reads a document and translates the cluster with this name.
 fn translate_cluster(root: &YamlNode, cluster: &str) -> TranslatedCluster {
-    let mut import = TranslatedCluster::default();
+    let mut result = TranslatedCluster::default();
     let input = match document::read_node::<InputManifest>(root, &[]) {
         Ok((input, warnings)) => {
-            import.diagnostics = warnings;
+            result.diagnostics = warnings;
             input
         }
         Err(errors) => {
-            import.diagnostics = errors;
-            return import;
+            result.diagnostics = errors;
+            return result;
         }
     };
-    check_booleans(root, &mut import.diagnostics);
+    check_booleans(root, &mut result.diagnostics);
     let mut report = FindingCollector::new(root);
     let index = rules::ClaudieIndex::new(&input);
     rules::validate(&index, &mut report);
-    let number = input
+    let position = input
         .spec
         .kubernetes
         .clusters
         .iter()
         .position(|c| c.name == cluster);
-    let number = number.expect("the cluster was found in this document");
-    unsupported::report_unsupported(&index, number, &mut report);
+    let position = position.expect("the cluster was found in this document");
+    unsupported::report_unsupported(&index, position, &mut report);
     if report
         .findings
         .iter()
         .all(|finding| finding.severity != Severity::Error)
     {
-        let (manifest, spans) = translate::translate(&index, number, root, &mut report);
-        import.manifest = Some(manifest);
-        import.spans = spans;
+        let (manifest, spans) = translate::translate(&index, position, root, &mut report);
+        result.manifest = Some(manifest);
+        result.spans = spans;
     }
     let located = report
         .findings
         .into_iter()
         .map(|f| document::locate(root, f));
-    import.diagnostics.extend(located);
-    import
+    result.diagnostics.extend(located);
+    result
 }
 
 /// Warns of unquoted words that are strings in YAML 1.2 but booleans in YAML 1.1, which kubectl uses

@@ -1,9 +1,9 @@
-//! Translates load balancers and their DNS records.
+//! Translates load balancers and their DNS records. A *role* in Claudie becomes a listener.
 
 use super::collector::FindingCollector;
 use super::context::{ClusterTranslation, Origins};
 use super::input::{ClaudieLbRole, LbCluster, ProviderType};
-use super::names::{as_label, free_name};
+use super::names::{as_label, reserve_name};
 use super::rules::roles_path;
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::{
@@ -18,37 +18,37 @@ use std::collections::BTreeSet;
 const TTL_S: u64 = 300;
 
 pub(super) fn load_balancers(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     origins: &mut Origins<'_>,
     report: &mut FindingCollector<'_>,
 ) -> Vec<LoadBalancer> {
     let base = Path::root().field("spec").field("loadBalancers");
     let mut out = Vec::new();
-    for (number, (balancer, theirs)) in target.load_balancers.iter().enumerate() {
-        let ours = base.index(number);
-        origins.record(ours.clone(), theirs);
+    for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
+        let path = base.index(number);
+        origins.record(path.clone(), source);
         for field in ["name", "pools", "roles"] {
-            origins.record(ours.field(field), &theirs.field(field));
+            origins.record(path.field(field), &source.field(field));
         }
         let mut listeners: Vec<LbRole> = Vec::new();
-        for (role, from) in forwarded_roles(target, balancer) {
-            let our_role = ours.field("roles").index(listeners.len());
+        for (role, role_path) in forwarded_roles(context, balancer) {
+            let listener = path.field("roles").index(listeners.len());
             for field in ["name", "port", "targetPort", "protocol", "targetPools"] {
-                origins.record(our_role.field(field), &from.field(field));
+                origins.record(listener.field(field), &role_path.field(field));
             }
-            let settings = from.field("settings");
+            let settings = role_path.field("settings");
             for field in ["proxyProtocol", "stickySessions"] {
-                origins.record(our_role.field(field), &settings.field(field));
+                origins.record(listener.field(field), &settings.field(field));
             }
-            origins.record(our_role, &from);
-            listeners.push(translate_role(target, role, &from, report));
+            origins.record(listener, &role_path);
+            listeners.push(translate_role(context, role, &role_path, report));
         }
-        let pools = target
+        let pools = context
             .pool_uses
             .iter()
             .filter(|i| i.load_balancers.contains(&number));
         out.push(LoadBalancer {
-            name: load_balancer_name(target, number),
+            name: load_balancer_name(context, number),
             pools: pools.map(|instance| instance.name.clone()).collect(),
             listeners,
             health_check: BackendCheck::default(),
@@ -60,35 +60,35 @@ pub(super) fn load_balancers(
 /// The roles that a load balancer forwards, in its order and with their paths. Omits repeated roles, and all but the
 /// first role on each port.
 fn forwarded_roles<'i>(
-    target: &ClusterTranslation<'i>,
+    context: &ClusterTranslation<'i>,
     balancer: &LbCluster,
 ) -> Vec<(&'i ClaudieLbRole, Path)> {
-    let all = &target.index.input.spec.load_balancers.roles;
+    let roles = &context.index.input.spec.load_balancers.roles;
     let mut out: Vec<(&ClaudieLbRole, Path)> = Vec::new();
     for name in &balancer.roles {
-        let number = all.iter().position(|role| role.name == *name);
-        let number = number.expect("the rules have checked the role");
-        let role = &all[number];
-        let taken = |(other, _): &(&ClaudieLbRole, Path)| {
+        let index = roles.iter().position(|role| role.name == *name);
+        let index = index.expect("the rules have checked the role");
+        let role = &roles[index];
+        let has_port = |(other, _): &(&ClaudieLbRole, Path)| {
             (other.port, other.protocol) == (role.port, role.protocol)
         };
-        if role.is_forwarded() && !out.iter().any(taken) {
-            out.push((role, roles_path().index(number)));
+        if role.is_forwarded() && !out.iter().any(has_port) {
+            out.push((role, roles_path().index(index)));
         }
     }
     out
 }
 
 /// Quorate's name for the load balancer with this index.
-fn load_balancer_name(target: &ClusterTranslation<'_>, number: usize) -> String {
+fn load_balancer_name(context: &ClusterTranslation<'_>, index: usize) -> String {
     let mut taken = BTreeSet::new();
-    let names = target.load_balancers.iter().take(number + 1);
-    let names = names.map(|(balancer, _)| free_name(&as_label(&balancer.name), &mut taken));
+    let names = context.load_balancers.iter().take(index + 1);
+    let names = names.map(|(balancer, _)| reserve_name(&as_label(&balancer.name), &mut taken));
     names.last().expect("the load balancer is among them")
 }
 
 fn translate_role(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     role: &ClaudieLbRole,
     path: &Path,
     report: &mut FindingCollector<'_>,
@@ -99,17 +99,17 @@ fn translate_role(
     } else {
         LbKind::Ingress
     };
-    let backends = match kind {
+    let node_role = match kind {
         LbKind::Api => Role::ControlPlane,
         LbKind::Ingress => Role::Worker,
     };
     let mut target_pools = Vec::new();
     for (number, name) in role.target_pools.iter().enumerate() {
-        let fitting = target
+        let pool_use = context
             .pool_uses
             .iter()
-            .find(|i| i.role == backends && i.claudie_name == name);
-        match fitting {
+            .find(|i| i.role == node_role && i.claudie_name == name);
+        match pool_use {
             Some(instance) => target_pools.push(instance.name.clone()),
             None => {
                 let message = format!("{} runs no workloads, so it is not a target", quote(name));
@@ -120,7 +120,7 @@ fn translate_role(
         }
     }
     // API servers do not understand the PROXY protocol, and it needs TCP.
-    let proxied = kind == LbKind::Ingress && role.protocol == Protocol::Tcp;
+    let can_proxy = kind == LbKind::Ingress && role.protocol == Protocol::Tcp;
     LbRole {
         name: role.name.clone(),
         kind,
@@ -131,7 +131,7 @@ fn translate_role(
         service: false,
         reserved_for: None,
         old_cluster: None,
-        proxy_protocol: proxied && role.settings.is_none_or(|settings| settings.proxy_protocol),
+        proxy_protocol: can_proxy && role.settings.is_none_or(|settings| settings.proxy_protocol),
         sticky_sessions: role
             .settings
             .is_some_and(|settings| settings.sticky_sessions),
@@ -139,54 +139,54 @@ fn translate_role(
 }
 
 pub(super) fn dns(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     origins: &mut Origins<'_>,
     report: &mut FindingCollector<'_>,
 ) -> Vec<Dns> {
     let base = Path::root().field("spec").field("dns");
     let mut out: Vec<Dns> = Vec::new();
-    for (number, (balancer, theirs)) in target.load_balancers.iter().enumerate() {
-        let from = balancer
+    for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
+        let record = balancer
             .dns
             .as_ref()
             .expect("the rules have checked that there is DNS");
-        let theirs = theirs.field("dns");
-        let ours = base.index(out.len());
-        for (mine, field) in [
+        let source = source.field("dns");
+        let path = base.index(out.len());
+        for (target_field, source_field) in [
             ("provider", "provider"),
             ("zone", "dnsZone"),
             ("hostname", "hostname"),
             ("alternativeNames", "alternativeNames"),
         ] {
-            origins.record(ours.field(mine), &theirs.field(field));
+            origins.record(path.field(target_field), &source.field(source_field));
         }
-        origins.record(ours, &theirs);
-        let name = load_balancer_name(target, number);
-        let hostname = from.hostname.clone().filter(|host| !host.is_empty());
+        origins.record(path, &source);
+        let name = load_balancer_name(context, number);
+        let hostname = record.hostname.clone().filter(|host| !host.is_empty());
         if hostname.is_none() {
             let message = format!("`hostname` is missing, so Quorate uses {}", quote(&name));
             let fix = "add `hostname:`; Claudie would use 17 random characters";
-            report.note("claudie-hostname", &theirs, message, fix);
+            report.note("claudie-hostname", &source, message, fix);
         }
-        let kind = target.index.input.spec.provider_type(&from.provider);
+        let kind = context.index.input.spec.provider_type(&record.provider);
         let by_provider = kind == Some(ProviderType::Aws);
         if !by_provider && kind.is_some_and(ProviderType::has_dns_checks) {
             let message = "failed load balancers leave DNS only while `quorate run` is running";
             let fix = "keep `quorate run` running, or host the zone at `aws`, whose own health checks Quorate uses";
             report.note(
                 "claudie-dns-checks",
-                &theirs.field("provider"),
+                &source.field("provider"),
                 message,
                 fix,
             );
         }
         out.push(Dns {
-            provider: target.provider_name(&from.provider),
-            zone: from.dns_zone.trim_end_matches('.').to_owned(),
+            provider: context.provider_name(&record.provider),
+            zone: record.dns_zone.trim_end_matches('.').to_owned(),
             create_zone: false,
             hostname: hostname.unwrap_or_else(|| name.clone()),
             load_balancer: name,
-            alternative_names: from.alternative_names.clone(),
+            alternative_names: record.alternative_names.clone(),
             ttl: Duration(time::Span::from_secs(TTL_S)),
             health_check: Some(DnsCheck {
                 by_provider,

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-/// Whether `text` starts and ends with a letter or digit, and has only those and the characters of `also`.
-fn is_alphanumeric(text: &str, also: &[char]) -> bool {
+/// Whether `text` starts and ends with a letter or digit, and has only letters, digits and `symbols`.
+fn is_name(text: &str, symbols: &[char]) -> bool {
     let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     edge(text.chars().next())
         && edge(text.chars().next_back())
         && text
             .chars()
-            .all(|c| c.is_ascii_alphanumeric() || also.contains(&c))
+            .all(|c| c.is_ascii_alphanumeric() || symbols.contains(&c))
 }
 
 /// Returns why `key` is not a valid key of a label, annotation or taint, or `None` if it is valid.
@@ -21,11 +21,11 @@ pub(super) fn key_error(key: &str) -> Option<&'static str> {
         Some((prefix, name)) => (Some(prefix), name),
         None => (None, key),
     };
-    if name.len() > 63 || !is_alphanumeric(name, &['-', '_', '.']) {
+    if name.len() > 63 || !is_name(name, &['-', '_', '.']) {
         return Some("its name must be 1 to 63 letters, digits, `-`, `_` or `.`");
     }
     let subdomain = |prefix: &str| {
-        let label = |part: &str| is_alphanumeric(part, &['-']) && part.to_ascii_lowercase() == part;
+        let label = |part: &str| is_name(part, &['-']) && part.to_ascii_lowercase() == part;
         prefix.len() <= 253 && prefix.split('.').all(label)
     };
     match prefix {
@@ -38,7 +38,7 @@ pub(super) fn key_error(key: &str) -> Option<&'static str> {
 
 /// Whether `value` is a valid value of a label or a taint.
 pub(super) fn is_value(value: &str) -> bool {
-    value.is_empty() || (value.len() <= 63 && is_alphanumeric(value, &['-', '_', '.']))
+    value.is_empty() || (value.len() <= 63 && is_name(value, &['-', '_', '.']))
 }
 
 /// Converts `text` to the closest valid label value: invalid characters become `-`.
@@ -77,7 +77,7 @@ pub(super) fn provider_label(name: &str) -> String {
 }
 
 /// Reserves and returns an unused name: `base`, or `base` with the first free number as a suffix.
-pub(super) fn free_name(base: &str, taken: &mut BTreeSet<String>) -> String {
+pub(super) fn reserve_name(base: &str, taken: &mut BTreeSet<String>) -> String {
     let numbered = (2..).map(|number| format!("{base}-{number}"));
     let name = std::iter::once(base.to_owned())
         .chain(numbered)

@@ -1,7 +1,7 @@
-//! Uses of pools: every use of a dynamic pool creates its own machines.
+//! The references to node pools. Claudie's dynamic pool is a template: every use of it creates its own machines.
 
 use super::input::{ClaudieCluster, LbCluster};
-use super::names::{as_label, free_name};
+use super::names::{as_label, reserve_name};
 use super::rules::{ClaudieIndex, ClaudiePool};
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::Role;
@@ -17,7 +17,7 @@ pub(super) struct PoolUse<'i> {
     pub(super) load_balancers: Vec<usize>,
     /// The pool's name in Quorate.
     pub(super) name: String,
-    /// The path of the reference to the pool.
+    /// The path of the entry in the input's `pools` list that names this pool.
     pub(super) reference: Path,
 }
 
@@ -65,34 +65,34 @@ pub(super) fn pool_uses<'i>(
     }
     let mut taken = BTreeSet::new();
     let mut out: Vec<PoolUse<'i>> = Vec::new();
-    for (theirs, role, balancer, reference) in uses {
+    for (pool_name, role, balancer, reference) in uses {
         let pool = index
             .pools
-            .get(theirs)
+            .get(pool_name)
             .expect("the rules have checked the reference")
             .clone();
         // A static pool has the same machines for every load balancer that uses it.
         let is_static = matches!(pool, ClaudiePool::Static(..));
-        if let Some(known) = out
+        if let Some(existing) = out
             .iter_mut()
-            .find(|known| is_static && known.claudie_name == theirs)
+            .find(|existing| is_static && existing.claudie_name == pool_name)
         {
-            known.load_balancers.extend(balancer);
+            existing.load_balancers.extend(balancer);
             continue;
         }
-        let base = as_label(theirs);
+        let base = as_label(pool_name);
         let name = match role {
-            _ if counts[theirs] == 1 || is_static => base,
+            _ if counts[pool_name] == 1 || is_static => base,
             Role::ControlPlane => format!("{base}-cp"),
             Role::Worker => format!("{base}-wk"),
             Role::LoadBalancer => format!("{base}-lb"),
         };
         out.push(PoolUse {
             pool,
-            claudie_name: theirs,
+            claudie_name: pool_name,
             role,
             load_balancers: balancer.into_iter().collect(),
-            name: free_name(&name, &mut taken),
+            name: reserve_name(&name, &mut taken),
             reference,
         });
     }

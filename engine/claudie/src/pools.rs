@@ -23,38 +23,38 @@ pub(super) fn labelled_location(pool: &StaticPool) -> [Option<String>; 2] {
     })
 }
 
-/// Translates one use of a Claudie pool to a Quorate pool.
+/// Translates one use of a Claudie pool to the Quorate pool at `path`.
 pub(super) fn node_pool(
-    target: &ClusterTranslation<'_>,
-    instance: &PoolUse<'_>,
-    ours: &Path,
+    context: &ClusterTranslation<'_>,
+    pool_use: &PoolUse<'_>,
+    path: &Path,
     origins: &mut Origins<'_>,
 ) -> NodePool {
-    let theirs = instance.pool.path();
-    origins.record(ours.clone(), theirs);
-    origins.record(ours.field("roles"), &instance.reference);
+    let source_path = pool_use.pool.path();
+    origins.record(path.clone(), source_path);
+    origins.record(path.field("roles"), &pool_use.reference);
     for field in ["name", "labels", "annotations", "taints"] {
-        origins.record(ours.field(field), &theirs.field(field));
+        origins.record(path.field(field), &source_path.field(field));
     }
     let mut pool = NodePool {
-        name: instance.name.clone(),
-        provider: target.pool_provider_name(&instance.pool),
-        roles: vec![instance.role],
+        name: pool_use.name.clone(),
+        provider: context.pool_provider_name(&pool_use.pool),
+        roles: vec![pool_use.role],
         ..NodePool::default()
     };
-    match &instance.pool {
+    match &pool_use.pool {
         ClaudiePool::Dynamic(from, at) => {
-            let vendor = target.provider_type(from);
+            let vendor = context.provider_type(from);
             fill_dynamic(&mut pool, from, vendor);
-            set_hardware(&mut pool, from, vendor, instance.role);
-            if instance.role == Role::LoadBalancer && from.autoscaler.is_some() {
+            set_hardware(&mut pool, from, vendor, pool_use.role);
+            if pool_use.role == Role::LoadBalancer && from.autoscaler.is_some() {
                 // The autoscaler follows the demand for pods, and no pods run on load balancers.
                 pool.autoscale = None;
-                pool.count = Some(instance.nodes());
+                pool.count = Some(pool_use.nodes());
             }
             let spec = at.field("providerSpec");
-            origins.record(ours.field("provider"), &spec.field("name"));
-            for (mine, source) in [
+            origins.record(path.field("provider"), &spec.field("name"));
+            for (target_field, source) in [
                 ("region", spec.field("region")),
                 ("zone", spec.field("zone")),
                 ("machineType", at.field("serverType")),
@@ -66,52 +66,52 @@ pub(super) fn node_pool(
                 ("capacity", at.field("machineSpec")),
                 ("gpus", at.field("machineSpec")),
             ] {
-                origins.record(ours.field(mine), &source);
+                origins.record(path.field(target_field), &source);
             }
         }
         ClaudiePool::Static(from, at) => {
             pool.hosts = hosts(from);
             [pool.region, pool.zone] = labelled_location(from);
             for field in ["region", "zone"] {
-                origins.record(ours.field(field), &at.field("labels"));
+                origins.record(path.field(field), &at.field("labels"));
             }
             for number in 0..from.nodes.len() {
                 let source = at.field("nodes").index(number);
-                origins.record(ours.field("hosts").index(number), &source.field("endpoint"));
+                origins.record(path.field("hosts").index(number), &source.field("endpoint"));
             }
         }
     }
-    if instance.role != Role::LoadBalancer {
-        set_labels(&mut pool, instance, target);
+    if pool_use.role != Role::LoadBalancer {
+        set_labels(&mut pool, pool_use, context);
     }
     pool
 }
 
-fn fill_dynamic(pool: &mut NodePool, from: &DynamicPool, vendor: ProviderType) {
+fn fill_dynamic(pool: &mut NodePool, source: &DynamicPool, vendor: ProviderType) {
     let size = |number: i32| u32::try_from(number).expect("the rules have checked the size");
-    let region = &from.provider_spec.region;
+    let region = &source.provider_spec.region;
     pool.region = Some(match vendor {
         // Claudie uses display names such as `North Europe`.
         ProviderType::Azure => region.replace(' ', "").to_ascii_lowercase(),
         _ => region.clone(),
     });
-    pool.zone = from
+    pool.zone = source
         .provider_spec
         .zone
         .clone()
         .filter(|zone| !zone.is_empty());
-    pool.machine_type = Some(from.server_type.clone());
-    pool.image = Some(from.image.clone());
-    pool.count = from.count.filter(|count| *count != 0).map(size);
-    pool.autoscale = from.autoscaler.map(|scale| Autoscale {
+    pool.machine_type = Some(source.server_type.clone());
+    pool.image = Some(source.image.clone());
+    pool.count = source.count.filter(|count| *count != 0).map(size);
+    pool.autoscale = source.autoscaler.map(|scale| Autoscale {
         min: size(scale.min),
         max: size(scale.max),
     });
-    pool.spot = from.spot;
+    pool.spot = source.spot;
 }
 
-fn hosts(from: &StaticPool) -> Vec<StaticHost> {
-    let port = from.ssh_port.unwrap_or(22);
+fn hosts(source: &StaticPool) -> Vec<StaticHost> {
+    let port = source.ssh_port.unwrap_or(22);
     let host = |node: &super::input::StaticNode| StaticHost {
         address: node.endpoint.clone(),
         number: None,
@@ -121,27 +121,27 @@ fn hosts(from: &StaticPool) -> Vec<StaticHost> {
         credentials: Some(credentials(&node.secret_ref)),
         host_key: None,
     };
-    from.nodes.iter().map(host).collect()
+    source.nodes.iter().map(host).collect()
 }
 
 /// Sets labels, annotations and taints: first Claudie's own, then the user's.
-fn set_labels(pool: &mut NodePool, instance: &PoolUse<'_>, target: &ClusterTranslation<'_>) {
-    let control = instance.role == Role::ControlPlane;
-    let kind = if control { "control" } else { "compute" };
-    let (labels, annotations, taints) = match &instance.pool {
+fn set_labels(pool: &mut NodePool, pool_use: &PoolUse<'_>, context: &ClusterTranslation<'_>) {
+    let is_control = pool_use.role == Role::ControlPlane;
+    let kind = if is_control { "control" } else { "compute" };
+    let (labels, annotations, taints) = match &pool_use.pool {
         ClaudiePool::Dynamic(from, _) => (&from.labels, &from.annotations, &from.taints),
         ClaudiePool::Static(from, _) => (&from.labels, &from.annotations, &from.taints),
     };
     let mut set = |key: &str, value: &str| {
         pool.labels.insert(key.to_owned(), as_value(value));
     };
-    set("claudie.io/nodepool", instance.claudie_name);
+    set("claudie.io/nodepool", pool_use.claudie_name);
     set("claudie.io/node-type", kind);
     set("kubernetes.io/os", "linux");
     set("v1.kubeone.io/operating-system", "ubuntu");
-    match &instance.pool {
+    match &pool_use.pool {
         ClaudiePool::Dynamic(from, _) => {
-            let kind = target.provider_type(from).kind();
+            let kind = context.provider_type(from).kind();
             set("claudie.io/provider", &kind.to_string());
             set("claudie.io/provider-instance", &from.provider_spec.name);
             if from.spot {
@@ -163,24 +163,24 @@ fn set_labels(pool: &mut NodePool, instance: &PoolUse<'_>, target: &ClusterTrans
             .iter()
             .map(|(key, text)| (key.clone(), text.clone())),
     );
-    let own = |key: &str, value: &str| Taint {
+    let no_schedule = |key: &str, value: &str| Taint {
         key: key.to_owned(),
         value: value.to_owned(),
         effect: TaintEffect::NoSchedule,
     };
-    if control {
+    if is_control {
         pool.taints
-            .push(own("node-role.kubernetes.io/control-plane", ""));
+            .push(no_schedule("node-role.kubernetes.io/control-plane", ""));
     }
     if pool.spot {
-        pool.taints.push(own("claudie.io/spot", "true"));
+        pool.taints.push(no_schedule("claudie.io/spot", "true"));
     }
-    let theirs = |taint: &ClaudieTaint| Taint {
+    let convert = |taint: &ClaudieTaint| Taint {
         key: taint.key.clone(),
         value: taint.value.clone(),
         effect: taint.effect,
     };
-    for taint in taints.iter().map(theirs) {
+    for taint in taints.iter().map(convert) {
         if !pool.taints.contains(&taint) {
             pool.taints.push(taint);
         }

@@ -1,4 +1,4 @@
-//! Translates providers.
+//! Translates Claudie's providers, and adds one provider for all static pools.
 
 use super::collector::FindingCollector;
 use super::context::{ClusterTranslation, Origins, credentials};
@@ -11,13 +11,13 @@ use quorate_manifest::yaml::quote;
 use std::collections::BTreeMap;
 
 pub(super) fn providers(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     base: &Path,
     origins: &mut Origins<'_>,
     report: &mut FindingCollector<'_>,
 ) -> Vec<Provider> {
     let mut out = Vec::new();
-    let plain = |name: &str, kind| Provider {
+    let new_provider = |name: &str, kind| Provider {
         name: name.to_owned(),
         previous_name: None,
         kind,
@@ -34,34 +34,37 @@ pub(super) fn providers(
         avoid: false,
         storage_class: None,
     };
-    for (number, provider) in target.index.input.spec.providers.iter().enumerate() {
-        let names = target.provider_names(&provider.name);
+    for (number, provider) in context.index.input.spec.providers.iter().enumerate() {
+        let names = context.provider_names(&provider.name);
         let label = as_label(&provider.name);
         let mut class = Some(format!("longhorn-{label}-zone"));
         for &name in &names {
-            let (ours, theirs) = (base.index(out.len()), providers_path().index(number));
-            origins.record(ours.field("name"), &theirs.field("name"));
-            origins.record(ours.field("type"), &theirs.field("providerType"));
-            origins.record(ours.field("credentials"), &theirs.field("secretRef"));
-            origins.record(ours, &theirs);
-            let mut workers = target.pool_uses.iter().filter(|it| it.role == Role::Worker);
-            let has_workers = workers.any(|it| target.pool_provider_name(&it.pool) == *name);
+            let (path, source) = (base.index(out.len()), providers_path().index(number));
+            origins.record(path.field("name"), &source.field("name"));
+            origins.record(path.field("type"), &source.field("providerType"));
+            origins.record(path.field("credentials"), &source.field("secretRef"));
+            origins.record(path, &source);
+            let mut workers = context
+                .pool_uses
+                .iter()
+                .filter(|it| it.role == Role::Worker);
+            let has_workers = workers.any(|it| context.pool_provider_name(&it.pool) == *name);
             out.push(Provider {
                 credentials: Some(credentials(&provider.secret_ref)),
                 storage_class: class.take_if(|_| has_workers),
                 failure_groups: Vec::from_iter((names.len() > 1).then(|| label.clone())),
-                ..plain(name, provider.provider_type.kind())
+                ..new_provider(name, provider.provider_type.kind())
             });
         }
     }
-    let static_pools = target
+    let static_pools = context
         .pool_uses
         .iter()
         .filter(|i| matches!(i.pool, ClaudiePool::Static(..)));
     let static_pools: Vec<_> = static_pools.collect();
     if let Some(first) = static_pools.first() {
         origins.record(base.index(out.len()), first.pool.path());
-        out.push(plain(&target.static_provider, ProviderKind::Static));
+        out.push(new_provider(&context.static_provider, ProviderKind::Static));
     }
     let mut unlocated = static_pools.iter().filter(|instance| match &instance.pool {
         ClaudiePool::Static(pool, _) => labelled_location(pool)[0].is_none(),
@@ -70,7 +73,7 @@ pub(super) fn providers(
     if let Some(second) = unlocated.nth(1) {
         let message = format!(
             "Quorate treats static pools without a region as one location, {}",
-            quote(&target.static_provider)
+            quote(&context.static_provider)
         );
         let fix = "if there are several locations, give each pool a label \
                    `topology.kubernetes.io/region`";

@@ -14,23 +14,23 @@ const PUBLIC_PROXY: &str = "http://proxy.claudie.io:8880";
 /// In-cluster addresses, which bypass the proxy so that registries inside the cluster are reached directly.
 const IN_CLUSTER: [&str; 4] = ["10.244.0.0/16", "10.96.0.0/12", ".svc", ".cluster.local"];
 
-/// Downloads pass through Claudie's public proxy only if the manifest explicitly requests a proxy.
+/// Translates the proxy settings. Claudie's public proxy is used only with `mode: on` and no `endpoint`.
 pub(super) fn egress(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     path: &Path,
     report: &mut FindingCollector<'_>,
 ) -> Egress {
-    let Some(proxy) = &target.cluster.installation_proxy else {
+    let Some(proxy) = &context.cluster.installation_proxy else {
         return Egress::default();
     };
     let is_hetzner_node = |it: &PoolUse<'_>| {
         it.role != Role::LoadBalancer
-            && matches!(&it.pool, ClaudiePool::Dynamic(pool, _) if target.provider_type(pool) == ProviderType::Hetzner)
+            && matches!(&it.pool, ClaudiePool::Dynamic(pool, _) if context.provider_type(pool) == ProviderType::Hetzner)
     };
     let is_used = match proxy.mode {
         ProxyMode::On => true,
         ProxyMode::Off => false,
-        ProxyMode::Default => target.pool_uses.iter().any(is_hetzner_node),
+        ProxyMode::Default => context.pool_uses.iter().any(is_hetzner_node),
     };
     if !is_used {
         return Egress::default();
@@ -42,11 +42,11 @@ pub(super) fn egress(
         report.warning("claudie-ignored-proxy", path, message, fix);
         return Egress::default();
     }
-    let listed = proxy.no_proxy.as_deref().unwrap_or_default().split(',');
-    let listed = listed.map(str::trim).filter(|it| !it.is_empty());
-    let listed = listed.map(|it| if it.starts_with("*.") { &it[1..] } else { it });
-    let direct = listed
-        .chain([target.cluster.network.as_str()])
+    let entries = proxy.no_proxy.as_deref().unwrap_or_default().split(',');
+    let entries = entries.map(str::trim).filter(|it| !it.is_empty());
+    let entries = entries.map(|it| if it.starts_with("*.") { &it[1..] } else { it });
+    let direct = entries
+        .chain([context.cluster.network.as_str()])
         .chain(IN_CLUSTER);
     Egress {
         proxy: Some(endpoint.unwrap_or(PUBLIC_PROXY).to_owned()),

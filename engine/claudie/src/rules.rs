@@ -1,4 +1,4 @@
-//! The checks that Claudie applies besides its types, and checks for errors that Claudie misses.
+//! The checks that Claudie applies in addition to its schema, and checks for errors that Claudie misses.
 //!
 //! Checks the whole document, not only the chosen cluster: Claudie accepts all of it or nothing.
 

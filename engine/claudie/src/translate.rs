@@ -30,54 +30,54 @@ const KEEPALIVE_S: u64 = 30;
 /// The number of replicas of each volume in Claudie's Longhorn.
 const STORAGE_REPLICAS: u32 = 3;
 
-/// Translates the cluster with this index.
+/// Translates the cluster at `position` in the input's list of clusters.
 pub(super) fn translate(
     index: &ClaudieIndex<'_>,
-    number: usize,
+    position: usize,
     root: &YamlNode,
     report: &mut FindingCollector<'_>,
 ) -> (Manifest, BTreeMap<Path, TextSpan>) {
-    let target = ClusterTranslation::new(index, number);
+    let context = ClusterTranslation::new(index, position);
     let mut origins = Origins {
         root,
         spans: BTreeMap::new(),
     };
-    let from = clusters_path().index(number);
+    let source = clusters_path().index(position);
     let spec = Path::root().field("spec");
     let kubernetes = spec.field("kubernetes");
     let name = Path::root().field("metadata").field("name");
-    origins.record(Path::root(), &from);
-    origins.record(name, &from.field("name"));
-    origins.record(kubernetes.field("version"), &from.field("version"));
-    origins.record(spec.field("mesh"), &from.field("network"));
-    origins.record(spec.field("nodePools"), &from.field("pools"));
-    let proxy = from.field("installationProxy");
+    origins.record(Path::root(), &source);
+    origins.record(name, &source.field("name"));
+    origins.record(kubernetes.field("version"), &source.field("version"));
+    origins.record(spec.field("mesh"), &source.field("network"));
+    origins.record(spec.field("nodePools"), &source.field("pools"));
+    let proxy = source.field("installationProxy");
     origins.record(spec.field("egress"), &proxy);
 
-    let pools = target.pool_uses.iter().enumerate().map(|(n, instance)| {
+    let pools = context.pool_uses.iter().enumerate().map(|(n, pool_use)| {
         node_pool(
-            &target,
-            instance,
+            &context,
+            pool_use,
             &spec.field("nodePools").index(n),
             &mut origins,
         )
     });
     let node_pools: Vec<_> = pools.collect();
-    let storage = storage(&target, &node_pools, &from, report);
-    let settings = with_annotation(kubernetes_settings(target.cluster), index.input, report);
+    let storage = storage(&context, &node_pools, &source, report);
+    let settings = with_annotation(kubernetes_settings(context.cluster), index.input, report);
     let cluster = Cluster {
         orchestrator: None,
         protect: None,
         confirm: None,
         paused: false,
-        mesh: mesh(target.cluster, &settings, &from, report),
+        mesh: mesh(context.cluster, &settings, &source, report),
         kubernetes: Some(settings),
         ssh: Ssh::default(),
         firewall: None,
-        providers: providers(&target, &spec.field("providers"), &mut origins, report),
+        providers: providers(&context, &spec.field("providers"), &mut origins, report),
         node_pools,
-        load_balancers: load_balancers::load_balancers(&target, &mut origins, report),
-        dns: load_balancers::dns(&target, &mut origins, report),
+        load_balancers: load_balancers::load_balancers(&context, &mut origins, report),
+        dns: load_balancers::dns(&context, &mut origins, report),
         storage,
         workloads: Vec::new(),
         addons: Vec::new(),
@@ -88,7 +88,7 @@ pub(super) fn translate(
         resilience: Resilience::default(),
         distances: Vec::new(),
         maintenance: None,
-        egress: egress(&target, &proxy, report),
+        egress: egress(&context, &proxy, report),
         volumes: Default::default(),
         volume_backups: None,
         failover: None,
@@ -101,7 +101,7 @@ pub(super) fn translate(
         api_version: ApiVersion::V1,
         kind: ManifestKind::Cluster,
         metadata: Metadata {
-            name: as_label(&target.cluster.name),
+            name: as_label(&context.cluster.name),
             previous_name: None,
         },
         spec: cluster,
@@ -152,7 +152,7 @@ fn mesh(
         .network
         .parse()
         .expect("the rules have checked the network");
-    // The bridge network needs a /24 of the pod range for each mesh address.
+    // The `bridge` network plugin needs a /24 of the pod range for each mesh address.
     let prefix = (settings.pod_cidr.prefix_len() + 8).min(32);
     if settings.cni.name == CniName::Bridge && cidr.prefix_len() < prefix {
         cidr = Ipv4Net::new_assert(cidr.network(), prefix);
@@ -171,29 +171,29 @@ fn mesh(
 /// degraded, so the translation limits the replicas to the number of workers. Tainted nodes do not count, because
 /// Longhorn does not run on them.
 fn storage(
-    target: &ClusterTranslation<'_>,
+    context: &ClusterTranslation<'_>,
     pools: &[NodePool],
     path: &Path,
     report: &mut FindingCollector<'_>,
 ) -> Option<Storage> {
-    let workers = target
+    let workers = context
         .pool_uses
         .iter()
         .zip(pools)
         .filter(|(_, pool)| pool.takes_pods());
     let nodes: u32 = workers.map(|(instance, _)| instance.nodes()).sum();
-    if nodes < STORAGE_REPLICAS && !target.cluster.pools.compute.is_empty() {
+    if nodes < STORAGE_REPLICAS && !context.cluster.pools.compute.is_empty() {
         let message = format!(
             "Claudie's Longhorn keeps {STORAGE_REPLICAS} replicas of each volume, but the \
              cluster starts with {nodes} worker nodes without taints"
         );
-        let then = if nodes == 0 {
+        let effect = if nodes == 0 {
             "Longhorn is not installed, and the data disks stay unused".to_owned()
         } else {
             format!("volumes have {nodes} replicas")
         };
         let fix = format!(
-            "use at least {STORAGE_REPLICAS} worker nodes without taints; until then {then}"
+            "use at least {STORAGE_REPLICAS} worker nodes without taints; until then {effect}"
         );
         let place = path.field("pools").field("compute");
         report.warning("claudie-storage-copies", &place, message, fix);

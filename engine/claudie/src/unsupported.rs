@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 /// The templates that Claudie uses by default.
 const DEFAULT_TEMPLATES: &str = "claudie-default-templates";
 
-/// Reports everything that Quorate ignores in the cluster with this index.
+/// Reports everything that Quorate ignores in the cluster with the index `number` in the input.
 pub(super) fn report_unsupported(
     index: &ClaudieIndex<'_>,
     number: usize,
@@ -25,11 +25,11 @@ pub(super) fn report_unsupported(
     let balancers = load_balancers_of(index, cluster);
     let control: BTreeSet<&str> = cluster.pools.control.iter().map(String::as_str).collect();
     let compute: BTreeSet<&str> = cluster.pools.compute.iter().map(String::as_str).collect();
-    let balancing = balancers.iter().flat_map(|(balancer, _)| &balancer.pools);
-    let balancing: BTreeSet<&str> = balancing.map(String::as_str).collect();
+    let lb_pools = balancers.iter().flat_map(|(balancer, _)| &balancer.pools);
+    let lb_pools: BTreeSet<&str> = lb_pools.map(String::as_str).collect();
     for (name, pool) in &index.pools {
         let is_node = control.contains(name) || compute.contains(name);
-        if !is_node && !balancing.contains(name) {
+        if !is_node && !lb_pools.contains(name) {
             continue;
         }
         if !is_node {
@@ -181,11 +181,11 @@ fn report_dynamic(
 }
 
 fn report_taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
-    let (list, path) = match pool {
+    let (taints, path) = match pool {
         ClaudiePool::Dynamic(pool, path) => (&pool.taints, path),
         ClaudiePool::Static(pool, path) => (&pool.taints, path),
     };
-    for (number, taint) in list.iter().enumerate() {
+    for (number, taint) in taints.iter().enumerate() {
         if taint.time_added.is_some() {
             let place = path.field("taints").index(number).field("timeAdded");
             let message = "Quorate ignores `timeAdded`, which Kubernetes sets";

@@ -35,13 +35,13 @@ const DECIDED_AFTER: u32 = 35;
 const QUERY_INTERVAL: u64 = 5;
 const SLOW_QUERY_INTERVAL: u64 = 20;
 
-/// How long an agent pings all peers after an alert or a received query. This lasts until the next query.
+/// How long an agent pings all peers after [`ALERT_AFTER`] or a received query: longer than any query interval.
 const ALERT_DURATION: u32 = 25;
 
 /// How long a report is valid. This tolerates one missing response.
 const REPORT_TTL: u32 = 45;
 
-/// After this many ticks without a reply, close connections. They survive shorter outages, and the switch to a relay.
+/// After this many ticks without a reply, close connections. They survive shorter outages and the switch to a relay.
 const GONE_AFTER: u32 = 25;
 
 /// The time until the witnesses agree that a machine is lost: the next ping, its timeout, and one query.
@@ -66,7 +66,7 @@ pub struct AgentMessages {
     pub large_pings: Vec<Ipv4Addr>,
     /// Pings to pods, each as the address of the node and the address of the pod.
     pub pod_pings: Vec<(Ipv4Addr, Ipv4Addr)>,
-    /// Witnesses to poll for their ballot, with one datagram in each direction.
+    /// Witnesses to poll for their ballot (their vote on what to avoid), with one datagram in each direction.
     pub polls: Vec<Ipv4Addr>,
     /// Pings that take the same route as all other packets.
     pub pings: Vec<Ipv4Addr>,
@@ -123,7 +123,7 @@ struct Peer {
     was_lost: bool,
     /// When traffic last returned from a relay to the direct tunnel.
     relay_ended_at: Option<u64>,
-    /// Whether the peer has failed to follow the current relay order.
+    /// Whether the peer has failed to follow a witness's current order to use a relay.
     ignores_order: bool,
     /// Only witnesses use this field and the following ones.
     quality: PathQuality,
@@ -160,13 +160,13 @@ impl Peer {
 pub struct FailoverAgent {
     settings: FailoverSettings,
     peers: LiteMap<Ipv4Addr, Peer>,
-    /// The peers in the order in which they are pinged. It is shuffled, so that each provider comes up soon.
+    /// The peers in the order in which they are pinged, shuffled so that no provider waits long for a ping.
     ping_order: Vec<Ipv4Addr>,
     ticks: u64,
     /// The remaining ticks during which the agent pings all peers.
     alert_ticks: u32,
     /// The ticks that a simulation has skipped.
-    skipped: u64,
+    skipped_ticks: u64,
     witness: Witness,
     ready_pods: BTreeMap<Ipv4Addr, u32>,
     /// The ballot of each other witness, with the tick at which it arrived.
@@ -184,7 +184,7 @@ impl FailoverAgent {
             ping_order: Vec::new(),
             ticks: 0,
             alert_ticks: ALERT_DURATION,
-            skipped: 0,
+            skipped_ticks: 0,
             witness: Witness::default(),
             ready_pods: BTreeMap::new(),
             ballots: BTreeMap::new(),
@@ -193,7 +193,7 @@ impl FailoverAgent {
     }
 
     fn now(&self) -> u64 {
-        self.ticks + self.skipped
+        self.ticks + self.skipped_ticks
     }
 
     /// Replaces the settings, and keeps all measurements.
@@ -203,13 +203,14 @@ impl FailoverAgent {
 
     /// Sets the other machines of the mesh, each with whether there is a tunnel to it.
     pub fn set_peers(&mut self, peers: impl IntoIterator<Item = (Ipv4Addr, bool)>) {
-        let mut known = std::mem::take(&mut self.peers);
+        let mut previous = std::mem::take(&mut self.peers);
         for (address, has_tunnel) in peers {
-            let peer = known.remove(&address).unwrap_or_default();
+            let peer = previous.remove(&address).unwrap_or_default();
             self.peers.insert(address, Peer { has_tunnel, ..peer });
         }
         for (_, peer) in &mut self.peers {
-            peer.relay.take_if(|it| known.contains_key(&it.relay_node));
+            peer.relay
+                .take_if(|it| previous.contains_key(&it.relay_node));
         }
         let own = self.settings.address;
         self.ping_order = self.peers.keys().copied().collect();
@@ -242,7 +243,7 @@ impl FailoverAgent {
         self.count_ballots();
         let mut messages = AgentMessages {
             sequence: self.ticks as u16,
-            direct_pings: self.review_relays(),
+            direct_pings: self.update_relays(),
             pings: self.pings(),
             queries: self.queries(),
             polls: self.polls(),
@@ -255,14 +256,14 @@ impl FailoverAgent {
     }
 
     fn pings(&mut self) -> Vec<Ipv4Addr> {
-        let is_time = self.ticks.is_multiple_of(PING_INTERVAL);
+        let is_ping_tick = self.ticks.is_multiple_of(PING_INTERVAL);
         let to_all = self.alert_ticks > 0 || self.is_witness();
         let slot = (self.ticks / PING_INTERVAL).checked_rem(self.ping_order.len() as u64);
         let next = slot.map(|slot| self.ping_order[slot as usize]);
         let mut pings = Vec::new();
         for (address, peer) in &mut self.peers {
             let is_watched = to_all || peer.relay.is_some() || next == Some(*address);
-            if peer.path.needs_ping() || (is_time && is_watched) {
+            if peer.path.needs_ping() || (is_ping_tick && is_watched) {
                 peer.path.record_ping();
                 pings.push(*address);
             }
@@ -286,13 +287,13 @@ impl FailoverAgent {
             query_witnesses |= is_due || (is_witness && !is_lost && unreachable_for < GONE_AFTER);
             query_relays |= is_due;
         }
-        let awaited = self.awaited_relay_nodes();
+        let default_relays = self.awaited_relay_nodes();
         let queried = self.peers.iter().filter(|(address, peer)| {
             // A query makes an agent ping all machines, so all agents learn of a loss at once.
             let is_queried = (is_witness && has_new_loss)
                 || (query_witnesses && self.settings.witnesses.contains(address))
                 || (query_relays && self.settings.relay_nodes.contains(address))
-                || awaited.contains(*address);
+                || default_relays.contains(*address);
             is_queried && !peer.path.is_unreachable()
         });
         queried.map(|(address, _)| *address).collect()
@@ -329,8 +330,8 @@ impl FailoverAgent {
         unreachable.map(|(address, _)| *address)
     }
 
-    /// Returns the witnesses that can share the work. While a machine is lost, witnesses query each other, so those
-    /// whose agents are not running are also excluded.
+    /// Returns the witnesses that can share the witnesses' tasks: those that are reachable and not avoided. While a
+    /// machine is lost, witnesses query each other, so those whose agents are not running are also excluded.
     #[must_use]
     pub fn working_witnesses(&self) -> Vec<Ipv4Addr> {
         let has_loss = self.lost().next().is_some();
@@ -353,8 +354,8 @@ impl FailoverAgent {
             && self.avoidance.machines.is_empty()
     }
 
-    /// If no path changes and the agent makes no new decision for this many ticks, it makes none later either, except
-    /// after [`Self::ticks_until_return`].
+    /// If no path changes and the agent makes no new decision for this many ticks, its decisions are final, except for
+    /// those that [`Self::ticks_until_return`] announces.
     #[must_use]
     pub fn settling_ticks(&self) -> u64 {
         let voting = if self.witness.is_at_rest() && self.avoidance.machines.is_empty() {

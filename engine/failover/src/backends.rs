@@ -3,7 +3,7 @@
 /// How long a machine takes to get its full share of connections again, in milliseconds.
 pub const BACKEND_RETURN_MS: u64 = 30_000;
 
-/// Returns whether the load balancer on `own` uses `backend` only if no other backend is healthy.
+/// Returns whether the load balancer on the machine `own` uses `backend` only if no other backend is healthy.
 ///
 /// A load balancer at the avoided provider keeps using that provider's machines, because it is the links to the other
 /// providers that are degraded.

@@ -49,7 +49,7 @@ pub struct Ballot {
     /// Whether a majority agrees with this vote.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_agreed: bool,
-    /// The witness's tick at the last review, by which agents recognize a datagram that a newer one has overtaken.
+    /// The witness's tick when it last updated the ballot, by which agents recognize reordered datagrams.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tick: Option<u64>,
 }

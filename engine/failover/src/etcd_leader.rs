@@ -15,7 +15,7 @@ pub const TRANSFER_WAIT_MS: u64 = 500;
 pub struct EtcdVoter<M> {
     /// The member.
     pub member: M,
-    /// The state of its machine, or `Unknown` if the member does not respond. Only automatic avoidance counts.
+    /// The state of its machine, or `Unknown` if the member does not respond. The manifest's avoidance does not count.
     pub state: PeerHealth,
     /// Its commit index, or 0 if that is not known.
     pub index: u64,
@@ -35,7 +35,7 @@ pub fn etcd_successors<M: Copy + Ord>(leader: M, voters: &[EtcdVoter<M>]) -> Vec
     healthy.iter().map(|it| it.member).collect()
 }
 
-/// The pause after this number of attempts, in seconds. An attempt that fails can stop writes for an election timeout.
+/// The backoff after this many attempts to move the leader. A failed attempt can stop writes for an election timeout.
 #[must_use]
 pub fn etcd_pause_seconds(attempts: u32) -> u64 {
     15 << attempts.clamp(1, 5)

@@ -15,7 +15,7 @@ pub struct ObservedNode<N> {
     pub takes_pods: bool,
 }
 
-/// The key of a `PreferNoSchedule` taint, which keeps the successor of an evicted controller away from lost nodes.
+/// The key of a `PreferNoSchedule` taint, which keeps the replacement of an evicted controller pod off lost nodes.
 pub const LOST_TAINT: &str = "quorate.dev/lost";
 
 /// Returns the nodes that are gone for both the witnesses and Kubernetes, or none if no node could take their pods.

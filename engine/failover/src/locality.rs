@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Shares of callers are in parts per million.
-const ALL_CALLERS: u64 = 1_000_000;
+const FULL_SHARE: u64 = 1_000_000;
 
 /// No endpoint gets more than this multiple of its even share.
 const MAX_LOAD: u64 = 2;
@@ -16,7 +16,7 @@ const MAX_LOAD: u64 = 2;
 pub struct Locality<P> {
     /// The providers whose callers use only the endpoints at their own provider.
     pub local: BTreeSet<P>,
-    /// The draining provider, if it keeps its endpoints for its own callers. They must not be removed yet.
+    /// The draining provider (see [`Self::of`]), if it keeps its endpoints for its own callers, so that they must stay.
     pub reserved: Option<P>,
 }
 
@@ -58,17 +58,18 @@ impl<P: Ord + Copy> Locality<P> {
 /// Returns the shares after the callers of lost or avoided providers have moved to the other providers.
 pub fn shares_without<P: Ord + Copy>(
     shares: &BTreeMap<P, u32>,
-    is_out: impl Fn(P) -> bool,
+    is_excluded: impl Fn(P) -> bool,
 ) -> BTreeMap<P, u32> {
     let shares = shares.iter().map(|(it, share)| (*it, u64::from(*share)));
-    let (out, staying): (Vec<_>, Vec<_>) = shares.partition(|(it, _)| is_out(*it));
+    let (out, staying): (Vec<_>, Vec<_>) = shares.partition(|(it, _)| is_excluded(*it));
     let moved: u64 = out.iter().map(|(_, share)| share).sum();
-    let rest = ALL_CALLERS.saturating_sub(moved).max(1);
-    let grown = |(it, share): (P, u64)| (it, (share * ALL_CALLERS / rest).min(ALL_CALLERS) as u32);
-    staying.into_iter().map(grown).collect()
+    let remaining = FULL_SHARE.saturating_sub(moved).max(1);
+    let rescale =
+        |(it, share): (P, u64)| (it, (share * FULL_SHARE / remaining).min(FULL_SHARE) as u32);
+    staying.into_iter().map(rescale).collect()
 }
 
-/// Iterates, because callers that are not local add load to every endpoint, which can overload another provider's.
+/// Returns the providers whose callers can stay local. Iterates, as non-local callers can overload further providers.
 fn local_providers<P: Ord + Copy>(
     counts: &BTreeMap<P, u64>,
     shares: &BTreeMap<P, u32>,
@@ -78,14 +79,14 @@ fn local_providers<P: Ord + Copy>(
     let mut local: BTreeSet<P> = counts.keys().copied().collect();
     loop {
         let others = shares.keys().filter(|it| !local.contains(it));
-        let (spread, before) = (others.map(share).sum::<u64>(), local.len());
+        let (nonlocal, count_before) = (others.map(share).sum::<u64>(), local.len());
         local.retain(|provider| {
             let (own, count) = (share(provider), counts[provider]);
-            let spread = spread.min(ALL_CALLERS.saturating_sub(own));
-            // Each endpoint gets `own / count + spread / total` of the calls.
-            own * total + spread * count <= MAX_LOAD * ALL_CALLERS * count
+            let nonlocal = nonlocal.min(FULL_SHARE.saturating_sub(own));
+            // Each endpoint gets `own / count + nonlocal / total` of the calls.
+            own * total + nonlocal * count <= MAX_LOAD * FULL_SHARE * count
         });
-        if local.len() == before {
+        if local.len() == count_before {
             return local;
         }
     }

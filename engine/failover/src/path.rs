@@ -13,7 +13,7 @@ pub(crate) const SLOW_PROBE_AFTER: u32 = 100;
 /// The interval between pings after [`SLOW_PROBE_AFTER`].
 const SLOW_PROBE_INTERVAL: u32 = 5;
 
-/// The time between two ticks, in milliseconds. A driver that is late does not catch up.
+/// The time between two ticks, in milliseconds. Ticks that an agent misses are not made up for.
 pub const TICK_MS: u64 = 100;
 pub(crate) const TICKS_PER_SECOND: u64 = 1000 / TICK_MS;
 

@@ -15,7 +15,7 @@ pub(crate) const INTERVAL: u64 = 5;
 const LOSS_WINDOW: usize = 12;
 const DELAY_WINDOW: usize = 6;
 
-/// The weight that the long-term loss keeps in each interval. It halves in about 20 seconds.
+/// The factor by which the long-term counts decay in each interval. They halve in about 20 seconds.
 const DECAY: f32 = 0.983;
 
 /// A path is slow if even its fastest round trip exceeds the baseline by this much, in microseconds.
@@ -54,7 +54,7 @@ impl Sum for Replies {
     }
 }
 
-/// A check whose ping is sent just before an ordinary one. It counts as a miss if only the ordinary ping gets a reply.
+/// A check by large or pod pings, each sent just before an ordinary ping. It misses if only the latter gets a reply.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PairedCheck {
     pending: Option<u16>,
@@ -97,7 +97,7 @@ struct Interval {
 pub(crate) struct PathQuality {
     /// The sequence numbers of pings without a reply, oldest first.
     pending: VecDeque<u16>,
-    /// The current interval is the first.
+    /// The recent intervals, the current one first.
     window: [Interval; LOSS_WINDOW],
     /// The sum of the window.
     recent: Replies,
@@ -117,14 +117,14 @@ impl PathQuality {
     }
 
     pub(crate) fn record_reply(&mut self, sequence: u16, round_trip: u32) {
-        let Some(lost) = self.pending.iter().position(|it| *it == sequence) else {
+        let Some(lost_count) = self.pending.iter().position(|it| *it == sequence) else {
             return;
         };
-        self.pending.drain(..=lost);
+        self.pending.drain(..=lost_count);
         let current = &mut self.window[0];
         for replies in [&mut current.replies, &mut self.recent, &mut self.long_term] {
             replies.count += 1.0;
-            replies.gaps += f32::from(lost > 0);
+            replies.gaps += f32::from(lost_count > 0);
         }
         for fastest in [&mut current.fastest, &mut self.baseline_round_trip] {
             *fastest = Some(fastest.map_or(round_trip, |it| it.min(round_trip)));
@@ -152,9 +152,9 @@ impl PathQuality {
         intervals.filter_map(|it| it.fastest).min()
     }
 
-    /// Counts the recent intervals in which all replies exceeded the baseline by `extra`; 0 if any reply was faster.
-    fn slow_intervals(&self, extra: u32) -> usize {
-        let limit = self.baseline_round_trip.unwrap_or(0).min(MAX_BASELINE) + extra;
+    /// Counts the recent intervals in which all replies exceeded the baseline by `margin`; 0 if any reply was faster.
+    fn slow_intervals(&self, margin: u32) -> usize {
+        let limit = self.baseline_round_trip.unwrap_or(0).min(MAX_BASELINE) + margin;
         if self.round_trip() < Some(limit) {
             return 0;
         }
@@ -166,8 +166,8 @@ impl PathQuality {
         self.recent().gaps >= 2.0
     }
 
-    /// Returns both checks' consecutive misses, except those that packet loss explains, or a NetworkPolicy could
-    /// explain because the pod has never replied.
+    /// Returns the consecutive misses of the large-packet and pod checks. Ignores misses that packet loss explains, or
+    /// that a NetworkPolicy could explain because the pod has never replied.
     fn misses(&self) -> [u32; 2] {
         if self.has_repeated_gaps() {
             return [0; 2];

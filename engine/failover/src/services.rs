@@ -21,12 +21,14 @@ pub struct ServiceEndpoint<P> {
 /// A pod stays if the Service has no ready pod on a healthier node. A late ping changes nothing: it neither removes a
 /// pod from the endpoints nor restores one.
 pub fn endpoints_to_remove<P: Ord + Copy>(endpoints: &[ServiceEndpoint<P>]) -> BTreeSet<P> {
-    let serves = |states: &[PeerHealth]| {
+    let has_ready = |states: &[PeerHealth]| {
         let mut ready = endpoints.iter().filter(|it| it.ready);
         ready.any(|it| states.contains(&it.node) && !(it.was_lost && it.node == Unknown))
     };
-    let (can_remove_lost, can_remove_avoided) =
-        (serves(&[Responds, Avoided]), serves(&[Responds, Unknown]));
+    let (can_remove_lost, can_remove_avoided) = (
+        has_ready(&[Responds, Avoided]),
+        has_ready(&[Responds, Unknown]),
+    );
     let removed = endpoints.iter().filter(|it| match it.node {
         Responds => false,
         Avoided => can_remove_avoided,

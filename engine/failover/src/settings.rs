@@ -14,7 +14,7 @@ pub struct FailoverSettings {
     /// The machines that may serve as relay nodes.
     #[serde(rename = "hubs")]
     pub relay_nodes: Vec<Ipv4Addr>,
-    /// The settings for degraded machines, which are stored among the agent's duties.
+    /// The settings for degraded machines. They are stored under `duties`, with the agent's other optional tasks.
     #[serde(default, rename = "duties")]
     pub degradation: DegradationSettings,
 }

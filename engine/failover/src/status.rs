@@ -1,4 +1,4 @@
-//! What an agent reports to `quorate status`, to metrics and to its helper. Add fields only with a default.
+//! What an agent reports to `quorate status`, to metrics and to its identity helper. Add fields only with a default.
 
 use crate::ballot::{Avoidance, RelayOrder, Symptom};
 use serde::{Deserialize, Serialize};

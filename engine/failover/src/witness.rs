@@ -1,4 +1,4 @@
-//! How a witness turns its measurements into a ballot. All times are in ticks.
+//! How a witness turns its measurements into a ballot, its vote on what to avoid. All times are in ticks.
 //!
 //! Avoiding a machine moves its load to others, so every rule here prefers to do nothing. A vote starts only if the
 //! other paths are clearly better, and it ends as soon as the other providers are no longer healthy.
@@ -50,7 +50,7 @@ pub(crate) struct Witness {
 
 impl Witness {
     /// Updates the ballot. `others` has the ballots of the other witnesses.
-    pub(crate) fn review(&mut self, evidence: &Evidence<'_>, others: &[(Ipv4Addr, &Ballot)]) {
+    pub(crate) fn update(&mut self, evidence: &Evidence<'_>, others: &[(Ipv4Addr, &Ballot)]) {
         self.record_symptoms(evidence);
         if !evidence.settings.degradation.avoids_degraded {
             self.ballot = Ballot::default();
@@ -164,7 +164,7 @@ impl Witness {
         }
     }
 
-    /// Returns why a provider cannot be avoided. A new vote has stricter conditions, so noise does not end a vote.
+    /// Returns why a provider cannot be avoided. Starting a vote is stricter than keeping it, so noise ends no vote.
     fn obstacle_to_avoiding(
         &self,
         evidence: &Evidence<'_>,
@@ -180,7 +180,7 @@ impl Witness {
             self.ballot.link_to(other) == LinkHealth::Unhealthy
                 || (is_new && !self.is_clearly_better(evidence, other, loss, None))
         };
-        let pods = evidence
+        let pod_share = evidence
             .remaining_pods(|it| machines.contains(&it) || self.ballot.machines.contains_key(&it));
         let earlier_votes = self
             .vote_starts
@@ -202,7 +202,7 @@ impl Witness {
                 Obstacle::OthersUnhealthy,
             ),
             (
-                pods <= 0.0 || (is_new && pods < MIN_REMAINING_PODS),
+                pod_share <= 0.0 || (is_new && pod_share < MIN_REMAINING_PODS),
                 Obstacle::TooFewPods,
             ),
             (is_new && earlier_votes >= 2, Obstacle::TooManySwitches),
@@ -244,9 +244,9 @@ impl Witness {
             }
             let loss = evidence.machines[address].quality.recent().loss();
             let by_manifest = &evidence.settings.degradation.avoided;
-            let pods = evidence
+            let pod_share = evidence
                 .remaining_pods(|it| it == *address || is_avoided(it) || by_manifest.contains(&it));
-            if (pods >= MIN_REMAINING_PODS || suspicion.symptom == Symptom::Pods)
+            if (pod_share >= MIN_REMAINING_PODS || suspicion.symptom == Symptom::Pods)
                 && others
                     .clone()
                     .all(|it| self.is_clearly_better(evidence, it, loss, Some(*address)))
@@ -270,13 +270,13 @@ impl Witness {
     /// Returns the times at which the ballot changes even if the measurements do not.
     pub(crate) fn deadlines(&self, now: u64) -> impl Iterator<Item = u64> {
         let suspicions = self.providers.0.values().chain(self.machines.0.values());
-        let ending = suspicions.filter(move |it| !it.is_active(now));
+        let recovering = suspicions.filter(move |it| !it.is_active(now));
         let votes = self
             .vote_starts
             .iter()
             .map(|(_, start)| start + RETURN_INTERVAL);
         let votes = votes.filter(|_| self.obstacle == Some(Obstacle::TooManySwitches));
-        ending
+        recovering
             .map(|it| it.expires)
             .chain(votes)
             .chain(self.ballot.provider.as_ref().map(|_| self.drain_until))

@@ -105,7 +105,7 @@ pub fn whole_objects(mut bytes: &[u8]) -> Result<Vec<Value>, ReadError> {
     Ok(objects)
 }
 
-/// What `helm template` and `helm upgrade` need for an add-on. No value is among the arguments.
+/// What `helm template` and `helm upgrade` need for an add-on. Chart values are passed only in files.
 pub struct HelmInput<'a> {
     /// The files to write into Helm's working directory, by their relative paths.
     pub files: Vec<(String, &'a [u8])>,

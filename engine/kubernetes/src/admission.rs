@@ -33,8 +33,8 @@ impl Objects {
         Some((level, field?))
     }
 
-    /// Sets default requests. A refusal is recorded as an unknown rule, because the objects show neither the API
-    /// server's exemptions nor when a quota stops counting a lost pod.
+    /// Sets default requests. A refusal goes into `unknown_rules`, which makes the verdict unknown, because the objects
+    /// show neither the API server's exemptions nor when a quota stops counting a lost pod.
     pub(crate) fn admit(&self, spec: &mut PodSpec) {
         let namespace = spec.template.namespace.clone();
         for (_, range) in in_namespace(&self.limit_ranges, &namespace) {

@@ -48,7 +48,7 @@ enum RawRequirement {
     },
 }
 
-/// Karpenter's own operators.
+/// Karpenter's additional operators, which include the bound.
 #[derive(Deserialize)]
 enum Inclusive {
     Gte,

@@ -50,7 +50,7 @@ pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
     for name in parents {
         section = match section.entry(name.as_bytes())?.content {
             Content::Fields(at) => &FIELDS.0[at],
-            // The search for addresses covers all nested fields.
+            // All fields below such a field are searched for the addresses of Services.
             Content::Settings => return Some(Class::Modeled),
             Content::Whole | Content::Flags => return None,
         };
@@ -60,7 +60,7 @@ pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
 
 struct Table(Vec<Section>);
 
-/// The fields of a type, or the kinds of an API group.
+/// The fields of a type, or the kinds of an API group. `names` lists the types or groups, separated by spaces.
 struct Section {
     names: &'static str,
     entries: Vec<Entry>,
@@ -93,10 +93,10 @@ impl Table {
             names,
             entries: Vec::new(),
         });
-        let (mut table, mut started) = (Self(sections.collect()), 0);
+        let (mut table, mut seen) = (Self(sections.collect()), 0);
         for line in lines {
             if !line.starts_with(' ') {
-                started += 1;
+                seen += 1;
                 continue;
             }
             let (class, names) = match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
@@ -109,7 +109,7 @@ impl Table {
             };
             for name in names.split(' ') {
                 let entry = table.parse_entry(name, class);
-                table.0[started - 1].entries.push(entry);
+                table.0[seen - 1].entries.push(entry);
             }
         }
         table

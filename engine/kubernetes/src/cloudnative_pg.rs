@@ -2,8 +2,8 @@
 //!
 //! An instance reports its promotion in the Cluster's status. The Service for writes selects a label, which the
 //! operator sets only after it has queried the former primary's status. That takes seconds if the former primary
-//! restarts or is lost, so Quorate also sets the label. It also writes the resulting EndpointSlice, because the
-//! controller manager may have no leader after its node is lost, or while Quorate removes that node.
+//! restarts or is lost, so Quorate also sets the label. Quorate writes the resulting EndpointSlice too, because the
+//! controller manager may have no leader after the leader's node is lost, or while Quorate removes that node.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -95,8 +95,8 @@ pub fn endpoint_patch(slice: &Value, primary: &Value) -> Option<Value> {
     let address: std::net::Ipv4Addr = status["podIP"].as_str()?.parse().ok()?;
     let mut conditions = status["conditions"].as_array()?.iter();
     let is_ready = conditions.any(|it| it["type"] == "Ready" && it["status"] == "True");
-    let mut listed = slice["endpoints"].as_array().into_iter().flatten();
-    let is_listed = listed.any(|it| it["targetRef"]["uid"] == metadata["uid"]);
+    let mut current = slice["endpoints"].as_array().into_iter().flatten();
+    let is_listed = current.any(|it| it["targetRef"]["uid"] == metadata["uid"]);
     let endpoint = json!({
         "addresses": [address],
         "conditions": {"ready": true, "serving": true, "terminating": false},

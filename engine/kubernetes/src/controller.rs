@@ -124,8 +124,8 @@ impl ControllerSpec {
 }
 
 impl Controller {
-    /// The unknown rule for the controller's first unknown field. Its running pods may not show that field: they have
-    /// lost their scheduling gates, for example.
+    /// Describes the controller's first field that makes the verdict unknown. Its running pods may not show that field:
+    /// they have lost their scheduling gates, for example.
     #[must_use]
     pub fn unknown_rule(&self) -> Option<&str> {
         self.unknown_rule.as_deref()
@@ -161,7 +161,7 @@ impl Controller {
             });
         };
         let mut pod = template.spec.into_spec(&name.namespace, template.metadata);
-        // The referenced template replaces this one as soon as it is read.
+        // The pod has no verdict until the template that `workloadRef` names is read and replaces this one.
         let missing = workload_ref
             .iter()
             .map(|it| format!("the {} {} with its template is missing", it.kind, it.name));

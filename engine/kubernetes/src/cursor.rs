@@ -24,8 +24,8 @@ impl<'a> Cursor<'a> {
         None
     }
 
-    fn take(&mut self, sign: u8) -> bool {
-        let is_next = self.peek() == Some(sign);
+    fn take(&mut self, byte: u8) -> bool {
+        let is_next = self.peek() == Some(byte);
         self.at += usize::from(is_next);
         is_next
     }

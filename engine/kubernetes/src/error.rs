@@ -49,9 +49,9 @@ impl ReadError {
         Self::syntax(line, error.map_or(NO_OBJECT.to_owned(), |it| message(&it)))
     }
 
-    pub(crate) fn at_line(mut self, new: usize) -> Self {
+    pub(crate) fn at_line(mut self, new_line: usize) -> Self {
         if let Self::Syntax { line, .. } | Self::Object { line, .. } = &mut self {
-            *line = new;
+            *line = new_line;
         }
         self
     }

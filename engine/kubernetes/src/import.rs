@@ -56,7 +56,7 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         Ok(read) => read,
         Err(finding) => return vec![*finding],
     };
-    let entries = manifest.spec.workloads.len();
+    let listed = manifest.spec.workloads.len();
     let sources = ImportSource::all(&objects, &manifest.spec.workloads);
     let webhooks = ClusterWebhook::all(&objects, &sources);
     let input = WorkloadInput {
@@ -66,40 +66,42 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         postgres: &postgres,
         templates: helm_templates(files),
     };
-    let mut found = ImportFindings {
+    let mut report = ImportFindings {
         objects: &objects,
         descriptions: unknown::descriptions(manifest, &sources),
         findings: Vec::new(),
         unknown: Vec::new(),
     };
     if !sources.is_empty() || !objects.custom.is_empty() {
-        add_workloads(manifest, &input, &mut found);
+        add_workloads(manifest, &input, &mut report);
     } else if needs_workloads {
         let message = "these files have no Deployment, StatefulSet, DaemonSet or Job";
         let fix = "name the files that you apply, or the output of Helm or Kustomize";
-        found
+        report
             .findings
             .push(Finding::error("no-workloads", &sources_path(), message).fix(fix));
     }
-    unknown::validate(manifest, &sources, &mut found);
-    services::resolve(manifest, &sources, &mut found);
-    listeners::validate(manifest, &sources, &mut found);
-    admission::quotas(manifest, &mut found);
+    unknown::validate(manifest, &sources, &mut report);
+    services::resolve(manifest, &sources, &mut report);
+    listeners::validate(manifest, &sources, &mut report);
+    admission::quotas(manifest, &mut report);
     for webhook in &webhooks {
-        webhook.validate(manifest, &sources, &mut found);
+        webhook.validate(manifest, &sources, &mut report);
     }
     for source in &sources {
-        admission::pod_security(manifest, source, &mut found);
-        budgets::shared_requirement(source, &sources, &mut found);
-        budgets::grace_period(source, &mut found);
-        needs::validate_times(manifest, source, &mut found);
+        admission::pod_security(manifest, source, &mut report);
+        budgets::shared_requirement(source, &sources, &mut report);
+        budgets::grace_period(source, &mut report);
+        needs::validate_times(manifest, source, &mut report);
     }
-    found.findings.extend(needs::assumption(manifest, &sources));
-    manifest.spec.unknown.extend(found.unknown);
+    report
+        .findings
+        .extend(needs::assumption(manifest, &sources));
+    manifest.spec.unknown.extend(report.unknown);
     let assumptions = objects.assumptions.iter().cloned();
     manifest.spec.assumptions.extend(assumptions);
-    found.findings.extend(unknown_verdicts(manifest, entries));
-    found.findings
+    report.findings.extend(unknown_verdicts(manifest, listed));
+    report.findings
 }
 
 fn read(files: &[ObjectFile<'_>]) -> Result<(Objects, PostgresClusters), Box<Finding>> {
@@ -127,7 +129,7 @@ fn read(files: &[ObjectFile<'_>]) -> Result<(Objects, PostgresClusters), Box<Fin
     Ok((objects, postgres))
 }
 
-/// `helm template` starts each document with a comment that names its template.
+/// The Helm template of each document, by file and start line. `helm template` names it in a leading comment.
 fn helm_templates<'a>(files: &[ObjectFile<'a>]) -> BTreeMap<(&'a str, usize), Option<String>> {
     let mut templates = BTreeMap::new();
     for file in files {
@@ -144,10 +146,10 @@ fn helm_templates<'a>(files: &[ObjectFile<'a>]) -> BTreeMap<(&'a str, usize), Op
     templates
 }
 
-fn unknown_verdicts(manifest: &Manifest, entries: usize) -> Vec<Finding> {
-    let mut found = Vec::new();
+fn unknown_verdicts(manifest: &Manifest, listed: usize) -> Vec<Finding> {
+    let mut report = Vec::new();
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
-        found.extend(workload.unknown_verdict().map(|why| {
+        report.extend(workload.unknown_verdict().map(|why| {
             let finding = Finding::warning("workload-not-judged", &entry_path(at), why)
                 .why(
                     "its pods count toward the used capacity, but Quorate cannot tell whether it \
@@ -157,27 +159,27 @@ fn unknown_verdicts(manifest: &Manifest, entries: usize) -> Vec<Finding> {
                     "add the missing objects to the files, or remove the unsupported setting \
                      from a copy of the files",
                 );
-            at_object(manifest, entries, finding)
+            at_object(manifest, listed, finding)
         }));
     }
-    found
+    report
 }
 
 /// Whether other pods or clients call the pods of this controller.
 fn takes_traffic(objects: &Objects, source: &ImportSource<'_>, pods: u32) -> bool {
-    let mut all = objects.services.iter();
+    let mut exposed = objects.services.iter();
     let mut ports = source.controller.pod.template.host_ports.iter();
     ports.any(|it| pods > 1 || matches!(it.port, 80 | 443))
-        || all.any(|(name, it)| services::is_backend(source, name, it))
+        || exposed.any(|(name, it)| services::is_backend(source, name, it))
 }
 
 fn add_workloads(
     manifest: &mut Manifest,
     input: &WorkloadInput<'_>,
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
     let (objects, sources) = (input.objects, input.sources);
-    let entries = manifest.spec.workloads.len();
+    let listed = manifest.spec.workloads.len();
     for source in sources {
         let mut workload = workload::of(manifest, input, source);
         (input.postgres).complete(&mut workload, manifest, source, sources);
@@ -187,7 +189,7 @@ fn add_workloads(
             let coverage = daemon::one_pod_on_each_node(manifest, &mut workload);
             let has_clients = takes_traffic(objects, source, workload.replicas);
             if coverage.waits_for_nodes && has_clients && source.entry.is_none() {
-                daemon::report_no_nodes(source, found);
+                daemon::report_no_nodes(source, report);
             }
             manifest.spec.daemon_sets.push(pod);
             // With a pod on every worker node, a DaemonSet is available as long as any workload is.
@@ -202,13 +204,13 @@ fn add_workloads(
                 &mut manifest.spec.workloads[at],
                 workload,
                 source,
-                &mut found.findings,
+                &mut report.findings,
             ),
             None if is_needed => manifest.spec.workloads.push(workload),
             None => {}
         }
     }
-    let found = &mut found.findings;
+    let report = &mut report.findings;
     let unnamed_jobs = sources
         .iter()
         .filter(|it| it.is_job() && it.entry.is_none());
@@ -219,9 +221,9 @@ fn add_workloads(
             unnamed_jobs.join(", ")
         );
         let fix = "list a Job in `workloads` if it must always be schedulable";
-        found.push(Finding::note("jobs-left-out", &sources_path(), message).fix(fix));
+        report.push(Finding::note("jobs-left-out", &sources_path(), message).fix(fix));
     }
-    for (at, entry) in manifest.spec.workloads[..entries].iter().enumerate() {
+    for (at, entry) in manifest.spec.workloads[..listed].iter().enumerate() {
         if entry.object.is_none() && entry.replicas == 1 && entry.requests == Resources::default() {
             let message = format!("no object is called `{}`", entry.name);
             let fix = match nearest(&entry.name, sources.iter().map(|it| &*it.workload)) {
@@ -229,20 +231,20 @@ fn add_workloads(
                 None => "use the name of an object, or set `requests` for this workload".to_owned(),
             };
             let path = entry_path(at).field("name");
-            found.push(Finding::error("workload-without-object", &path, message).fix(fix));
+            report.push(Finding::error("workload-without-object", &path, message).fix(fix));
         }
     }
 }
 
-/// Adds the object's name to a finding about an imported workload. `entries` is the number of workloads in the
+/// Adds the object's name to a finding about an imported workload. `listed` is the number of workloads in the
 /// manifest's text. A finding about any other workload is moved to `workloadsFrom`.
 #[must_use]
-pub fn at_object(manifest: &Manifest, entries: usize, mut finding: Finding) -> Finding {
+pub fn at_object(manifest: &Manifest, listed: usize, mut finding: Finding) -> Finding {
     if let Some((at, workload)) = workload_at(manifest, finding.path.as_str())
         && let Some(object) = &workload.object
     {
         finding.message = format!("{} ({object})", finding.message);
-        if at >= entries {
+        if at >= listed {
             finding.path = sources_path();
         }
     }

@@ -82,8 +82,8 @@ impl Kind {
             "extensions" => "apps",
             other => other,
         };
-        let mut all = Self::MODELED.iter().copied();
-        all.find(|one| one.name() == kind && one.group() == group)
+        let mut kinds = Self::MODELED.iter().copied();
+        kinds.find(|one| one.name() == kind && one.group() == group)
     }
 
     pub(crate) fn of_resource(resource: &str) -> Option<Self> {
@@ -155,7 +155,7 @@ impl Kind {
         )
     }
 
-    /// Whether an unknown field of such an object becomes an unknown rule of its pods.
+    /// Whether an unknown field of such an object makes the verdict unknown only for the pods that depend on it.
     pub(crate) fn belongs_to_pods(self) -> bool {
         matches!(self.group(), "apps" | "batch")
             || matches!(
@@ -202,15 +202,15 @@ pub(crate) fn group(api_version: &str) -> &str {
     api_version.split_once('/').map_or("", |(group, _)| group)
 }
 
-fn is_own_group(text: &str) -> bool {
-    // The last item of a saved dump has its own group.
+fn is_manifest_group(text: &str) -> bool {
+    // `dump.quorate.dev` is the group of the last item of a saved dump, which is not a manifest.
     text.contains("quorate.") && !text.contains("dump.quorate.") || text.contains("claudie.io/")
 }
 
 /// Whether a YAML file that starts with these bytes is a manifest or a scenario.
 #[must_use]
 pub fn is_own_file(beginning: &[u8]) -> bool {
-    let is_own_line = |line: &str| line.starts_with("apiVersion:") && is_own_group(line);
+    let is_own_line = |line: &str| line.starts_with("apiVersion:") && is_manifest_group(line);
     String::from_utf8_lossy(&to_utf8(beginning))
         .lines()
         .any(is_own_line)
@@ -232,7 +232,7 @@ pub fn are_objects(mut beginning: &[u8]) -> bool {
     let _ = each_object(&mut beginning, &guess, &mut |object| {
         let mut own_kinds = ["Cluster", "InputManifest", "Scenario"].into_iter();
         let is_own_kind = own_kinds.any(|kind| kind.eq_ignore_ascii_case(object.kind));
-        let is_own = is_own_group(object.api_version)
+        let is_own = is_manifest_group(object.api_version)
             || (is_own_kind && !group(object.api_version).contains('.'));
         has_own |= is_own;
         has_other |= !is_own;

@@ -73,10 +73,10 @@ impl Limit {
                 limit.saturating_mul(1_000) <= request.saturating_mul(ratio)
             })
         };
-        let reaches = |(name, min): (&str, u128)| requests.get(name) >= Some(min);
-        let is_within = |(name, max): (&str, u128)| limits.get(name).is_some_and(|it| it <= max);
-        self.min.iter().all(reaches)
-            && self.max.iter().all(is_within)
+        let meets_min = |(name, min): (&str, u128)| requests.get(name) >= Some(min);
+        let meets_max = |(name, max): (&str, u128)| limits.get(name).is_some_and(|it| it <= max);
+        self.min.iter().all(meets_min)
+            && self.max.iter().all(meets_max)
             && self.max_limit_request_ratio.iter().all(is_within_ratio)
     }
 }
@@ -110,7 +110,7 @@ struct QuotaStatus {
     used: Quantities,
 }
 
-fn requested(key: &str) -> Option<&str> {
+fn request_name(key: &str) -> Option<&str> {
     match key {
         "cpu" | "memory" | "ephemeral-storage" | "pods" => Some(key),
         "count/pods" => Some(ResourceList::PODS),
@@ -118,7 +118,7 @@ fn requested(key: &str) -> Option<&str> {
     }
 }
 
-fn limited(key: &str) -> Option<&str> {
+fn limit_name(key: &str) -> Option<&str> {
     key.strip_prefix("limits.")
 }
 
@@ -131,11 +131,11 @@ impl Quota {
         }: Object<QuotaSpec, QuotaStatus> = raw.parse()?;
         let quota = Self {
             line: raw.line,
-            hard: spec.hard.renamed(requested).into_list(),
-            used: status.used.renamed(requested).into_list(),
+            hard: spec.hard.renamed(request_name).into_list(),
+            used: status.used.renamed(request_name).into_list(),
             is_scoped: !spec.scopes.is_empty() || spec.scope_selector.is_some(),
-            hard_limits: spec.hard.renamed(limited).into_list(),
-            used_limits: status.used.renamed(limited).into_list(),
+            hard_limits: spec.hard.renamed(limit_name).into_list(),
+            used_limits: status.used.renamed(limit_name).into_list(),
         };
         Ok((metadata.name(), quota))
     }

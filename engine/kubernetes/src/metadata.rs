@@ -153,8 +153,8 @@ pub(crate) struct Reference {
 }
 
 /// Accepts numbers and Booleans, because people leave out the quotes around them.
-fn scalars_as_text<'de, D: Deserializer<'de>>(from: D) -> Result<Labels, D::Error> {
-    let all = BTreeMap::<String, Value>::deserialize(from)?.into_iter();
+fn scalars_as_text<'de, D: Deserializer<'de>>(input: D) -> Result<Labels, D::Error> {
+    let all = BTreeMap::<String, Value>::deserialize(input)?.into_iter();
     let all = all.map(|(key, value)| match value {
         Value::String(text) => (key, text),
         other => (key, other.to_string()),
@@ -162,7 +162,7 @@ fn scalars_as_text<'de, D: Deserializer<'de>>(from: D) -> Result<Labels, D::Erro
     Ok(all.collect())
 }
 
-fn or<'a>(text: &'a str, default: &'a str) -> &'a str {
+fn or_default<'a>(text: &'a str, default: &'a str) -> &'a str {
     if text.is_empty() { default } else { text }
 }
 
@@ -171,8 +171,8 @@ impl Reference {
     pub(crate) fn workload(&self) -> OwnerReference {
         OwnerReference {
             kind: OwnerKind::of(
-                or(&self.api_version, "apps/v1"),
-                or(&self.kind, "Deployment"),
+                or_default(&self.api_version, "apps/v1"),
+                or_default(&self.kind, "Deployment"),
             ),
             name: self.name.clone(),
         }
@@ -198,8 +198,8 @@ impl Metadata {
     /// Helm's output can omit the namespace, which kubectl sets, and a hook can have only a `generateName`.
     pub(crate) fn name(&self) -> Name {
         Name {
-            namespace: or(&self.namespace, "default").to_owned(),
-            name: or(&self.name, &self.generate_name).to_owned(),
+            namespace: or_default(&self.namespace, "default").to_owned(),
+            name: or_default(&self.name, &self.generate_name).to_owned(),
         }
     }
 

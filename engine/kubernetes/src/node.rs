@@ -165,8 +165,8 @@ impl Node {
     /// Whether it is a control plane node.
     #[must_use]
     pub fn is_control_plane(&self) -> bool {
-        let older = ["master", "controlplane"];
-        self.has_role("control-plane") || older.iter().any(|role| self.has_role(role))
+        let legacy = ["master", "controlplane"];
+        self.has_role("control-plane") || legacy.iter().any(|role| self.has_role(role))
     }
 
     /// Whether it has the label `node-role.kubernetes.io/ROLE`.

@@ -92,13 +92,13 @@ pub struct Objects {
     last_line: usize,
     /// The items of the sanitized dump, if one was requested, each with the spec of its pods.
     sanitized_items: Option<Vec<(String, Option<Arc<PodSpec>>)>>,
-    /// The search for ties to the cloud, if one was requested.
+    /// Collects the objects' dependencies on their cloud ([`Self::ties`]), if that was requested.
     collector: Option<Box<Collector>>,
     /// The distinct pod specs, which equal pods share.
     specs: BTreeSet<Arc<PodSpec>>,
     /// The last spec. The pods of a workload are consecutive, so this cache avoids most lookups.
     last_spec: Arc<PodSpec>,
-    /// The last settings with their text, cached for the same reason.
+    /// The last pod's [`Settings`] with their JSON text, cached for the same reason.
     last_settings: (Vec<u8>, Arc<Settings>),
 }
 
@@ -128,8 +128,8 @@ impl Objects {
         entry.changes_verdict |= changes_verdict;
     }
 
-    /// Records that the objects of a kind could not be listed. Pods show the effect of Rollouts and ScaledObjects, so
-    /// the verdict does not depend on those. A verdict states which optional kinds are missing.
+    /// Records that the objects of a kind could not be listed. The verdict does not depend on Rollouts and
+    /// ScaledObjects, whose effect pods show. Optional kinds are not recorded: a verdict states which are missing.
     pub fn record_denied(&mut self, kind: Kind) {
         if kind.is_optional() {
             return;
@@ -160,12 +160,12 @@ impl Objects {
             .contains_key(&format!("{version}.{}", kind.group()))
     }
 
-    /// The file of an object that [`Self::read_file`] has added, and its line in that file.
+    /// Converts an object's `line`, which counts across all files of [`Self::read_file`], to its file and line there.
     #[must_use]
     pub fn position(&self, line: usize) -> Option<(&str, usize)> {
-        let started = self.files.partition_point(|(before, _)| *before < line);
-        let (before, name) = self.files[..started].last()?;
-        Some((name, line - before))
+        let started = self.files.partition_point(|(offset, _)| *offset < line);
+        let (offset, name) = self.files[..started].last()?;
+        Some((name, line - offset))
     }
 
     /// The value of a flag in the first pod that has it: see [`Pod::flags`].
@@ -215,7 +215,7 @@ impl Objects {
         self.config_maps.extend(later.config_maps);
         let files = later.files.into_iter();
         self.files
-            .extend(files.filter(|(before, _)| *before >= self.last_line));
+            .extend(files.filter(|(offset, _)| *offset >= self.last_line));
         self.last_line = self.last_line.max(later.last_line);
         later
             .unknown
@@ -238,7 +238,7 @@ impl Objects {
         Arc::make_mut(spec).settings = Arc::clone(&self.last_settings.1);
         let last = Some(&self.last_spec).filter(|last| **last == *spec);
         match last.or_else(|| self.specs.get(spec)) {
-            Some(known) => *spec = Arc::clone(known),
+            Some(shared) => *spec = Arc::clone(shared),
             None => drop(self.specs.insert(Arc::clone(spec))),
         }
         self.last_spec = Arc::clone(spec);

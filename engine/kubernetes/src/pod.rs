@@ -111,8 +111,8 @@ impl PodStatus {
         if containers.any(|container| container.restart_count > 0) {
             return None;
         }
-        let bound = self.conditions.since("PodScheduled")?;
-        let seconds = self.conditions.since("Ready")?.checked_sub(bound)?;
+        let bound_at = self.conditions.since("PodScheduled")?;
+        let seconds = self.conditions.since("Ready")?.checked_sub(bound_at)?;
         Some(Span::from_secs(seconds.min(u32::MAX.into())))
     }
 }

@@ -52,7 +52,7 @@ pub struct PodSpec {
     pub grace: Span,
     /// The longest initial delay of its startup and readiness probes.
     pub probe_delay: Span,
-    /// Rules that the scheduler does not know, as in "it has scheduling gates".
+    /// The settings that Quorate cannot model, which make the pod's verdict unknown: "it has scheduling gates".
     pub unknown_rules: Vec<String>,
     /// Whether one of the unknown rules is a toleration, which is therefore missing from the template.
     pub has_unknown_toleration: bool,
@@ -79,7 +79,7 @@ pub struct PodSpec {
     pub(crate) violations: Violations,
     /// Its priority class, if admission has not put the value into the spec yet.
     pub(crate) unresolved_priority: Option<Option<String>>,
-    /// Each non-empty `namespaceSelector`, with the index of its term.
+    /// Each non-empty `namespaceSelector`, with the index of its pod affinity or anti-affinity term.
     pub(crate) namespace_selectors: Vec<(usize, LabelSelector)>,
 }
 
@@ -117,7 +117,7 @@ pub(crate) struct RawPodSpec {
 impl RawPodSpec {
     pub(crate) fn into_spec(mut self, namespace: &str, metadata: Metadata) -> PodSpec {
         let resources = self.take_resources();
-        let tolerations = self.tolerations.iter().filter_map(RawToleration::known);
+        let tolerations = self.tolerations.iter().filter_map(RawToleration::parse);
         let mut spec = PodSpec {
             template: PodTemplate {
                 namespace: namespace.to_owned(),
@@ -164,7 +164,7 @@ impl RawPodSpec {
     }
 
     fn has_unknown_toleration(&self) -> bool {
-        self.tolerations.iter().any(|one| one.known().is_none())
+        self.tolerations.iter().any(|one| one.parse().is_none())
     }
 
     fn unknown_rules(&self) -> Vec<String> {
@@ -172,7 +172,7 @@ impl RawPodSpec {
         if !KNOWN_SCHEDULERS.contains(&self.scheduler_name.as_str()) {
             rules.push(format!("it uses the scheduler {}", self.scheduler_name));
         }
-        // Admission, which also sets the priority, adds the overhead and the nodes of the class.
+        // Without a priority, the pod has not passed admission, which adds the class's overhead and node selector.
         if let (Some(class), None) = (&self.runtime_class_name, self.priority) {
             rules.push(format!("it uses the RuntimeClass {class}"));
         }

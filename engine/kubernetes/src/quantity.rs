@@ -13,7 +13,7 @@ impl Quantity {
     fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         let text = text.strip_prefix('+').unwrap_or(text);
-        let is_suffix = |sign: char| !sign.is_ascii_digit() && sign != '.';
+        let is_suffix = |c: char| !c.is_ascii_digit() && c != '.';
         let (number, suffix) = text.split_at(text.find(is_suffix).unwrap_or(text.len()));
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let digits: u128 = match fraction {
@@ -23,7 +23,7 @@ impl Quantity {
         let position = |suffixes: &[&str]| suffixes.iter().position(|one| *one == suffix);
         let binary = position(&["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"]);
         let decimal = position(&["n", "u", "m", "", "k", "M", "G", "T", "P", "E"]);
-        let (twos, tens) = match (binary, decimal) {
+        let (exp2, exp10) = match (binary, decimal) {
             (Some(at), _) => (at * 10, 0),
             (_, Some(at)) => (0, at as i64 * 3 - 9),
             _ => (
@@ -31,10 +31,10 @@ impl Quantity {
                 suffix.strip_prefix(['e', 'E'])?.parse::<i16>().ok()?.into(),
             ),
         };
-        let tens = tens + 3 - fraction.len() as i64;
-        let power = 10_u128.saturating_pow(u32::try_from(tens.unsigned_abs()).ok()?);
-        let scaled = digits.saturating_mul(1 << twos);
-        Some(Self(if tens < 0 {
+        let exp10 = exp10 + 3 - fraction.len() as i64;
+        let power = 10_u128.saturating_pow(u32::try_from(exp10.unsigned_abs()).ok()?);
+        let scaled = digits.saturating_mul(1 << exp2);
+        Some(Self(if exp10 < 0 {
             scaled.div_ceil(power)
         } else {
             scaled.saturating_mul(power)
@@ -49,8 +49,8 @@ pub fn thousandths(text: &str) -> Option<u128> {
 }
 
 impl<'de> Deserialize<'de> for Quantity {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let text = match Value::deserialize(from)? {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        let text = match Value::deserialize(input)? {
             Value::String(text) => text,
             other => other.to_string(),
         };
@@ -111,10 +111,10 @@ impl Quantities {
         self.merge(other, |own, _| own);
     }
 
-    fn merge(&mut self, other: &Self, merged: fn(u128, u128) -> u128) {
+    fn merge(&mut self, other: &Self, combine: fn(u128, u128) -> u128) {
         for (name, amount) in &other.0 {
             match self.0.get_mut(name) {
-                Some(own) => own.0 = merged(own.0, amount.0),
+                Some(own) => own.0 = combine(own.0, amount.0),
                 None => {
                     self.0.insert(name.clone(), *amount);
                 }

@@ -11,7 +11,7 @@ use quorate_placement::{LabelSelector, Labels, Namespaces};
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 
 impl Objects {
-    /// Returns the spec with a complete template. Anything that the objects do not determine becomes an unknown rule.
+    /// Returns the spec with a complete template. Anything that the objects do not determine goes into `unknown_rules`.
     #[must_use]
     pub fn resolve(&self, spec: &PodSpec) -> PodSpec {
         let mut spec = spec.clone();
@@ -73,8 +73,8 @@ impl Objects {
             terms.required.iter_mut().chain(preferred)
         });
         let mut terms: Vec<_> = terms.collect();
-        for (number, selector) in std::mem::take(&mut spec.namespace_selectors) {
-            let namespaces = &mut terms[number].namespaces;
+        for (index, selector) in std::mem::take(&mut spec.namespace_selectors) {
+            let namespaces = &mut terms[index].namespaces;
             if !self.kinds.contains(&Kind::Namespace) {
                 // For anti-affinity, the term then excludes every pod that it might select.
                 *namespaces = Namespaces::All;

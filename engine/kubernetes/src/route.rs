@@ -45,7 +45,7 @@ pub struct RouteRule {
 pub struct IngressClass {
     /// Its controller: `k8s.io/ingress-nginx`.
     pub controller: String,
-    /// The release that installed it.
+    /// The Helm release that installed it, from the label `app.kubernetes.io/instance`.
     pub instance: Option<String>,
     /// Whether it serves the Ingresses without a class.
     pub is_default: bool,
@@ -104,8 +104,8 @@ impl Route {
         if rules.is_empty() {
             rules.extend(default(&Value::Null));
         }
-        let older = &object["metadata"]["annotations"]["kubernetes.io/ingress.class"];
-        let class = RouteParent::Class(text(&spec["ingressClassName"]).or(text(older)));
+        let legacy = &object["metadata"]["annotations"]["kubernetes.io/ingress.class"];
+        let class = RouteParent::Class(text(&spec["ingressClassName"]).or(text(legacy)));
         Self::new(line, object, vec![class], rules)
     }
 

@@ -1,4 +1,4 @@
-//! Finds the values of objects and add-ons that no message may quote.
+//! Finds the values in Kubernetes objects and add-ons that may be secret, so that no message quotes them.
 
 use crate::addon::whole_objects;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -27,7 +27,7 @@ pub fn addon_secrets(addon: &Addon) -> BTreeSet<String> {
     let AddonContent::Read(files) = &addon.content else {
         return secrets;
     };
-    secrets.extend(files.values.iter().flat_map(|it| values_of(&it.bytes)));
+    secrets.extend(files.values.iter().flat_map(|it| helm_values(&it.bytes)));
     secrets.extend(
         files
             .objects
@@ -53,20 +53,20 @@ pub fn addon_secrets(addon: &Addon) -> BTreeSet<String> {
     secrets
 }
 
-fn values_of(bytes: &[u8]) -> Vec<String> {
+fn helm_values(bytes: &[u8]) -> Vec<String> {
     let documents = yaml::parse(bytes).documents;
     let scalars = documents.iter().flat_map(YamlNode::scalars);
     let mut values: Vec<_> = scalars
         .filter_map(YamlNode::text)
         .map(str::to_owned)
         .collect();
-    // Helm's parser prints a password in its error if it mistakes it for an alias or a tag.
+    // If the YAML is invalid, Helm's error can quote a password that it has mistaken for an alias or a tag.
     if yaml::mappings(bytes).is_none() {
         let text = String::from_utf8_lossy(bytes);
         let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
-        for rest in lines.map(|line| line.split_once(':').map_or(line, |it| it.1)) {
-            let words = rest.split(|it: char| !it.is_alphanumeric());
-            values.extend(words.chain([rest]).map(str::to_owned));
+        for value in lines.map(|line| line.split_once(':').map_or(line, |it| it.1)) {
+            let words = value.split(|it: char| !it.is_alphanumeric());
+            values.extend(words.chain([value]).map(str::to_owned));
         }
     }
     values
@@ -77,7 +77,7 @@ fn values_of(bytes: &[u8]) -> Vec<String> {
 pub fn object_secrets(bytes: &[u8]) -> Vec<String> {
     let mut found = Vec::new();
     for object in whole_objects(bytes).unwrap_or_default() {
-        collect(&object, false, &mut found);
+        collect_secrets(&object, false, &mut found);
     }
     found
 }
@@ -102,12 +102,14 @@ pub fn without_secret_data(text: &str) -> String {
     Vec::from_iter(documents).join("\n---")
 }
 
-fn collect(value: &Value, is_secret: bool, found: &mut Vec<String>) {
+fn collect_secrets(value: &Value, is_secret: bool, found: &mut Vec<String>) {
     match value {
         Value::String(text) if is_secret => found.push(text.clone()),
         Value::String(text) => found.extend(named_secrets(text).into_iter().map(str::to_owned)),
         Value::Number(number) if is_secret => found.push(number.to_string()),
-        Value::Array(items) => items.iter().for_each(|it| collect(it, is_secret, found)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|it| collect_secrets(it, is_secret, found)),
         Value::Object(fields) => {
             for (name, field) in fields {
                 let has_secret = match name.as_str() {
@@ -116,7 +118,7 @@ fn collect(value: &Value, is_secret: bool, found: &mut Vec<String>) {
                     "values" => field.is_object(),
                     name => is_secret_name(name) && !field.is_object(),
                 };
-                collect(field, is_secret || has_secret, found);
+                collect_secrets(field, is_secret || has_secret, found);
             }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

@@ -22,7 +22,7 @@ pub struct Service {
     pub selector: Option<LabelSelector>,
     /// Its labels.
     pub labels: Labels,
-    /// Its modeled annotations.
+    /// The subset of its annotations that Quorate uses.
     pub annotations: Labels,
     /// Its controller.
     pub owner: Option<OwnerReference>,
@@ -32,7 +32,7 @@ pub struct Service {
     pub ports: Vec<ServicePort>,
     /// Its cluster IP, if it has one yet.
     pub cluster_ip: Option<String>,
-    /// Whether it has no cluster IP.
+    /// Whether it is headless (`clusterIP: None`).
     pub is_headless: bool,
     /// The implementation of its load balancer, or `None` for the default.
     pub load_balancer_class: Option<String>,
@@ -87,8 +87,8 @@ struct ServiceSpec {
 }
 
 impl ServiceSpec {
-    /// The clients of a headless Service choose a pod themselves. Topology Aware Routing overrides
-    /// `trafficDistribution`, and Kubernetes turns it off whenever the zones are unbalanced.
+    /// Headless Services and those with Topology Aware Routing may use any pod: clients of the former choose a pod
+    /// themselves, and the latter overrides `trafficDistribution` but is turned off whenever zones are unbalanced.
     fn distribution(&self, annotations: &Labels) -> Option<ServiceRouting> {
         let mode = TOPOLOGY_ANNOTATIONS
             .iter()
@@ -145,11 +145,11 @@ pub struct PodDisruptionBudget {
     pub selector: Option<LabelSelector>,
     /// Its `minAvailable` or `maxUnavailable`.
     pub rule: BudgetRule,
-    /// The number of pods that their controllers desire, if Kubernetes has counted them.
+    /// Its `status.expectedPods`: the desired number of pods, if Kubernetes has counted them.
     pub expected: Option<u32>,
     /// Its labels.
     pub labels: Labels,
-    /// Its modeled annotations.
+    /// The subset of its annotations that Quorate uses.
     pub annotations: Labels,
     /// Its controller.
     pub owner: Option<OwnerReference>,
@@ -179,7 +179,7 @@ impl PodDisruptionBudget {
             (Some(amount), _) => BudgetRule::MaxUnavailable(amount),
             (None, amount) => BudgetRule::MinAvailable(amount.unwrap_or(PodAmount::Count(0))),
         };
-        let read = Self {
+        let parsed = Self {
             line: raw.line,
             selector: budget.spec.selector,
             rule,
@@ -189,6 +189,6 @@ impl PodDisruptionBudget {
             owner: budget.metadata.owner(),
             always_evicts_unhealthy: budget.spec.unhealthy_pod_eviction_policy == "AlwaysAllow",
         };
-        Ok((budget.metadata.name(), read))
+        Ok((budget.metadata.name(), parsed))
     }
 }

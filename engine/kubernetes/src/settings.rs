@@ -1,4 +1,4 @@
-//! Reduces the configuration of a pod, and a ConfigMap, to the addresses in it.
+//! Extracts the server addresses from a pod's variables and arguments, and from ConfigMaps.
 
 mod addresses;
 
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The placeholder for the pod's own namespace in a host name. No namespace can have this name.
 pub(crate) const OWN_NAMESPACE: &str = "-";
 
-/// References between variables could make a value grow exponentially.
+/// Limits variable expansion, because references between variables could make a value grow exponentially.
 const MAX_VALUE_LEN: usize = 1 << 16;
 
 /// The servers that a pod calls, according to its configuration.
@@ -23,7 +23,7 @@ pub(crate) struct Settings {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ConfiguredAddress {
-    /// The setting, without its value: `variable DATABASE_URL`.
+    /// The setting that contains the address, as reports show it: `variable DATABASE_URL`.
     pub(crate) evidence: String,
     pub(crate) address: Address,
 }
@@ -32,7 +32,7 @@ pub(crate) struct ConfiguredAddress {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ConfigMap(BTreeMap<String, Vec<ConfiguredAddress>>);
 
-fn configured(name: &str, value: &str, evidence: impl Fn() -> String) -> Vec<ConfiguredAddress> {
+fn addresses_in(name: &str, value: &str, evidence: impl Fn() -> String) -> Vec<ConfiguredAddress> {
     let found = addresses::find(name, value).into_iter();
     let found = found.map(|address| ConfiguredAddress {
         evidence: evidence(),
@@ -45,7 +45,7 @@ impl Settings {
     /// `fields` is a sequence of JSON objects, each with one field of a container or a volume, and a trailing comma.
     pub(crate) fn read(fields: &[u8]) -> Self {
         let (mut settings, mut variables) = (Self::default(), BTreeMap::new());
-        // Unlike the generic `from_slice`, this parser is optimized in the profiles `dev` and `quick`, too.
+        // Unlike the generic `from_slice`, `str::parse` is also optimized in the Cargo profiles `dev` and `quick`.
         let fields: Value = format!("[{}{{}}]", String::from_utf8_lossy(fields))
             .parse()
             .unwrap_or_default();
@@ -55,9 +55,9 @@ impl Settings {
         for field in items(&fields) {
             settings.add_arguments(&field["command"], &variables);
             settings.add_arguments(&field["args"], &variables);
-            let whole = items(&field["envFrom"]).map(|it| &it["configMapRef"]);
+            let env_from = items(&field["envFrom"]).map(|it| &it["configMapRef"]);
             let projected = items(&field["projected"]["sources"]).map(|it| &it["configMap"]);
-            for reference in whole.chain(projected).chain([&field["configMap"]]) {
+            for reference in env_from.chain(projected).chain([&field["configMap"]]) {
                 settings.add_config_map(reference);
             }
         }
@@ -74,7 +74,7 @@ impl Settings {
             variables.insert(name.to_owned(), OWN_NAMESPACE.to_owned());
         } else if let Some(value) = variable["value"].as_str() {
             let value = expand(value, variables);
-            // In a saved dump, the variable's name is already the evidence.
+            // A dump that Quorate saved stores each address as a variable whose name is the `evidence` text.
             let evidence = || {
                 if name.contains(' ') {
                     name.to_owned()
@@ -82,12 +82,12 @@ impl Settings {
                     format!("variable {name}")
                 }
             };
-            self.addresses.extend(configured(name, &value, evidence));
+            self.addresses.extend(addresses_in(name, &value, evidence));
             variables.insert(name.to_owned(), value);
         }
     }
 
-    /// The evidence never names a short flag, because its value can follow it without a separator.
+    /// `evidence` names only long flags, because a short flag can have its value attached without a separator.
     fn add_arguments(&mut self, arguments: &Value, variables: &BTreeMap<String, String>) {
         let is_flag = |text: &str| {
             let name = text.strip_prefix("--").unwrap_or_default();
@@ -98,8 +98,8 @@ impl Settings {
         };
         let mut previous = "";
         for argument in items(arguments).filter_map(Value::as_str) {
-            let own = argument.split_once('=').filter(|it| is_flag(it.0));
-            let (flag, value) = own.unwrap_or((previous, argument));
+            let inline = argument.split_once('=').filter(|it| is_flag(it.0));
+            let (flag, value) = inline.unwrap_or((previous, argument));
             previous = if is_flag(argument) { argument } else { "" };
             if previous.is_empty() {
                 let evidence = || match flag {
@@ -107,7 +107,7 @@ impl Settings {
                     flag => format!("argument {flag}"),
                 };
                 self.addresses
-                    .extend(configured(flag, &expand(value, variables), evidence));
+                    .extend(addresses_in(flag, &expand(value, variables), evidence));
             }
         }
     }
@@ -148,7 +148,7 @@ impl ConfigMap {
             return None;
         }
         let keys = data.iter().filter_map(|(key, value)| {
-            let found = configured(key, value.as_str()?, || {
+            let found = addresses_in(key, value.as_str()?, || {
                 format!("key {key} of ConfigMap {name}")
             });
             (!found.is_empty()).then(|| (key.clone(), found))

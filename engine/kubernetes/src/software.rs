@@ -1,4 +1,4 @@
-//! How many pods software needs: a table of common software, and the users' own declarations.
+//! How many ready pods a workload needs, according to a table of common software and the user's declarations.
 //!
 //! Must not know where pods run, or the effects of a failure.
 
@@ -22,7 +22,7 @@ use quorate_manifest::manifest::BudgetRule;
 use quorate_manifest::time::Span;
 use table::{DATA_STORES, DATABASES, STATEFUL_OWNERS, TABLE};
 
-/// One role of the pods of some software.
+/// A row of the table: the pods that have one role in some software, such as Kafka's brokers.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Software {
     /// The name of the software.
@@ -31,23 +31,23 @@ pub struct Software {
     pub members: &'static str,
     matcher: Matcher,
     /// The row applies only in namespaces that start with this prefix.
-    namespaces: &'static str,
+    namespace_prefix: &'static str,
     /// If set, the row applies only to pods with, or without, a data volume.
     has_volume: Option<bool>,
-    /// The label with the name of the cluster, if one cluster can consist of several workloads.
+    /// The label that names the software's own cluster (a Kafka cluster, say), if one can span several workloads.
     pub cluster_label: Option<&'static str>,
     /// The label by which a Service selects one member of such a cluster.
     pub member_label: Option<&'static str>,
     /// How the software shards its data, if no pod has all of it.
     pub shards: Option<Shards>,
-    /// How many pods it needs; `None` if that depends on settings that no object shows.
+    /// How many pods must be ready; `None` if that depends on settings that no Kubernetes object shows.
     pub needs: Option<Needed>,
     /// How long it takes to replace a lost leader. The time starts at the loss or, if the software has an `operator`,
     /// when the leader's node becomes NotReady.
     pub failover: Option<Span>,
     /// The names of the operator's Deployment, if a failover needs the operator.
     pub operator: &'static [&'static str],
-    /// The labels that the software sets on running pods.
+    /// The labels by which the software marks a running pod's role, such as primary.
     pub role_labels: &'static [&'static str],
     /// The loss of its pods is not an outage.
     pub ephemeral: bool,
@@ -55,7 +55,7 @@ pub struct Software {
     pub is_recreated: bool,
     /// Its `hostPath` volumes contain only logs.
     pub logs_to_node: bool,
-    /// When a node is cordoned, its operator moves the leader away or deletes the budget.
+    /// When a node is cordoned, its operator moves the leader away or deletes the PodDisruptionBudget.
     pub releases_budget: bool,
     /// What the row assumes about the software's settings, as a clause.
     pub assumes: Option<&'static str>,
@@ -116,7 +116,7 @@ impl Matcher {
 }
 
 impl Software {
-    /// Whether the Deployment with this name and these pods is its operator.
+    /// Whether the Deployment with this name and pod template is the software's operator.
     #[must_use]
     pub fn is_operator(&self, name: &str, pod: &PodSpec) -> bool {
         let label = pod.template.labels.get("app.kubernetes.io/name");
@@ -150,7 +150,7 @@ pub fn recognize(
     let is_job = matches!(owner, Some(OwnerKind::Job | OwnerKind::CronJob));
     TABLE.iter().filter(move |row| {
         (row.ephemeral || !is_job)
-            && pod.template.namespace.starts_with(row.namespaces)
+            && pod.template.namespace.starts_with(row.namespace_prefix)
             && row.has_volume.is_none_or(|it| it == has_volume)
             && row.matcher.matches(owner, pod)
     })
@@ -158,19 +158,19 @@ pub fn recognize(
 
 /// A controller's requirements: from its annotations, then those of its template, and then the table.
 #[must_use]
-pub fn traits(kind: &OwnerKind, controller: &Controller) -> Declared {
+pub fn requirements_of(kind: &OwnerKind, controller: &Controller) -> Declared {
     let mut pod = PodSpec::clone(&controller.pod);
     pod.claims
         .extend(controller.claim_templates.keys().cloned());
-    let mut known = Declared::of(&controller.annotations).or(&Declared::of(&pod.annotations));
-    known.ephemeral = known
+    let mut declared = Declared::of(&controller.annotations).or(&Declared::of(&pod.annotations));
+    declared.ephemeral = declared
         .ephemeral
         .or(is_ephemeral(Some(kind), &pod).then_some(true));
     for row in recognize(Some(kind), &pod) {
-        known.needs = known.needs.or(row.needs);
-        known.failover = known.failover.or(row.failover);
+        declared.needs = declared.needs.or(row.needs);
+        declared.failover = declared.failover.or(row.failover);
     }
-    known
+    declared
 }
 
 /// Whether a pod is meant to disappear: according to the table, as a one-time task without a controller, or as a
@@ -233,21 +233,21 @@ pub fn replaces_like_stateful_set(owner: &OwnerKind) -> bool {
 
 /// Whether a budget also states how many pods are needed during a failure, instead of only pacing drains.
 ///
-/// `workloads` has the [`traits`] of the selected workloads. Unless they or `is_strict` say otherwise, a budget is a
-/// requirement only if it is a user-written `minAvailable` for a single workload about which nothing is known.
+/// `workloads` has the [`requirements_of`] the selected workloads. Unless a declaration or `is_strict` says otherwise,
+/// this is true only of a user-written `minAvailable` for one workload without known `needs` or `failover`.
 #[must_use]
 pub fn is_requirement(
     budget: &PodDisruptionBudget,
     workloads: &[Declared],
     is_strict: bool,
 ) -> bool {
-    let of_workloads = workloads.iter().filter_map(|it| it.budget_required).max();
+    let by_workloads = workloads.iter().filter_map(|it| it.budget_required).max();
     let declared = Declared::of(&budget.annotations)
         .budget_required
-        .or(of_workloads);
-    let is_own_minimum = matches!(budget.rule, BudgetRule::MinAvailable(_))
+        .or(by_workloads);
+    let is_user_minimum = matches!(budget.rule, BudgetRule::MinAvailable(_))
         && budget.owner.is_none()
         && matches!(workloads, [only] if only.needs.is_none() && only.failover.is_none());
     let is_persistent = workloads.iter().any(|it| it.ephemeral != Some(true));
-    declared.unwrap_or(is_persistent && (is_strict || is_own_minimum))
+    declared.unwrap_or(is_persistent && (is_strict || is_user_minimum))
 }

@@ -45,13 +45,13 @@ impl<'a> RawObject<'a> {
 
     /// Deserializes the fields that `T` declares.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T, ReadError> {
-        // Kubernetes treats a null field as missing. Few objects have a null in a field of `T`.
+        // Kubernetes treats a null field as missing. Nulls are rare in fields of `T`, so remove them only on failure.
         serde_json::from_slice(self.json).or_else(|_| {
-            let whole = serde_json::from_slice(self.json);
-            let mut whole = whole.map_err(|error| ReadError::syntax(self.line, message(&error)))?;
-            remove_nulls(&mut whole);
-            serde_json::from_slice(whole.to_string().as_bytes()).map_err(|error| {
-                let name = whole["metadata"]["name"].as_str();
+            let value = serde_json::from_slice(self.json);
+            let mut value = value.map_err(|error| ReadError::syntax(self.line, message(&error)))?;
+            remove_nulls(&mut value);
+            serde_json::from_slice(value.to_string().as_bytes()).map_err(|error| {
+                let name = value["metadata"]["name"].as_str();
                 ReadError::Object {
                     line: self.line,
                     object: format!("{} {}", self.kind, name.unwrap_or("without a name")),
@@ -144,7 +144,7 @@ impl TypeMeta {
     }
 
     /// The type of a list's items. An API server states the kind only on the list, as in `PodList`.
-    fn of_items(list: &[u8]) -> Option<Self> {
+    fn from_list(list: &[u8]) -> Option<Self> {
         let list = Self::from_json(list).filter(|it| !it.api_version.is_empty())?;
         let kind = list
             .kind
@@ -158,7 +158,7 @@ impl TypeMeta {
 struct Splitter<'g, 's> {
     guess: TypeGuesser<'g>,
     sink: ObjectSink<'s>,
-    /// The lines of the enclosing items that are lists themselves.
+    /// The start lines of the enclosing nested lists, outermost first.
     outer_lines: Vec<usize>,
 }
 
@@ -167,20 +167,20 @@ impl Splitter<'_, '_> {
         let (mut item_type, mut has_content) = (None, false);
         // Items without a kind, in a list whose kind may follow them.
         let mut untyped: Vec<(usize, Vec<u8>)> = Vec::new();
-        let split = each_piece(input, &mut |piece| {
+        let result = each_piece(input, &mut |piece| {
             has_content = true;
             match piece {
-                Piece::List(fields) => item_type = TypeMeta::of_items(fields),
+                Piece::List(fields) => item_type = TypeMeta::from_list(fields),
                 Piece::Item(line, json) => {
                     match TypeMeta::from_json(json).as_ref().or(item_type.as_ref()) {
                         None if json.starts_with(b"{") => untyped.push((line, json.to_vec())),
-                        named => self.emit_object(line, json, named)?,
+                        meta => self.emit_object(line, json, meta)?,
                     }
                 }
                 Piece::ListEnd(fields) => {
-                    let named = TypeMeta::of_items(fields);
+                    let meta = TypeMeta::from_list(fields);
                     for (line, json) in untyped.drain(..) {
-                        self.emit_object(line, &json, named.as_ref())?;
+                        self.emit_object(line, &json, meta.as_ref())?;
                     }
                 }
                 Piece::Document(line, json) => {
@@ -193,14 +193,14 @@ impl Splitter<'_, '_> {
         let _ = untyped
             .iter()
             .try_for_each(|(line, json)| self.emit_object(*line, json, None));
-        split.map(|()| has_content)
+        result.map(|()| has_content)
     }
 
     fn emit_object(
         &mut self,
         line: usize,
         mut json: &[u8],
-        named: Option<&TypeMeta>,
+        meta: Option<&TypeMeta>,
     ) -> Result<(), ReadError> {
         let line = self.outer_lines.first().copied().unwrap_or(line);
         // serde's error message would quote the value, which may be part of a Secret.
@@ -208,12 +208,12 @@ impl Splitter<'_, '_> {
             return Err(ReadError::syntax(line, NO_OBJECT));
         }
         let items = || value_at(json, &["items"]);
-        let named = named.map(|it| (it.api_version.as_str(), it.kind.as_str()));
+        let meta = meta.map(|it| (it.api_version.as_str(), it.kind.as_str()));
         let missing = |what: &str| match ReadError::malformed(line, json) {
             error if error.is_other_content() => Err(ReadError::syntax(line, what)),
             error => Err(error),
         };
-        let (api_version, kind) = match named.or_else(|| (self.guess)(json)) {
+        let (api_version, kind) = match meta.or_else(|| (self.guess)(json)) {
             None if matches!(items(), Some(b"null")) => return Ok(()),
             None if value_at(json, &["Items"]).is_some()
                 && value_at(json, &["selfLink"]).is_some() =>
@@ -223,7 +223,7 @@ impl Splitter<'_, '_> {
             }
             None => return missing(NO_KIND),
             Some(("", _)) => return missing(NO_API_VERSION),
-            Some(named) => named,
+            Some(meta) => meta,
         };
         if !kind.ends_with("List")
             || kind != "List" && value_at(json, &["metadata", "name"]).is_some()

@@ -20,7 +20,7 @@ pub(crate) use vendors::unknown_vendor;
 use crate::kind::Kind;
 use serde::Serialize;
 
-/// The built-in kinds that only the search for ties needs, each with its API path and its resource.
+/// The built-in kinds that are read only to find ties, each with its API path and its plural resource name.
 pub const EXTRA_KINDS: [(&str, &str, &str); 4] = [
     ("ServiceAccount", "/api/v1", "serviceaccounts"),
     ("ConfigMap", "/api/v1", "configmaps"),
@@ -32,7 +32,7 @@ pub const EXTRA_KINDS: [(&str, &str, &str); 4] = [
     ),
 ];
 
-/// The command that prints all built-in kinds that can have ties.
+/// The kubectl command that prints all built-in kinds that can have ties.
 #[must_use]
 pub fn dump_command() -> String {
     Kind::dump_command().replacen(",configmaps", ",serviceaccounts,configmaps", 1)
@@ -63,7 +63,7 @@ pub struct Tie {
     pub action: &'static str,
 }
 
-/// A workload that is active without receiving traffic, and so runs in both clusters.
+/// A workload that is active without receiving traffic, and so runs in both clusters during a migration.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct RunsTwice {
     /// The object, such as `CronJob shop/invoices`.

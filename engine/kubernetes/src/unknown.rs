@@ -13,11 +13,11 @@ pub struct Unknown {
     pub subject: String,
     /// The number of occurrences.
     pub count: usize,
-    /// The first occurrence, or the cause.
+    /// The first occurrence, or an explanation of the cause. May be empty.
     pub example: String,
     /// The line of the first occurrence, or 0 if it is not in an object.
     pub line: usize,
-    /// Whether it affects the verdict: while it is present, the cluster is not known to survive any failure.
+    /// Whether this part keeps Quorate from concluding that the cluster survives any failure.
     pub changes_verdict: bool,
 }
 
@@ -31,7 +31,7 @@ pub enum UnknownReason {
     Kind,
     /// A field that is not modeled.
     Field,
-    /// Objects that were not listed.
+    /// Objects that could not be listed.
     DeniedList,
     /// A file without content.
     EmptyFile,

@@ -60,10 +60,10 @@ impl Claim {
 
     pub(crate) fn read(
         raw: &RawObject<'_>,
-        unknown: &[UnknownField],
+        unsupported: &[UnknownField],
     ) -> Result<(Name, Self), ReadError> {
         let mut claim: Object<Self> = raw.parse()?;
-        claim.spec.unknown_rule = unknown.first().map(|it| it.rule(raw.kind));
+        claim.spec.unknown_rule = unsupported.first().map(|it| it.rule(raw.kind));
         Ok((claim.metadata.name(), claim.spec))
     }
 }
@@ -88,7 +88,7 @@ pub struct PersistentVolume {
     pub server: Option<String>,
     /// Whether the volume is a directory on whichever node mounts it.
     pub is_host_path: bool,
-    /// An unsupported field of the volume, reported as an unknown rule of the pods that mount it.
+    /// An unsupported field of the volume. It is reported as an unsupported scheduling rule of the pods that mount it.
     pub unknown_rule: Option<String>,
 }
 
@@ -133,7 +133,7 @@ struct CsiAttributes {
 impl PersistentVolume {
     pub(crate) fn read(
         raw: &RawObject<'_>,
-        unknown: &[UnknownField],
+        unsupported: &[UnknownField],
     ) -> Result<(String, Self), ReadError> {
         let Object { metadata, spec, .. }: Object<VolumeSpec> = raw.parse()?;
         let CsiSource {
@@ -147,7 +147,7 @@ impl PersistentVolume {
         let affinity = spec
             .node_affinity
             .required
-            .or_else(|| zones_of(&metadata.labels));
+            .or_else(|| zone_affinity(&metadata.labels));
         let location = filestore_location(&volume_handle);
         let volume = Self {
             driver: Some(driver.clone()).filter(|it| !it.is_empty()),
@@ -161,7 +161,7 @@ impl PersistentVolume {
                 && !is_on_nodes,
             server: spec.nfs.and_then(|it| it.server).or(attributes.server),
             is_host_path: spec.host_path.is_some(),
-            unknown_rule: unknown.first().map(|it| it.rule(raw.kind)),
+            unknown_rule: unsupported.first().map(|it| it.rule(raw.kind)),
             affinity,
             is_shared,
             replicas_on_nodes: is_on_nodes.then_some((driver, replicas)),
@@ -175,10 +175,10 @@ fn filestore_location(handle: &str) -> Option<&str> {
     handle.strip_prefix("modeInstance/")?.split('/').next()
 }
 
-/// Pre-CSI volumes list their zones in a label, joined by `__`.
-fn zones_of(labels: &Labels) -> Option<NodeSelector> {
-    let older = || labels.get("failure-domain.beta.kubernetes.io/zone");
-    let zones = labels.get(label::ZONE).or_else(older)?.split("__");
+/// The node affinity of a pre-CSI volume, which lists its zones in a label, joined by `__`.
+fn zone_affinity(labels: &Labels) -> Option<NodeSelector> {
+    let legacy = || labels.get("failure-domain.beta.kubernetes.io/zone");
+    let zones = labels.get(label::ZONE).or_else(legacy)?.split("__");
     let terms = zones.map(|zone| NodeSelectorTerm::label(label::ZONE, zone));
     Some(NodeSelector {
         node_selector_terms: terms.collect(),

@@ -55,7 +55,7 @@ struct Backend {
     service: Option<Name>,
 }
 
-/// Leases have the version and the scope of pods, and differ only in their API group.
+/// Whether a rule matches Lease updates. `matches` assumes the version and scope of pods, which Leases share.
 fn admits_leases(rule: &WebhookRule) -> bool {
     let for_core_group = WebhookRule {
         api_groups: vec![String::new()],

@@ -7,36 +7,36 @@ use crate::yaml::quote;
 
 /// The fix for a number with a comma, such as `1,5`. Returns `None` for all other text.
 pub(crate) fn comma_fix(text: &str) -> Option<String> {
-    let (whole, part, unit) = split_number(text, ',')?;
-    Some(fix(whole, part, unit))
+    let (whole, tail, unit) = split_number(text, ',')?;
+    Some(fix(whole, tail, unit))
 }
 
 /// The fix for a number whose point may be a thousands separator, such as `1.000`. Only a number with a trailing 0 is
 /// ambiguous; `1.125` is taken as a fraction.
 pub(crate) fn thousands_fix(text: &str) -> Option<String> {
-    let (whole, part, unit) = split_number(text, '.')?;
-    (has_thousands(whole, part) && part.ends_with('0')).then(|| fix(whole, part, unit))
+    let (whole, tail, unit) = split_number(text, '.')?;
+    (may_be_thousands(whole, tail) && tail.ends_with('0')).then(|| fix(whole, tail, unit))
 }
 
-/// Returns the digits before and after a number's only separator, and its unit.
+/// Returns the digits before (`whole`) and after (`tail`) a number's only separator, and its unit.
 fn split_number(text: &str, separator: char) -> Option<(&str, &str, &str)> {
     let (whole, rest) = text.trim().split_once(separator)?;
     let end = rest.find(|c: char| !c.is_ascii_digit());
-    let (part, unit) = rest.split_at(end.unwrap_or(rest.len()));
+    let (tail, unit) = rest.split_at(end.unwrap_or(rest.len()));
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    (digits(whole) && digits(part) && !unit.contains(['.', ','])).then_some((whole, part, unit))
+    (digits(whole) && digits(tail) && !unit.contains(['.', ','])).then_some((whole, tail, unit))
 }
 
-fn has_thousands(whole: &str, part: &str) -> bool {
-    part.len() == 3 && whole.len() <= 3 && !whole.starts_with('0')
+fn may_be_thousands(whole: &str, tail: &str) -> bool {
+    tail.len() == 3 && whole.len() <= 3 && !whole.starts_with('0')
 }
 
-fn fix(whole: &str, part: &str, unit: &str) -> String {
-    let digits = part.trim_end_matches('0');
+fn fix(whole: &str, tail: &str, unit: &str) -> String {
+    let digits = tail.trim_end_matches('0');
     let point = if digits.is_empty() { "" } else { "." };
     let fraction = quote(&format!("{whole}{point}{digits}{unit}"));
-    if has_thousands(whole, part) {
-        let thousands = quote(&format!("{whole}{part}{unit}"));
+    if may_be_thousands(whole, tail) {
+        let thousands = quote(&format!("{whole}{tail}{unit}"));
         format!("write {thousands}, or {fraction} if you mean that")
     } else {
         format!("write {fraction}")

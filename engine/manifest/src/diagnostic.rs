@@ -150,17 +150,17 @@ pub struct TextSpan {
 pub(crate) const FILE_STRIDE: usize = 16 << 20;
 
 impl TextSpan {
-    /// Moves the span to the file with this number. The manifest is file 0, and the files that it extends follow.
+    /// Moves the span to the file with this index. The manifest is file 0, and the files that it extends follow.
     #[must_use]
-    pub(crate) fn in_file(self, number: usize) -> Self {
+    pub(crate) fn in_file(self, index: usize) -> Self {
         Self {
-            start: self.start + number * FILE_STRIDE,
-            end: self.end + number * FILE_STRIDE,
+            start: self.start + index * FILE_STRIDE,
+            end: self.end + index * FILE_STRIDE,
             ..self
         }
     }
 
-    /// Returns the file number and the span within that file. The manifest is file 0, and its base files follow.
+    /// Returns the file's index and the span within that file. The manifest is file 0, and its base files follow.
     #[must_use]
     pub fn file(self) -> (usize, Self) {
         let within = Self {
@@ -184,14 +184,14 @@ pub struct Diagnostic {
 
 /// Sorts diagnostics by position, then by severity with the most severe first, and removes duplicates.
 #[must_use]
-pub fn sort_diagnostics(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
+pub fn sort_diagnostics(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     let key = |d: &Diagnostic| (d.span.start, d.finding.severity, d.span.end, d.finding.code);
-    all.sort_by(|a, b| {
-        let text = a.finding.message.cmp(&b.finding.message);
-        key(a).cmp(&key(b)).then(text)
+    diagnostics.sort_by(|a, b| {
+        let by_message = a.finding.message.cmp(&b.finding.message);
+        key(a).cmp(&key(b)).then(by_message)
     });
-    all.dedup();
-    all
+    diagnostics.dedup();
+    diagnostics
 }
 
 /// The longest name, in bytes, for which a suggestion is searched. The search takes quadratic time.

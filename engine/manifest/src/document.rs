@@ -20,7 +20,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use std::str::FromStr;
 
-/// How texts of a named schema are written: the name in `$defs`, and a check of a text.
+/// A string format, such as a duration: the name of its schema in `$defs`, and a function that validates a string.
 pub type Format = (&'static str, fn(&str) -> Result<(), UnitError>);
 
 /// The maximum number of diagnostics that are listed for one document.
@@ -61,7 +61,7 @@ impl<T> Document<T> {
     }
 }
 
-/// Adds the position of a finding's path in a tree, or of the nearest enclosing node.
+/// Adds a finding's position in the tree `root`: that of its path, or else of the nearest enclosing node.
 #[must_use]
 pub fn locate(root: &YamlNode, finding: Finding) -> Diagnostic {
     let span = root.locate(&finding.path);
@@ -130,9 +130,9 @@ where
     }
     match yaml::decode(root) {
         Ok(value) => Ok((value, found)),
-        Err(refusal) => {
+        Err(error) => {
             let mut found = found;
-            found.push(*refusal);
+            found.push(*error);
             Err(sort_diagnostics(found))
         }
     }

@@ -6,10 +6,10 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 /// Why an input does not have its real content. The message is printed after the name of the input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Opaque {
-    /// This tool has encrypted the input, or one of its values.
+    /// The named tool has encrypted the input, or one of its values.
     #[error("is encrypted with {0}; decrypt it first")]
     Encrypted(&'static str),
-    /// This tool keeps the content elsewhere.
+    /// The named tool keeps the content elsewhere.
     #[error("is a placeholder of {0}; fetch its content first")]
     Placeholder(&'static str),
 }
@@ -60,10 +60,10 @@ impl Opaque {
         let decoded = BASE64_STANDARD
             .decode(&bytes[..bytes.len().min(56) / 4 * 4])
             .unwrap_or_default();
-        let begins = |header: &[u8]| bytes.starts_with(header) || decoded.starts_with(header);
+        let has_header = |header: &[u8]| bytes.starts_with(header) || decoded.starts_with(header);
         HEADERS
             .iter()
-            .find(|it| begins(it.0.as_bytes()))
+            .find(|it| has_header(it.0.as_bytes()))
             .map(|it| it.1)
     }
 

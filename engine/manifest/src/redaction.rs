@@ -18,7 +18,7 @@ pub fn redact(
     secrets: impl IntoIterator<Item: AsRef<str>>,
     replacement: &str,
 ) -> String {
-    let (bare, offsets) = alphanumerics(text);
+    let (stripped, offsets) = alphanumerics(text);
     let mut hidden = vec![false; text.len()];
     for secret in secrets {
         for form in forms(secret.as_ref()) {
@@ -26,7 +26,7 @@ pub fn redact(
             let mut ranges: Vec<_> = exact.collect();
             let (letters, _) = alphanumerics(&form);
             if letters.len() >= MIN_WORD_LEN {
-                let found = bare.match_indices(&letters);
+                let found = stripped.match_indices(&letters);
                 ranges
                     .extend(found.map(|(at, _)| offsets[at]..offsets[at + letters.len() - 1] + 1));
             }
@@ -55,8 +55,8 @@ fn forms(secret: &str) -> Vec<String> {
     forms.extend(named_secrets(secret).into_iter().map(str::to_owned));
     if secret.len() >= MIN_WORD_LEN {
         forms.push(BASE64_STANDARD_NO_PAD.encode(secret));
-        let rests = (0..3).map(|skipped| &secret.as_bytes()[skipped..]);
-        forms.extend(rests.map(|it| BASE64_STANDARD_NO_PAD.encode(&it[..it.len() / 3 * 3])));
+        let tails = (0..3).map(|skipped| &secret.as_bytes()[skipped..]);
+        forms.extend(tails.map(|it| BASE64_STANDARD_NO_PAD.encode(&it[..it.len() / 3 * 3])));
     }
     forms.retain(|it| !it.is_empty());
     forms
@@ -74,7 +74,7 @@ fn is_distinct(text: &str, range: &Range<usize>, length: usize) -> bool {
     }
 }
 
-/// The ASCII letters and digits outside escape sequences, and their offsets. Quoting does not change them.
+/// Returns the ASCII letters and digits outside escape sequences, which quoting does not change, and their offsets.
 fn alphanumerics(text: &str) -> (String, Vec<usize>) {
     let (mut letters, mut offsets, mut at) = (String::new(), Vec::new(), 0);
     while let Some(rest @ [first, ..]) = text.as_bytes().get(at..) {
@@ -82,16 +82,16 @@ fn alphanumerics(text: &str) -> (String, Vec<usize>) {
             letters.push(char::from(*first));
             offsets.push(at);
         }
-        let hexadecimal = |digits: Range<usize>| {
+        let is_hex = |digits: Range<usize>| {
             rest.get(digits)
                 .is_some_and(|it| it.iter().all(u8::is_ascii_hexdigit))
         };
         at += match rest {
             [b'\\', b'n' | b'r' | b't', ..] => 2,
-            [b'\\', b'x', ..] if hexadecimal(2..4) => 4,
-            [b'\\', b'u', ..] if hexadecimal(2..6) => 6,
-            [b'%', b'2', b'5', ..] if hexadecimal(3..5) => 5,
-            [b'%', ..] if hexadecimal(1..3) => 3,
+            [b'\\', b'x', ..] if is_hex(2..4) => 4,
+            [b'\\', b'u', ..] if is_hex(2..6) => 6,
+            [b'%', b'2', b'5', ..] if is_hex(3..5) => 5,
+            [b'%', ..] if is_hex(1..3) => 3,
             [b'&', b'l' | b'g', b't', b';', ..] => 4,
             [b'&', b'#', _, _, b';', ..] | [b'&', b'a', b'm', b'p', b';', ..] => 5,
             [b'&', b'q', b'u', b'o', b't', b';', ..] => 6,

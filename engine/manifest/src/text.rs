@@ -15,11 +15,11 @@ pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     text.map_or(Cow::Borrowed(bytes), |text| Cow::Owned(text.into_bytes()))
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
+fn utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Option<String> {
+    let (pairs, odd_byte) = bytes.as_chunks::<2>();
+    let units: Vec<u16> = pairs.iter().copied().map(to_unit).collect();
     let text = String::from_utf16(&units).ok();
-    text.filter(|_| rest.is_empty())
+    text.filter(|_| odd_byte.is_empty())
 }
 
 /// Whether a character could control a terminal, break a line, or change the direction of writing.
@@ -37,21 +37,21 @@ pub fn plain(text: &str) -> String {
         .collect()
 }
 
-/// `1 run`, `3 runs`.
+/// Formats a count with its noun: `1 run`, `3 runs`.
 #[must_use]
-pub fn count_text(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+pub fn count_text(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// `a`, `a and b`, `a, b, c and 2 more`.
+/// Lists up to three names: `a`, `a and b`, `a, b, c and 2 more`.
 #[must_use]
 pub fn list_names(names: &BTreeSet<String>) -> String {
     const MAX_LISTED: usize = 3;
-    let mut named: Vec<_> = names.iter().take(MAX_LISTED).cloned().collect();
+    let mut parts: Vec<_> = names.iter().take(MAX_LISTED).cloned().collect();
     if names.len() > MAX_LISTED {
-        named.push(format!("{} more", names.len() - MAX_LISTED));
+        parts.push(format!("{} more", names.len() - MAX_LISTED));
     }
-    match named.split_last() {
+    match parts.split_last() {
         None => String::new(),
         Some((only, [])) => only.clone(),
         Some((last, others)) => format!("{} and {last}", others.join(", ")),

@@ -72,8 +72,8 @@ impl FromStr for Duration {
             return Err(fail());
         }
         while !rest.is_empty() {
-            let digits = rest.find(|c: char| !(c.is_ascii_digit() || c == '.'));
-            let at = digits.unwrap_or(rest.len());
+            let unit_start = rest.find(|c: char| !(c.is_ascii_digit() || c == '.'));
+            let at = unit_start.unwrap_or(rest.len());
             let (number, unit) = rest.split_at(at);
             let end = unit
                 .find(|c: char| c.is_ascii_digit())
@@ -190,13 +190,13 @@ pub struct Rate(pub u64);
 impl FromStr for Rate {
     type Err = UnitError;
     fn from_str(text: &str) -> Result<Self, UnitError> {
-        let per = match split(text.trim()) {
+        let thousandths = match split(text.trim()) {
             Some((n, "/s")) => n * 1_000.0,
             Some((n, "/m")) => n * 1_000.0 / 60.0,
             Some((n, "/h")) => n * 1_000.0 / 3_600.0,
             _ => return Err(unit_error(text, "a rate", "`50/s` or `3/m`")),
         };
-        Ok(Self(round(per)))
+        Ok(Self(round(thousandths)))
     }
 }
 

@@ -47,7 +47,7 @@ pub enum YamlValue {
     Scalar {
         /// The text without quotes, and with escapes resolved.
         text: String,
-        /// Whether the text alone decides on its type.
+        /// Whether the type is inferred from the text, or is always a string.
         style: YamlStyle,
     },
     /// A list.
@@ -181,19 +181,19 @@ impl YamlNode {
             }
             YamlValue::Mapping(entries) => {
                 let rest = rest.strip_prefix('.').unwrap_or(rest);
-                let fits = |key: &str| {
+                let after_key = |key: &str| {
                     let tail = rest.strip_prefix(key)?;
                     (tail.is_empty() || tail.starts_with(['.', '['])).then_some(tail)
                 };
-                let longest = |e: &&YamlEntry| {
-                    if fits(&e.key).is_some() {
+                let match_len = |e: &&YamlEntry| {
+                    if after_key(&e.key).is_some() {
                         e.key.len() + 1
                     } else {
                         0
                     }
                 };
-                let entry = entries.iter().max_by_key(longest)?;
-                let tail = fits(&entry.key)?;
+                let entry = entries.iter().max_by_key(match_len)?;
+                let tail = after_key(&entry.key)?;
                 Some((&entry.value, entry.head(), tail))
             }
         }

@@ -112,11 +112,11 @@ pub struct Call {
     pub key: IdempotencyKey,
     /// Public addresses of the machines that the resource refers to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// For [`Kind::Links`], all peers of the mesh. For a call that issues a node's certificates, that node's peer. For
-    /// a volume move, the machines that may receive the volumes.
+    /// For [`Kind::Links`], all peers of the mesh. For a call that issues a node's certificates, that node's own mesh
+    /// peer. For a volume move, the machines that may receive the volumes.
     #[serde(with = "crate::mesh::as_list")]
     pub peers: PeerTable,
-    /// For a change on a machine, the state's serial. The machine stores it and includes it in later reports.
+    /// For a change on a machine, the run that makes it. The machine stores the serial and includes it in its reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<StateSerial>,
 }
@@ -125,13 +125,17 @@ impl Call {
     /// Whether the call reads the cluster including [`ClusterView::pods`].
     #[must_use]
     pub fn reads_pods(&self) -> bool {
-        let part = self.target.as_str().split_once('/').map(|(_, part)| part);
-        self.verb == Verb::Read && part == Some(PodsView::TARGET)
+        let suffix = self
+            .target
+            .as_str()
+            .split_once('/')
+            .map(|(_, suffix)| suffix);
+        self.verb == Verb::Read && suffix == Some(PodsView::TARGET)
     }
 }
 
-/// Identifies the run of a state that changed a machine. A state that does not contain this run is outdated, or is a
-/// copy that has diverged.
+/// Identifies the run that changed a machine. A copy of Quorate's state that does not contain this run is outdated or
+/// has diverged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateSerial {
     /// The number of the run.
@@ -179,7 +183,7 @@ pub enum Verb {
     /// Cluster: tell the replicated storage to move all replicas off a machine and to schedule no new ones there,
     /// without waiting for completion. For a local volume, move it and its pods to another node.
     Evacuate,
-    /// Cluster: mark a node as not ready and delete its pods with movable volumes, which they keep until terminated.
+    /// Cluster: mark a node as not ready and delete its pods that have movable volumes. The volumes stay attached.
     Evict,
     /// Cluster: declare that a node's evicted pods have terminated, so that other nodes can attach their volumes.
     Detach,
@@ -246,7 +250,7 @@ pub enum Reply {
     Absent,
     /// All resources of the cluster at a provider.
     List(Vec<ProviderResource>),
-    /// The state of a machine. Also the response to the creation of a [`Kind::Peer`], where it carries the key, and to
+    /// The state of a machine. Also the response to the creation of a [`Kind::Peer`], with the public mesh key, and to
     /// any other change on a machine that has notes for the user.
     #[serde(rename = "Host")]
     Machine(MachineReport),
@@ -263,7 +267,7 @@ impl Reply {
     pub fn with_notes(self, notes: Vec<String>) -> Self {
         let notes = notes.into_boxed_slice();
         match self {
-            Self::Machine(view) => Self::Machine(MachineReport { notes, ..view }),
+            Self::Machine(report) => Self::Machine(MachineReport { notes, ..report }),
             Self::Done if !notes.is_empty() => Self::Machine(MachineReport {
                 notes,
                 ..MachineReport::default()
@@ -276,7 +280,7 @@ impl Reply {
     #[must_use]
     pub fn notes(&self) -> &[String] {
         match self {
-            Self::Machine(view) => &view.notes,
+            Self::Machine(report) => &report.notes,
             _ => &[],
         }
     }
@@ -312,7 +316,7 @@ pub enum ErrorOrigin {
     Other,
 }
 
-/// The stored form of an [`ApiError`]. Later additions are fields and not classes, so that a standby of an earlier
+/// The stored form of an [`ApiError`]. New error classes are stored as extra fields, so that a standby of an earlier
 /// release can read the journal.
 #[derive(Serialize, Deserialize)]
 struct StoredApiError {
@@ -328,9 +332,9 @@ struct StoredApiError {
 
 impl From<ApiError> for StoredApiError {
     fn from(error: ApiError) -> Self {
-        let policy = error.class == ErrorClass::Policy;
+        let is_policy = error.class == ErrorClass::Policy;
         Self {
-            class: if policy {
+            class: if is_policy {
                 ErrorClass::Invalid
             } else {
                 error.class
@@ -338,7 +342,7 @@ impl From<ApiError> for StoredApiError {
             detail: error.detail,
             after: error.retry_after,
             made_progress: error.made_progress,
-            policy,
+            policy: is_policy,
         }
     }
 }

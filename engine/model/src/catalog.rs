@@ -72,9 +72,9 @@ static MACHINES: LazyLock<BTreeMap<ProviderKind, BTreeMap<&'static str, Resource
                 cpu: Cpu((rows::number(vcpu) * 1_000.0) as u64),
                 memory: Bytes((rows::number(memory_gib) * (1u64 << 30) as f64) as u64),
             };
-            let known = machines.entry(rows::provider(provider)).or_default();
-            let before = known.insert(name, resources);
-            assert!(before.is_none(), "a machine type is listed once: {name}");
+            let by_name = machines.entry(rows::provider(provider)).or_default();
+            let duplicate = by_name.insert(name, resources);
+            assert!(duplicate.is_none(), "a machine type is listed once: {name}");
         }
         machines
     });
@@ -118,12 +118,12 @@ pub fn machine(kind: ProviderKind, name: &str) -> Option<Resources> {
     if kind == ProviderKind::Oci && name.contains(".Flex") {
         return shapes::flexible_size(name);
     }
-    let known = MACHINES.get(&kind)?;
-    let exact = known.get(name);
+    let by_name = MACHINES.get(&kind)?;
+    let exact = by_name.get(name);
     exact
         .or_else(|| {
-            let same = known.iter().find(|(k, _)| k.eq_ignore_ascii_case(name));
-            same.map(|(_, resources)| resources)
+            let found = by_name.iter().find(|(k, _)| k.eq_ignore_ascii_case(name));
+            found.map(|(_, resources)| resources)
         })
         .copied()
 }
@@ -135,22 +135,22 @@ const ETHERNET_MTU: u16 = 1_500;
 /// for its networks; all others use Ethernet's MTU.
 #[must_use]
 pub fn public_mtu(kinds: impl Iterator<Item = ProviderKind>) -> u16 {
-    let public = |kind| match kind {
+    let mtu = |kind| match kind {
         ProviderKind::Gcp => 1_460,
         _ => ETHERNET_MTU,
     };
-    kinds.map(public).min().unwrap_or(ETHERNET_MTU)
+    kinds.map(mtu).min().unwrap_or(ETHERNET_MTU)
 }
 
 /// Returns the smallest MTU, in bytes, of all paths between machines of these providers, including the private networks
 /// that connect neighbouring machines. Hetzner's private networks have an MTU of 1450.
 #[must_use]
 pub fn path_mtu(kinds: impl Iterator<Item = ProviderKind> + Clone) -> u16 {
-    let private = |kind| match kind {
+    let private_mtu = |kind| match kind {
         ProviderKind::Hetzner => 1_450,
         _ => ETHERNET_MTU,
     };
-    let smallest = kinds.clone().map(private).min().unwrap_or(ETHERNET_MTU);
+    let smallest = kinds.clone().map(private_mtu).min().unwrap_or(ETHERNET_MTU);
     smallest.min(public_mtu(kinds))
 }
 

@@ -1,4 +1,4 @@
-//! Where the pods of CoreDNS, which resolves names inside the cluster, run.
+//! The placement of the pods of CoreDNS, which resolves names inside the cluster.
 //!
 //! Does not know how those pods are deployed.
 
@@ -7,7 +7,7 @@ use quorate_manifest::manifest::{Kubernetes, Manifest};
 /// The first minor release of Kubernetes in which a Service can prefer endpoints on the client's own node
 /// (kubernetes/enhancements#3015). The feature is also enabled in 1.34, so an upgrade to 1.35 can use it before the
 /// upgrade has finished.
-const PREFERS_SAME_NODE: u32 = 35;
+const SAME_NODE_MINOR: u32 = 35;
 
 /// Whether every node has a CoreDNS pod, which the node's other pods query first. In older releases, both CoreDNS pods
 /// run on the first control plane node, where kubeadm starts them.
@@ -15,7 +15,7 @@ const PREFERS_SAME_NODE: u32 = 35;
 pub fn is_on_each_node(manifest: &Manifest) -> bool {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(Kubernetes::minor);
-    minor.is_some_and(|minor| minor >= PREFERS_SAME_NODE)
+    minor.is_some_and(|minor| minor >= SAME_NODE_MINOR)
 }
 
 #[cfg(test)]

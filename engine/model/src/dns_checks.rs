@@ -11,7 +11,7 @@ pub const RANK_PORT: u16 = 7447;
 /// The HTTP response header that contains the rank.
 pub const RANK_HEADER: &str = "quorate-rank";
 
-/// The penalty that an avoided load balancer adds to its rank.
+/// The penalty that a load balancer adds to its rank while the failover agents avoid it as degraded.
 pub const RANK_IF_AVOIDED: u8 = 1;
 
 /// The penalty for each listener without a healthy backend. It is higher, as an avoided load balancer still serves.
@@ -26,8 +26,8 @@ pub fn checked_listener<'a>(
     let mut balancers = spec.load_balancers.iter();
     let balancer = balancers.find(|it| it.name == dns.load_balancer)?;
     let listeners = balancer.listeners.iter().filter(|it| it.protocol.is_tcp());
-    // A listener with an old cluster comes first, because it serves even while this cluster is down. API servers are
-    // next, because they report their own readiness. A listener for Services is closed until a Service claims it.
+    // First comes a listener that also forwards to a migration's old cluster: it serves even while this cluster is
+    // down. Then API servers, which report their own readiness. A listener for Services is closed until one claims it.
     let order = |it: &&LbRole| (it.old_cluster.is_none(), it.kind != LbKind::Api, it.service);
     Some((balancer, listeners.min_by_key(order)?))
 }
@@ -58,17 +58,17 @@ pub struct AddressState {
     pub rank: Option<u8>,
 }
 
-/// Returns a predicate for the addresses that a record contains, given all of its addresses. At least one passes.
+/// Returns a predicate that selects which of a record's `addresses` are published. At least one passes.
 ///
-/// These are the healthy addresses with the lowest rank, where no rank counts as 0. An unhealthy address stays if it
-/// publishes an even lower rank, because a check of the API can fail while the other listeners serve. If no address is
-/// healthy, only those are omitted that publish a higher rank than another one.
+/// It selects the healthy addresses with the lowest rank; a missing rank counts as 0. An unhealthy address stays if its
+/// rank is even lower, because a check of the API can fail while the other listeners serve. If no address is healthy,
+/// it omits only the addresses whose rank is higher than the lowest published rank.
 pub fn record_filter(
-    all: impl Iterator<Item = AddressState> + Clone,
+    addresses: impl Iterator<Item = AddressState> + Clone,
 ) -> impl Fn(AddressState) -> bool {
-    let healthy = all.clone().filter(|it| !it.is_unhealthy);
+    let healthy = addresses.clone().filter(|it| !it.is_unhealthy);
     let lowest_healthy = healthy.map(|it| it.rank.unwrap_or(0)).min();
-    let lowest_published = all.filter_map(|it| it.rank).min();
+    let lowest_published = addresses.filter_map(|it| it.rank).min();
     move |address| match lowest_healthy {
         Some(lowest) if address.is_unhealthy => address.rank.is_some_and(|it| it < lowest),
         Some(lowest) => address.rank.unwrap_or(0) == lowest,

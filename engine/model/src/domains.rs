@@ -1,9 +1,9 @@
 //! Failure domains: the single list that validation, reports and the standard suite share.
 //!
-//! The domains are every node, zone, region and provider, every shared group, every DNS service, and all spot machines
-//! together. Accounts at the same vendor share its regions and zones, which are then domains in addition to those of
-//! each account. Two domains may contain the same nodes, because their failure rates differ. This module knows neither
-//! probabilities nor the impact of a loss.
+//! The domains are every node, zone, region and provider, every `failureGroups` entry, every DNS service, and all spot
+//! machines together. Accounts at the same vendor share its regions and zones, which are then domains in addition to
+//! those of each account. Two domains may contain the same nodes, because their failure rates differ. This module knows
+//! neither probabilities nor the impact of a loss.
 
 mod area;
 mod private_networks;
@@ -34,7 +34,7 @@ pub struct FailureDomain {
     pub nodes: BTreeSet<usize>,
     /// Providers whose DNS service fails with it.
     pub dns: BTreeSet<String>,
-    /// The cluster's support services that fail with it.
+    /// The orchestrators and buckets that fail with it.
     #[serde(skip)]
     pub services: LostServices,
     /// The providers, regions or zones that it consists of. Empty for nodes, spot machines and DNS services.
@@ -165,8 +165,9 @@ pub fn domains_of(spec: &Cluster, nodes: &[NodeLocation<'_>]) -> Vec<FailureDoma
     list.add_shared_locations(spec);
     let mut domains: Vec<FailureDomain> = list.0.into_values().collect();
     for domain in &mut domains {
-        let names = spec.dns.iter().map(|dns| &dns.provider);
-        let lost = names.filter(|provider| domain.areas.iter().any(|it| it.is_all_of(provider)));
+        let dns_providers = spec.dns.iter().map(|dns| &dns.provider);
+        let lost =
+            dns_providers.filter(|provider| domain.areas.iter().any(|it| it.is_all_of(provider)));
         domain.dns.extend(lost.cloned());
         domain.services = LostServices::within(spec, &domain.areas);
     }
@@ -185,8 +186,8 @@ impl DomainList {
         nodes: impl IntoIterator<Item = usize>,
         areas: impl IntoIterator<Item = OutageArea>,
     ) -> &mut FailureDomain {
-        let known = self.0.entry((kind, name.clone()));
-        let domain = known.or_insert_with(|| FailureDomain {
+        let entry = self.0.entry((kind, name.clone()));
+        let domain = entry.or_insert_with(|| FailureDomain {
             kind,
             name,
             nodes: BTreeSet::new(),
@@ -201,8 +202,10 @@ impl DomainList {
 
     fn add_groups(&mut self, spec: &Cluster) {
         for provider in &spec.providers {
-            let own = self.0.get(&(DomainKind::Provider, provider.name.clone()));
-            let nodes = own.map(|own| own.nodes.clone()).unwrap_or_default();
+            let domain = self.0.get(&(DomainKind::Provider, provider.name.clone()));
+            let nodes = domain
+                .map(|domain| domain.nodes.clone())
+                .unwrap_or_default();
             for group in &provider.failure_groups {
                 let area = OutageArea::new(&provider.name, None, None);
                 self.add(DomainKind::Group, group.clone(), nodes.clone(), Some(area));
@@ -213,25 +216,27 @@ impl DomainList {
     /// Adds the regions and zones that several accounts at one vendor share. AWS gives each account its own zone names;
     /// equal names still count as one zone, because that is the worse case.
     fn add_shared_locations(&mut self, spec: &Cluster) {
-        let mut sites: BTreeMap<_, Vec<FailureDomain>> = BTreeMap::new();
-        let is_part =
+        let mut by_location: BTreeMap<_, Vec<FailureDomain>> = BTreeMap::new();
+        let is_subarea =
             |it: &&FailureDomain| matches!(it.kind, DomainKind::Region | DomainKind::Zone);
-        for domain in self.0.values().filter(is_part) {
+        for domain in self.0.values().filter(is_subarea) {
             let area = domain.areas.first().expect("a place is an area");
             let provider = spec.providers.iter().find(|it| it.name == area.provider);
             // Users choose the region names of their own machines freely, so equal names mean nothing.
-            let is_own = |kind| matches!(kind, ProviderKind::Static | ProviderKind::Libvirt);
-            if let Some(provider) = provider.filter(|it| !is_own(it.kind)) {
-                let place = [&area.region, &area.zone].map(|it| it.as_deref().map(normalize_name));
-                let site = sites.entry((provider.kind, &provider.endpoint, place));
+            let is_self_hosted =
+                |kind| matches!(kind, ProviderKind::Static | ProviderKind::Libvirt);
+            if let Some(provider) = provider.filter(|it| !is_self_hosted(it.kind)) {
+                let location =
+                    [&area.region, &area.zone].map(|it| it.as_deref().map(normalize_name));
+                let site = by_location.entry((provider.kind, &provider.endpoint, location));
                 site.or_default().push(domain.clone());
             }
         }
-        for parts in sites.into_values().filter(|parts| parts.len() > 1) {
+        for parts in by_location.into_values().filter(|parts| parts.len() > 1) {
             let areas = parts.iter().flat_map(|part| part.areas.iter().cloned());
             let accounts: Vec<String> = areas.clone().map(|area| area.provider).collect();
-            let place = &parts[0].name[accounts[0].len()..];
-            let name = format!("{}{place}", accounts.join("+"));
+            let location = &parts[0].name[accounts[0].len()..];
+            let name = format!("{}{location}", accounts.join("+"));
             let nodes = parts.iter().flat_map(|part| part.nodes.iter().copied());
             self.add(parts[0].kind, name, nodes, areas);
         }

@@ -41,7 +41,7 @@ pub const RULES: &str = "rules";
 /// Never: a spec is plain data.
 #[must_use]
 pub fn drift(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<Drift> {
-    if let Some((desired, observed)) = rules(spec, resource) {
+    if let Some((desired, observed)) = firewall_rules(spec, resource) {
         let differences = desired.differences(&observed);
         let drift = differences.map(|(rule, desired, observed)| Drift {
             field: rule.to_owned(),
@@ -72,21 +72,21 @@ pub fn drift(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<Drift> {
 /// reason, so the port stays closed.
 #[must_use]
 pub fn is_stricter_than_spec(spec: &ResourceSpec, resource: &ProviderResource) -> bool {
-    let rules = rules(spec, resource);
+    let rules = firewall_rules(spec, resource);
     rules.is_some_and(|(desired, observed)| observed != desired && observed.is_within(&desired))
 }
 
-/// Returns the TCP ports, such as `tcp 22`, that a firewall has open on all machines but its spec does not.
+/// Returns the TCP ports, such as `tcp 22`, that a firewall opens on all machines but that are not in its spec.
 #[must_use]
 pub fn ports_to_close(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<String> {
-    let rules = rules(spec, resource);
+    let rules = firewall_rules(spec, resource);
     rules.map_or_else(Vec::new, |(desired, observed)| {
         observed.tcp_ports_missing_in(&desired)
     })
 }
 
 /// Returns a firewall's desired and observed rules, if the provider reports them.
-fn rules(
+fn firewall_rules(
     spec: &ResourceSpec,
     resource: &ProviderResource,
 ) -> Option<(FirewallRules, FirewallRules)> {

@@ -33,8 +33,8 @@ pub enum AddRule {
 pub struct InvalidEtcdVersion(pub String);
 
 /// The etcd version that kubeadm installs, by Kubernetes minor version. For 1.29 to 1.37 it was read from
-/// `SupportedEtcdVersion` in kubeadm's `app/constants/constants.go` of late patch releases. For 1.20 to 1.28 it is that
-/// of the first patch release (general knowledge); the etcd of later patch releases has the same rules.
+/// `SupportedEtcdVersion` in kubeadm's `app/constants/constants.go` of late patch releases. For 1.20 to 1.28 it is the
+/// etcd of the first patch release (general knowledge); the etcd of later patch releases has the same rules.
 const BY_KUBERNETES_MINOR: [(u16, EtcdVersion); 18] = [
     (20, EtcdVersion::new(3, 4, 13)),
     (21, EtcdVersion::new(3, 4, 13)),
@@ -56,8 +56,8 @@ const BY_KUBERNETES_MINOR: [(u16, EtcdVersion); 18] = [
     (37, EtcdVersion::new(3, 7, 0)),
 ];
 
-/// The oldest etcd that runs in kubeadm's static pod, from a Kubernetes minor version on (Kubernetes' release notes).
-/// 1.31 probes health endpoints that etcd 3.5.11 added, and 1.36 passes a flag that etcd 3.6 added.
+/// The oldest etcd that runs in kubeadm's static pod, for a Kubernetes minor version and later (Kubernetes' release
+/// notes). 1.31 probes health endpoints that etcd 3.5.11 added, and 1.36 passes a flag that etcd 3.6 added.
 const OLDEST_SUPPORTED: [(u32, EtcdVersion); 2] = [
     (31, EtcdVersion::new(3, 5, 11)),
     (36, EtcdVersion::new(3, 6, 0)),
@@ -83,19 +83,19 @@ impl EtcdVersion {
     /// # Errors
     /// If the text is not a version.
     pub fn for_kubernetes(version: &str) -> Result<Self, InvalidEtcdVersion> {
-        let wrong = || InvalidEtcdVersion(version.to_owned());
+        let invalid = || InvalidEtcdVersion(version.to_owned());
         let mut parts = version.trim_start_matches('v').split('.');
-        let major: u16 = number(parts.next()).ok_or_else(wrong)?;
-        let minor: u16 = number(parts.next()).ok_or_else(wrong)?;
+        let major: u16 = parse_digits(parts.next()).ok_or_else(invalid)?;
+        let minor: u16 = parse_digits(parts.next()).ok_or_else(invalid)?;
         if major != 1 {
-            return Err(wrong());
+            return Err(invalid());
         }
-        let first = BY_KUBERNETES_MINOR[0];
+        let oldest = BY_KUBERNETES_MINOR[0];
         let row = BY_KUBERNETES_MINOR
             .iter()
             .rev()
-            .find(|(known, _)| *known <= minor)
-            .unwrap_or(&first);
+            .find(|(since, _)| *since <= minor)
+            .unwrap_or(&oldest);
         Ok(row.1)
     }
 
@@ -121,7 +121,7 @@ impl EtcdVersion {
         let counted = match (self.major, self.minor) {
             (3, 5) => self.patch >= 30,
             (3, 6) => self.patch >= 11,
-            later_or_earlier => later_or_earlier >= (3, 7),
+            release => release >= (3, 7),
         };
         if counted {
             AddRule::Counted
@@ -131,7 +131,7 @@ impl EtcdVersion {
     }
 }
 
-fn number(part: Option<&str>) -> Option<u16> {
+fn parse_digits(part: Option<&str>) -> Option<u16> {
     let part = part?;
     let digits = part.bytes().all(|byte| byte.is_ascii_digit());
     if digits { part.parse().ok() } else { None }
@@ -143,16 +143,16 @@ impl FromStr for EtcdVersion {
     type Err = InvalidEtcdVersion;
 
     fn from_str(text: &str) -> Result<Self, InvalidEtcdVersion> {
-        let wrong = || InvalidEtcdVersion(text.to_owned());
+        let invalid = || InvalidEtcdVersion(text.to_owned());
         let bare = text.trim_start_matches('v');
         let (bare, build) = bare.split_once('-').unwrap_or((bare, "0"));
-        number(Some(build)).ok_or_else(wrong)?;
+        parse_digits(Some(build)).ok_or_else(invalid)?;
         let mut parts = bare.split('.');
-        let mut next = || number(parts.next()).ok_or_else(wrong);
+        let mut next = || parse_digits(parts.next()).ok_or_else(invalid);
         let version = Self::new(next()?, next()?, next()?);
         match parts.next() {
             None => Ok(version),
-            Some(_) => Err(wrong()),
+            Some(_) => Err(invalid()),
         }
     }
 }
@@ -170,13 +170,13 @@ pub fn etcd_version(manifest: &Manifest) -> EtcdVersion {
     let Some(kubernetes) = &manifest.spec.kubernetes else {
         return EtcdVersion::NEWEST;
     };
-    let given = kubernetes
+    let configured = kubernetes
         .etcd
         .version
         .as_ref()
         .and_then(|version| version.parse().ok());
     let from_kubeadm = || EtcdVersion::for_kubernetes(&kubernetes.version).ok();
-    given
+    configured
         .or_else(from_kubeadm)
         .expect("the checked manifest names a Kubernetes version")
 }

@@ -92,7 +92,7 @@ pub fn changed_observed_settings(observed: &Observation, desired: &Manifest) -> 
     let mut machines = observed.history.prepared.iter();
     let cluster = machines.find_map(|id| id.as_str().split('/').next());
     match cluster.and_then(|running| renamed_cluster(running, desired)) {
-        Some(refusal) => settings.push(refusal),
+        Some(renamed) => settings.push(renamed),
         None => {
             settings.extend(renamed_pools(observed, desired));
             settings.extend(renamed_dns_providers(observed, desired));
@@ -128,7 +128,7 @@ fn changed_network(running: Option<&ClusterNetwork>, desired: &Manifest) -> Vec<
             desired.cni.name.to_string(),
         ),
     ];
-    let known = settings
+    let comparable = settings
         .into_iter()
         .filter_map(|(field, running, desired)| {
             Some(FixedSetting {
@@ -138,12 +138,12 @@ fn changed_network(running: Option<&ClusterNetwork>, desired: &Manifest) -> Vec<
                 remedy: None,
             })
         });
-    known
+    comparable
         .filter(|setting| setting.running != setting.desired)
         .collect()
 }
 
-/// The engine is fixed: nothing moves volumes between storage systems, and both would claim the default class.
+/// The storage engine is fixed: nothing moves volumes between engines, and both would claim the default class.
 fn changed_storage(running: Option<StorageEngine>, desired: &Manifest) -> Option<FixedSetting> {
     let name = |engine| match engine {
         StorageEngine::Longhorn => "longhorn".to_owned(),
@@ -170,12 +170,12 @@ fn changed_mesh(running: String, desired: &Manifest) -> FixedSetting {
 /// Whether a machine and its pods can keep their addresses.
 fn keeps_address(peer: &MeshPeer, desired: &Manifest) -> bool {
     let mesh = desired.spec.mesh.cidr;
-    let numbered = peer.pods.zip(desired.spec.kubernetes.as_ref());
-    let same_pods = numbered.is_none_or(|(pods, kubernetes)| {
+    let pod_ranges = peer.pods.zip(desired.spec.kubernetes.as_ref());
+    let keeps_pod_subnet = pod_ranges.is_none_or(|(pods, kubernetes)| {
         let range = kubernetes.pod_cidr;
         !range.contains(&pods) || pod_subnet(mesh, range, peer.address) == pods
     });
-    mesh.contains(&peer.address) && same_pods
+    mesh.contains(&peer.address) && keeps_pod_subnet
 }
 
 /// Whether the new mesh range contains the old one, so that every node can keep its address. With the `bridge` plugin
@@ -183,6 +183,6 @@ fn keeps_address(peer: &MeshPeer, desired: &Manifest) -> bool {
 fn mesh_keeps_addresses(running: &Manifest, desired: &Manifest) -> bool {
     let (old, new) = (running.spec.mesh.cidr, desired.spec.mesh.cidr);
     let kubernetes = running.spec.kubernetes.as_ref();
-    let numbered = kubernetes.is_some_and(|kubernetes| kubernetes.cni.name == CniName::Bridge);
-    new.contains(&old) && (!numbered || new.network() == old.network())
+    let uses_bridge = kubernetes.is_some_and(|kubernetes| kubernetes.cni.name == CniName::Bridge);
+    new.contains(&old) && (!uses_bridge || new.network() == old.network())
 }

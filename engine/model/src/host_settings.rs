@@ -15,7 +15,7 @@ const UNFINISHED: &str = "update";
 
 const REGISTRIES: &str = "registries.";
 
-/// The key of the volume backups in the list.
+/// The key of the volume backups in the list of host settings.
 pub const VOLUME_BACKUPS: &str = "volumeBackups";
 
 /// The host settings of the machines of a pool.
@@ -34,9 +34,9 @@ pub fn host_settings(manifest: &Manifest, pool: &NodePool) -> NodeSettings {
     }
     lines.extend(pool_backups(manifest, pool).map(backups_line));
     for file in &pool.files {
-        let text = hash_name(file.content.as_deref().unwrap_or_default());
+        let hash = hash_name(file.content.as_deref().unwrap_or_default());
         let source = file.from.clone();
-        let source = source.unwrap_or_else(|| format!("text {text:016x}"));
+        let source = source.unwrap_or_else(|| format!("text {hash:016x}"));
         let (key, mode) = (file_key(file), file.permissions());
         lines.push(format!("{key} {source} (mode {mode})"));
     }
@@ -97,8 +97,8 @@ pub fn local_sources(manifest: &Manifest) -> Vec<String> {
         .flat_map(|it| &it.registries)
     {
         let mirrors = registry.mirrors.iter().map(|it| (&it.credentials, &it.ca));
-        let all = mirrors.chain([(&registry.credentials, &registry.ca)]);
-        sources.extend(all.map(|(login, ca)| access_text(login.as_ref(), ca.as_deref())));
+        let accesses = mirrors.chain([(&registry.credentials, &registry.ca)]);
+        sources.extend(accesses.map(|(login, ca)| access_text(login.as_ref(), ca.as_deref())));
     }
     if let Some(backups) = &manifest.spec.volume_backups {
         let secrets = [&backups.credentials, &backups.password];
@@ -108,13 +108,13 @@ pub fn local_sources(manifest: &Manifest) -> Vec<String> {
     sources
 }
 
-/// The key of a registry in the list.
+/// The key of a registry in the list of host settings.
 #[must_use]
 pub fn registry_key(registry: &ImageRegistry) -> String {
     format!("{REGISTRIES}{}", registry.name)
 }
 
-/// The key of a file in the list.
+/// The key of a file in the list of host settings.
 #[must_use]
 pub fn file_key(file: &HostFile) -> String {
     format!("files[{}]", file.path)
@@ -126,7 +126,7 @@ pub fn is_unfinished(reported: &NodeSettings) -> bool {
     reported.get(UNFINISHED).is_some()
 }
 
-/// Whether two lists are equal apart from registries and backups, which cannot break a running machine.
+/// Whether two sets of host settings are equal apart from registries and backups, which cannot break a running machine.
 #[must_use]
 pub fn differ_harmlessly(one: &NodeSettings, other: &NodeSettings) -> bool {
     let (one, other) = (one.to_string(), other.to_string());

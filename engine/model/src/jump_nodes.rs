@@ -48,7 +48,7 @@ pub fn is_in_private_pool(manifest: &Manifest, machine: &ResourceId) -> bool {
     pools.any(|pool| pool.name == machine.pool() && pool.is_private())
 }
 
-/// Returns the addresses that calls to these peers carry: the public one, or the private one of a private machine.
+/// Returns the SSH address of each peer: the public one, or the private one of a private machine.
 #[must_use]
 pub fn ssh_addresses(peers: &[MeshPeer]) -> Vec<(ResourceId, Ipv4Addr)> {
     let address = |peer: &MeshPeer| peer.public.or(peer.private.filter(|_| is_private(peer)));
@@ -91,10 +91,10 @@ pub fn routes<'a>(
     let (same_network, mut other_networks): (Vec<_>, Vec<_>) =
         public.partition(|it| it.underlay == target.underlay);
     other_networks.retain(|it| it.mesh.is_some());
-    let mut counts = BTreeMap::<&str, usize>::new();
+    let mut per_provider = BTreeMap::<&str, usize>::new();
     other_networks.sort_by_cached_key(|&site| {
         let provider = site.underlay.split('/').next().unwrap_or_default();
-        *counts
+        *per_provider
             .entry(provider)
             .and_modify(|it| *it += 1)
             .or_default()

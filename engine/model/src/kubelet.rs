@@ -21,7 +21,7 @@ pub fn kubelet_settings(kubernetes: &Kubernetes) -> BTreeMap<String, Value> {
     settings
 }
 
-/// Whether kubelets get their serving certificates from the cluster's CA, which needs Quorate's approval.
+/// Whether kubelets request their serving certificates from the cluster's CA. Quorate must approve those requests.
 #[must_use]
 pub fn requests_serving_certificates(kubernetes: &Kubernetes) -> bool {
     let settings = kubelet_settings(kubernetes);
@@ -32,7 +32,7 @@ pub fn requests_serving_certificates(kubernetes: &Kubernetes) -> bool {
 /// Converts a machine type to a valid label value, or `None` if that is empty. OpenStack flavor names can be any text.
 #[must_use]
 pub fn instance_type(machine_type: &str) -> Option<String> {
-    let allowed = |c: char| {
+    let sanitize = |c: char| {
         if c.is_ascii_alphanumeric() || "_.".contains(c) {
             c
         } else {
@@ -41,7 +41,7 @@ pub fn instance_type(machine_type: &str) -> Option<String> {
     };
     let value: String = machine_type
         .chars()
-        .map(allowed)
+        .map(sanitize)
         .take(MAX_LABEL_LENGTH)
         .collect();
     let value = value.trim_matches(['-', '_', '.']);

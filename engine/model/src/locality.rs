@@ -1,4 +1,4 @@
-//! The inputs for keeping traffic at its provider: where calls come from, and how a topology hint names a provider.
+//! The inputs for keeping Service traffic within a provider: where calls come from, and a provider's topology hints.
 //!
 //! This module does not know Services or their endpoints.
 
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The API server accepts at most this many zones, and as many nodes, in the hints of one endpoint.
 pub const MAX_HINT_NAMES: usize = 8;
 
-const ALL_CALLERS: u64 = 1_000_000;
+const FULL_SHARE: u64 = 1_000_000;
 
 /// Returns the largest share of a Service's calls that is expected from each provider, in parts per million.
 ///
@@ -26,7 +26,7 @@ pub fn caller_shares(topology: &Topology) -> BTreeMap<&str, u32> {
     let workers = || topology.with_role(Role::Worker);
     let mut shares = node_shares(workers());
     for balancer in &topology.manifest.spec.load_balancers {
-        let entries = node_shares(topology.load_balancer_nodes(balancer));
+        let balancers = node_shares(topology.load_balancer_nodes(balancer));
         for listener in balancer
             .listeners
             .iter()
@@ -37,7 +37,7 @@ pub fn caller_shares(topology: &Topology) -> BTreeMap<&str, u32> {
                 pools.is_empty() || pools.iter().any(|it| it == topology.pool_name(node))
             }));
             for (provider, share) in &mut shares {
-                *share = ingress_share(provider, &entries, &targets).max(*share);
+                *share = ingress_share(provider, &balancers, &targets).max(*share);
             }
         }
     }
@@ -52,7 +52,7 @@ fn node_shares<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeMap<&'a str, u
     }
     let total: u64 = shares.values().sum();
     for share in shares.values_mut() {
-        *share = *share * ALL_CALLERS / total;
+        *share = *share * FULL_SHARE / total;
     }
     shares
 }
@@ -61,17 +61,17 @@ fn node_shares<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeMap<&'a str, u
 /// [reserve for their own targets](crate::resource::LocalBackends::reserved_per_mille).
 fn ingress_share(
     provider: &str,
-    entries: &BTreeMap<&str, u64>,
+    balancers: &BTreeMap<&str, u64>,
     targets: &BTreeMap<&str, u64>,
 ) -> u64 {
     let targets_at = |it: &str| targets.get(it).copied().unwrap_or(0);
-    let own = targets_at(provider);
-    let reserved = |targets: u64| targets * ALL_CALLERS / (ALL_CALLERS - targets).max(1);
-    let parts = entries.iter().map(|(entry, share)| {
-        if *entry == provider && own > 0 {
+    let own_targets = targets_at(provider);
+    let reserved = |targets: u64| targets * FULL_SHARE / (FULL_SHARE - targets).max(1);
+    let parts = balancers.iter().map(|(source, share)| {
+        if *source == provider && own_targets > 0 {
             *share
         } else {
-            share.saturating_sub(reserved(targets_at(entry))) * own / ALL_CALLERS
+            share.saturating_sub(reserved(targets_at(source))) * own_targets / FULL_SHARE
         }
     });
     parts.sum()
@@ -120,14 +120,17 @@ impl HintNames {
     /// individually. The label itself must not change, because volumes and pods can have an affinity to it.
     #[must_use]
     pub fn by_provider(nodes: &[HintedNode]) -> BTreeMap<&str, Self> {
-        let mut owners = BTreeMap::<_, BTreeSet<_>>::new();
+        let mut by_zone = BTreeMap::<_, BTreeSet<_>>::new();
         for node in nodes {
-            owners.entry(&node.zone).or_default().insert(&node.provider);
+            by_zone
+                .entry(&node.zone)
+                .or_default()
+                .insert(&node.provider);
         }
         let mut providers = BTreeMap::<_, Self>::new();
         for node in nodes {
             let names = providers.entry(node.provider.as_str()).or_default();
-            match owners[&node.zone].len() {
+            match by_zone[&node.zone].len() {
                 1 => names.zones.insert(node.zone.clone()),
                 _ => names.nodes.insert(node.name.clone()),
             };
@@ -142,7 +145,7 @@ impl HintNames {
     }
 }
 
-/// The reason why topology hints cannot keep traffic at its provider.
+/// The reason why topology hints cannot keep traffic within its provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HintObstacle {
     /// The Kubernetes version has no hints for nodes.

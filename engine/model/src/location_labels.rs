@@ -16,9 +16,9 @@ pub const NAME: &str = "app.kubernetes.io/name";
 pub const EVICTION_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
 
 /// The label with a node's real region, if the standard label is overridden for the storage system.
-const OWN_REGION: &str = "quorate.dev/region";
+const REAL_REGION: &str = "quorate.dev/region";
 /// The label with a node's real zone, if the standard label is overridden for the storage system.
-const OWN_ZONE: &str = "quorate.dev/zone";
+const REAL_ZONE: &str = "quorate.dev/zone";
 
 fn standard_key(domain: Domain) -> &'static str {
     match domain {
@@ -33,8 +33,8 @@ fn standard_key(domain: Domain) -> &'static str {
 #[must_use]
 pub fn spread_key(manifest: &Manifest, across: Domain) -> &'static str {
     match (across, replaced_label(manifest)) {
-        (Domain::Zone, Some((ZONE, _))) => OWN_ZONE,
-        (Domain::Region, Some((REGION, _))) => OWN_REGION,
+        (Domain::Zone, Some((ZONE, _))) => REAL_ZONE,
+        (Domain::Region, Some((REGION, _))) => REAL_REGION,
         _ => standard_key(across),
     }
 }
@@ -58,7 +58,7 @@ fn replaced_label(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
 
 /// Adjusts a node's labels for replicated storage. Longhorn spreads replicas only by zone, and Ceph by at most a
 /// region. Both read the standard label from the node, so to spread by a larger domain, that label is set to the
-/// domain's name. If a workload is spread by the real location, a separate label keeps that.
+/// domain's name. If a workload is spread by the overridden label, a separate label keeps the real value.
 #[must_use]
 pub fn with_storage_labels(manifest: &Manifest, mut labels: Labels) -> Labels {
     let replaced = replaced_label(manifest);
@@ -67,12 +67,12 @@ pub fn with_storage_labels(manifest: &Manifest, mut labels: Labels) -> Labels {
     let Some((key, real)) = real else {
         return labels;
     };
-    let described = manifest
+    let declared = manifest
         .spec
         .workloads
         .iter()
         .filter(|it| it.object.is_none());
-    let mut spreads = described.filter_map(|it| it.spread);
+    let mut spreads = declared.filter_map(|it| it.spread);
     if let Some(spread) = spreads.find(|spread| standard_key(spread.across) == key) {
         labels.insert(spread_key(manifest, spread.across).to_owned(), real.clone());
     }

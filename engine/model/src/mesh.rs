@@ -124,9 +124,9 @@ impl MeshPeer {
     /// existing host behind a NAT is reachable only from behind the same NAT; a private machine is reachable from its
     /// whole network.
     fn endpoint(&self, from: &Self) -> Option<SocketAddrV4> {
-        let neighbours = self.underlay == from.underlay
+        let is_local = self.underlay == from.underlay
             && (from.dial_out || !self.dial_out || self.uses_subnet_nat());
-        let private = self.private.filter(|_| neighbours);
+        let private = self.private.filter(|_| is_local);
         let public = self.public.filter(|_| !self.dial_out);
         let address = private.or(public)?;
         Some(SocketAddrV4::new(address, self.port))
@@ -135,6 +135,6 @@ impl MeshPeer {
 
 /// Returns the fingerprint of a machine's links, which changes with their spec and with any peer.
 #[must_use]
-pub fn links_fingerprint(spec: u64, table: u64, machine: &ResourceId) -> u64 {
-    mix(spec ^ mix(table ^ machine.stable_hash()))
+pub fn links_fingerprint(spec_hash: u64, table_hash: u64, machine: &ResourceId) -> u64 {
+    mix(spec_hash ^ mix(table_hash ^ machine.stable_hash()))
 }

@@ -47,14 +47,14 @@ pub enum LifeSign {
     HealthCheck,
     /// A peer had a WireGuard handshake with the machine this long ago.
     Handshake(Span),
-    /// The signs of life could not be read, for the given reason, so the machine may have one.
+    /// The signs of life could not be read, for the given reason, so the machine may be alive.
     Unknown(String),
 }
 
 /// Facts that the journal records and that cannot be observed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct History {
-    /// Machines that were prepared. If such a machine is unreachable, that is not because it is still new.
+    /// Machines that Quorate has set up. If one is unreachable, it has failed, and is not merely still booting.
     pub prepared: BTreeSet<ResourceId>,
     /// Machines that have shown no sign of life for longer than the repair timeout.
     pub lost: BTreeSet<ResourceId>,

@@ -71,9 +71,9 @@ const LOGS: [f64; 257] = {
 fn minus_log(bits: u64) -> f64 {
     let zeros = (bits | 1).leading_zeros();
     let fraction = bits << zeros << 1;
-    let (at, rest) = ((fraction >> 56) as usize, (fraction >> 24) as u32);
-    let between = (LOGS[at + 1] - LOGS[at]) * (f64::from(rest) / 4_294_967_296.0);
-    f64::from(zeros + 1) * LOGS[256] - LOGS[at] - between
+    let (at, offset) = ((fraction >> 56) as usize, (fraction >> 24) as u32);
+    let interpolated = (LOGS[at + 1] - LOGS[at]) * (f64::from(offset) / 4_294_967_296.0);
+    f64::from(zeros + 1) * LOGS[256] - LOGS[at] - interpolated
 }
 
 impl Seed {
@@ -131,20 +131,20 @@ impl SeededRng {
         Span((minus_log(self.bits()) * mean.0 as f64) as u64)
     }
 
-    /// Standard normal, by the inverse of Box and Muller's first coordinate.
+    /// Standard normal, by the Box-Muller transform (its cosine term).
     pub fn normal(&mut self) -> f64 {
         self.normal_at_least(f64::NEG_INFINITY)
     }
 
     /// The larger of [`Self::normal`] and `floor`. A high floor saves most of the calculation.
     pub fn normal_at_least(&mut self, floor: f64) -> f64 {
-        let (distance, angle) = (self.unit(), self.unit());
+        let (uniform, angle) = (self.unit(), self.unit());
         // Under this condition the radius is below the floor, because -ln(1 - x) is at most x / sqrt(1 - x).
         let square = floor * floor;
-        if floor > 1.0 && 4.0 * distance * distance < square * square * (1.0 - distance) {
+        if floor > 1.0 && 4.0 * uniform * uniform < square * square * (1.0 - uniform) {
             return floor;
         }
-        let radius = libm::sqrt(-2.0 * libm::log(1.0 - distance));
+        let radius = libm::sqrt(-2.0 * libm::log(1.0 - uniform));
         (radius * libm::cos(std::f64::consts::TAU * angle)).max(floor)
     }
 

@@ -99,7 +99,7 @@ impl ForwardedPort {
         self.steering.local.as_ref().filter(|_| !self.sticky)
     }
 
-    /// Returns whether the load balancer's rank in DNS gets worse while this port has no healthy backend.
+    /// Whether this port worsens the [rank](crate::dns_checks) of the load balancer when it has no healthy backend.
     #[must_use]
     pub fn counts_for_rank(&self) -> bool {
         self.steering.publishes_rank
@@ -143,15 +143,15 @@ pub struct HintDuty {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AgentDuties {
-    /// If set, a witness evicts those stateless pods of lost nodes that have this default toleration, in seconds.
+    /// If set, a witness evicts the stateless pods of lost nodes early, if they have this default toleration (seconds).
     pub evicts: Option<u64>,
-    /// A witness removes the pods of these machines from the endpoints, although the machines respond.
+    /// Machines at avoided providers: a witness removes their pods from the endpoints, although they respond.
     pub avoided: Vec<Ipv4Addr>,
     /// A control plane node assigns the ports of these load balancers to Services.
     pub balancers: Vec<ServiceBalancer>,
     /// A load balancer queries these control plane nodes for the assignment of ports to Services.
     pub controllers: Vec<Ipv4Addr>,
-    /// A node marks the probes for its pods, so that kube-router lets them pass.
+    /// A node marks the agents' probes to its pods, so that kube-router lets them pass.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub marks_probes: bool,
     /// A control plane node sets topology hints on EndpointSlices.

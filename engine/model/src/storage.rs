@@ -1,5 +1,5 @@
-//! Replicated storage: which release supports which Kubernetes version, at which providers volumes can stay local, and
-//! which Ceph monitor has to move.
+//! Replicated storage: which release supports which Kubernetes version, which providers can keep all replicas of a
+//! volume, and which Ceph monitor has to move.
 //!
 //! Does not know what a release consists of.
 
@@ -40,14 +40,14 @@ pub fn release(engine: StorageEngine, minor: u32) -> (&'static str, bool) {
     (release, minors.contains(&minor))
 }
 
-/// Returns the release of clusters that name none: they were created when this was the only release.
+/// Returns the release of clusters that have recorded none: they were created when Quorate supported only this one.
 #[must_use]
 pub fn first_release(engine: StorageEngine) -> &'static str {
     releases(engine)[0].1
 }
 
-/// Returns the providers at which volumes can stay local, in the manifest's order: those with workers. Ceph supports
-/// this only if it spreads replicas over providers.
+/// Returns the providers that can keep all replicas of a volume, in the manifest's order: those with workers. Ceph
+/// supports this only if it spreads replicas over providers.
 #[must_use]
 pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
     let Some(storage) = &manifest.spec.storage else {
@@ -56,25 +56,25 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
     if storage.engine == StorageEngine::RookCeph && storage.spread != Domain::Provider {
         return Vec::new();
     }
-    let mut found: Vec<LocalVolumes> = Vec::new();
+    let mut locals: Vec<LocalVolumes> = Vec::new();
     for pool in &manifest.spec.node_pools {
         if !pool.roles.contains(&Role::Worker) {
             continue;
         }
         let nodes = pool.node_range().0 as u32;
-        match found
+        match locals
             .iter_mut()
             .find(|local| local.provider == pool.provider)
         {
             Some(local) => local.replicas = local.replicas.saturating_add(nodes),
-            None => found.push(LocalVolumes {
+            None => locals.push(LocalVolumes {
                 provider: pool.provider.clone(),
                 replicas: nodes,
                 class: None,
             }),
         }
     }
-    for local in &mut found {
+    for local in &mut locals {
         local.replicas = storage.replicas.min(local.replicas.max(1));
         let provider = manifest
             .spec
@@ -83,7 +83,7 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
             .find(|it| it.name == local.provider);
         local.class = provider.and_then(|it| it.storage_class.clone());
     }
-    found
+    locals
 }
 
 /// The name of Longhorn's StorageClass for the volumes at one provider.
@@ -96,7 +96,7 @@ pub fn longhorn_class(local: &LocalVolumes) -> String {
 }
 
 /// No Ceph monitor is moved until the youngest one has reached this age. Kubernetes' scheduler chooses the new node, so
-/// this also limits the rate of attempts if it does not choose the expected one.
+/// the cooldown also limits the rate of attempts if the scheduler chooses an unexpected node.
 pub const MONITOR_COOLDOWN: Span = Span::from_secs(15 * 60);
 
 /// Returns the index of the Ceph monitor to move: the youngest one that shares its failure domain with another,
@@ -109,9 +109,9 @@ pub fn monitor_to_move<D: PartialEq>(
     free_nodes: impl IntoIterator<Item = D>,
 ) -> Option<usize> {
     let is_shared = |at: &usize| monitors[..*at].contains(&monitors[*at]);
-    let crowded = (0..monitors.len()).rfind(is_shared)?;
+    let to_move = (0..monitors.len()).rfind(is_shared)?;
     let mut free = free_nodes.into_iter();
-    free.any(|it| !monitors.contains(&it)).then_some(crowded)
+    free.any(|it| !monitors.contains(&it)).then_some(to_move)
 }
 
 #[cfg(test)]

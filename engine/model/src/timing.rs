@@ -51,21 +51,21 @@ impl EtcdTiming {
     /// The timing for a manifest's cluster.
     #[must_use]
     pub fn of(manifest: &Manifest) -> Self {
-        let unset = EtcdSettings::default();
+        let defaults = EtcdSettings::default();
         let kubernetes = manifest.spec.kubernetes.as_ref();
-        let settings = kubernetes.map_or(&unset, |kubernetes| &kubernetes.etcd);
-        let fixed = (
+        let settings = kubernetes.map_or(&defaults, |kubernetes| &kubernetes.etcd);
+        let explicit = (
             settings.heartbeat.map(|d| d.0),
             settings.election.map(|d| d.0),
         );
         let farthest = longest_round_trip(manifest, Role::ControlPlane);
         let rtt = farthest.as_ref().map_or(Span::ZERO, |far| far.rtt);
-        let (heartbeat, election) = solve(rtt, fixed);
+        let (heartbeat, election) = solve(rtt, explicit);
         Self {
             heartbeat,
             election,
             farthest,
-            is_automatic: fixed == (None, None),
+            is_automatic: explicit == (None, None),
         }
     }
 
@@ -83,21 +83,25 @@ impl EtcdTiming {
             election,
             ..
         } = self;
-        let what = format!("a heartbeat every {heartbeat} and an election timeout of {election}");
-        let far = self.farthest.as_ref().map(|far| {
-            let [a, b] = &far.between;
-            let known = if far.measured { "measured" } else { "expected" };
-            format!("{} {known} between {a} and {b}", far.rtt)
+        let values = format!("a heartbeat every {heartbeat} and an election timeout of {election}");
+        let trip = self.farthest.as_ref().map(|trip| {
+            let [a, b] = &trip.between;
+            let source = if trip.measured {
+                "measured"
+            } else {
+                "expected"
+            };
+            format!("{} {source} between {a} and {b}", trip.rtt)
         });
-        let why = match (self.is_automatic, self.is_default(), far) {
+        let why = match (self.is_automatic, self.is_default(), trip) {
             (false, _, None) => "set in the manifest".to_owned(),
-            (false, _, Some(far)) => format!("set in the manifest, with {far}"),
+            (false, _, Some(trip)) => format!("set in the manifest, with {trip}"),
             (true, true, None) => "etcd's defaults".to_owned(),
-            (true, true, Some(far)) => format!("etcd's defaults, good enough for {far}"),
-            (true, false, Some(far)) => format!("computed from {far}"),
+            (true, true, Some(trip)) => format!("etcd's defaults, good enough for {trip}"),
+            (true, false, Some(trip)) => format!("computed from {trip}"),
             (true, false, None) => unreachable!("without a round trip there is nothing to compute"),
         };
-        format!("{what}: {why}")
+        format!("{values}: {why}")
     }
 }
 
@@ -112,25 +116,25 @@ pub fn longest_round_trip(manifest: &Manifest, role: Role) -> Option<LongestRoun
             continue;
         };
         let region = pool.region.as_deref().unwrap_or(&pool.provider);
-        let here = locations
+        let entry = locations
             .entry((provider.kind, region))
             .or_insert((pool.name.as_str(), 0));
-        here.1 += pool.node_range().1;
+        entry.1 += pool.node_range().1;
     }
-    let measured = Distances::of(&spec.distances);
+    let distances = Distances::of(&spec.distances);
     let mut longest: Option<LongestRoundTrip> = None;
     for (i, (b, (b_pool, nodes))) in locations.iter().enumerate() {
         for (a, (a_pool, _)) in locations.iter().take(i + 1) {
-            let own = measured.measured(*a, *b);
-            if a == b && (own.is_none() || *nodes < 2) {
+            let user_rtt = distances.measured(*a, *b);
+            if a == b && (user_rtt.is_none() || *nodes < 2) {
                 continue;
             }
-            let rtt = own.unwrap_or_else(|| catalog::rtt(*a, *b)).rtt;
+            let rtt = user_rtt.unwrap_or_else(|| catalog::rtt(*a, *b)).rtt;
             if longest.as_ref().is_none_or(|longest| rtt > longest.rtt) {
                 longest = Some(LongestRoundTrip {
                     rtt,
                     between: [(*a_pool).to_owned(), (*b_pool).to_owned()],
-                    measured: own.is_some(),
+                    measured: user_rtt.is_some(),
                 });
             }
         }
@@ -144,25 +148,25 @@ pub fn timing_for(rtt: Span) -> (Span, Span) {
     solve(rtt, (None, None))
 }
 
-/// Computes the heartbeat interval and the election timeout, except those that are `fixed`.
-fn solve(rtt: Span, fixed: (Option<Span>, Option<Span>)) -> (Span, Span) {
-    let longest = Span(ELECTION_MAX.0 / ROUND_TRIPS_PER_ELECTION);
-    let ideal = round_up(rtt.max(HEARTBEAT)).min(longest);
+/// Computes the heartbeat interval and the election timeout, unless they are set in `explicit`.
+fn solve(rtt: Span, explicit: (Option<Span>, Option<Span>)) -> (Span, Span) {
+    let max_heartbeat = Span(ELECTION_MAX.0 / ROUND_TRIPS_PER_ELECTION);
+    let ideal = round_up(rtt.max(HEARTBEAT)).min(max_heartbeat);
     let election = |heartbeat: Span| {
         let least = heartbeat
             .times(ROUND_TRIPS_PER_ELECTION)
             .max(round_up(rtt.times(ROUND_TRIPS_PER_ELECTION)));
         least.max(ELECTION).min(ELECTION_MAX)
     };
-    match fixed {
+    match explicit {
         (Some(heartbeat), Some(election)) => (heartbeat, election),
         (Some(heartbeat), None) => (heartbeat, election(heartbeat)),
         // The best heartbeat is a tenth of the election timeout; etcd accepts up to a fifth.
         (None, Some(election)) => {
             let tenth = whole_ms(Span(election.0 / ROUND_TRIPS_PER_ELECTION));
             let fifth = whole_ms(Span(election.0 / HEARTBEATS_PER_ELECTION));
-            let enough = tenth.times(2) >= rtt;
-            let limit = if enough { tenth } else { fifth };
+            let tenth_suffices = tenth.times(2) >= rtt;
+            let limit = if tenth_suffices { tenth } else { fifth };
             (ideal.min(limit).max(Span::from_ms(1)), election)
         }
         (None, None) => (ideal, election(ideal)),

@@ -1,6 +1,6 @@
 //! Resolves a manifest to the desired nodes, with their locations and mesh addresses.
 //!
-//! This is a pure function of the manifest and [`TopologyInputs`], which are all that it knows about existing machines.
+//! Resolution is a pure function of the manifest and [`TopologyInputs`], which describe the existing machines.
 
 mod addresses;
 mod nodes;
@@ -99,7 +99,7 @@ pub struct Topology {
 pub struct TopologyInputs {
     /// Existing machines, which keep their numbers.
     pub existing: BTreeSet<ResourceId>,
-    /// The existing machines that are gone or have failed permanently. A pool with too many removes them first.
+    /// The existing machines that are gone or have failed permanently. A pool above its size removes these first.
     pub gone: BTreeSet<ResourceId>,
     /// Machines that must be replaced. Their numbers are not reused.
     pub retired: BTreeSet<ResourceId>,

@@ -35,14 +35,14 @@ impl ClusterSide {
     }
 }
 
-/// The new cluster's share of new connections, with its version. Of two values, the greater one is
-/// newer, and a load balancer keeps it regardless of the order in which they arrive.
+/// The new cluster's share of new connections, with its version (`epoch`, `step`). A load balancer keeps the greater of
+/// two values, which is the newer one, regardless of the order in which they arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct TrafficShare {
     /// Identifies the command that set the share. A later command has a greater epoch.
     pub epoch: u64,
-    /// Counts the changes of that command. If it is above 0, the new cluster is in service: even at
-    /// 0%, it gets the connections of a listener that has no healthy backend in the old cluster.
+    /// Counts that command's changes of the share. Above 0, the new cluster is in service: even at 0%, it gets the
+    /// connections of a listener that has no healthy backend in the old cluster.
     pub step: u32,
     /// The share, from 0 to 100.
     pub percent: u8,

@@ -70,8 +70,8 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    pub(crate) fn ready(all: &[Self]) -> Option<&Self> {
-        all.iter().find(|it| it.r#type == "Ready")
+    pub(crate) fn ready(conditions: &[Self]) -> Option<&Self> {
+        conditions.iter().find(|it| it.r#type == "Ready")
     }
 
     pub(crate) fn is_true(&self) -> bool {
@@ -107,7 +107,7 @@ struct StoredComponent {
     arguments: Option<StoredArguments>,
 }
 
-/// A list since v1beta4, and a map in earlier versions.
+/// kubeadm's `extraArgs`: a list since v1beta4, and a map in earlier versions.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum StoredArguments {
@@ -189,7 +189,7 @@ pub(crate) async fn config_map(
             let why = format!("cannot read the ConfigMap {name}: {why}");
             node.fail(ErrorClass::Retryable, why)
         }
-        known => Ok(known.found()),
+        lookup => Ok(lookup.found()),
     }
 }
 
@@ -239,16 +239,16 @@ pub(crate) async fn is_ready_within(node: &mut NodeSession<'_>, seconds: u64) ->
     Ok(true)
 }
 
-/// Waits until the local API server is ready. `when` is appended to the error message.
+/// Waits until the local API server is ready. `suffix` is appended to the error message.
 pub(crate) async fn await_response(
     node: &mut NodeSession<'_>,
     seconds: u64,
-    when: &str,
+    suffix: &str,
 ) -> NodeResult {
     if is_ready_within(node, seconds).await? {
         return Ok(());
     }
-    let why = format!("the API server on this machine does not respond{when}");
+    let why = format!("the API server on this machine does not respond{suffix}");
     node.fail(ErrorClass::Retryable, why)
 }
 
@@ -301,7 +301,7 @@ pub(crate) async fn stored_config(node: &mut NodeSession<'_>) -> NodeResult<Stor
     await_stored_config(node, ApiRoute::Local, 0).await
 }
 
-/// Changes the kubeconfig in `cluster-info`, with which nodes start a join.
+/// Changes the kubeconfig in `cluster-info`, which nodes read first when they join.
 pub(crate) async fn change_cluster_info(
     node: &mut NodeSession<'_>,
     change: impl Fn(Kubeconfig) -> Kubeconfig,

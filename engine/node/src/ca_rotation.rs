@@ -20,13 +20,13 @@ const CA_NAMES: [&str; 3] = ["ca", "etcd/ca", "front-proxy-ca"];
 
 /// Replaces a directory through a rename, so that it never contains only some of its files.
 fn write_dir(node: &mut NodeSession<'_>, dir: &str, files: &CaFiles<'_>) {
-    let part = format!("{dir}.part");
-    node.change(FileChange::Remove(part.clone()));
+    let staging = format!("{dir}.part");
+    node.change(FileChange::Remove(staging.clone()));
     for (name, text) in files {
-        node.write(&format!("{part}/{name}"), *text);
+        node.write(&format!("{staging}/{name}"), *text);
     }
     node.change(FileChange::Remove(dir.to_owned()));
-    node.change(FileChange::Move(part, dir.to_owned()));
+    node.change(FileChange::Move(staging, dir.to_owned()));
 }
 
 /// Stores the CAs of an earlier cluster, which the next `kubeadm init` on this machine uses.
@@ -50,23 +50,23 @@ pub async fn generate_cas(mut node: NodeSession<'_>) -> NodeResult<Finished> {
     let certificate = format!("{NEXT}/ca.crt");
     node.read_texts(vec![certificate.clone()]).await?;
     if node.files().text(&certificate).is_none() {
-        let part = format!("{NEXT}.part");
-        node.change(FileChange::Remove(part.clone()));
+        let staging = format!("{NEXT}.part");
+        node.change(FileChange::Remove(staging.clone()));
         let values = kubeadm::current_values(&mut node).await?;
-        let config = node.config().with_certificates_in(&part).phase(&values);
+        let config = node.config().with_certificates_in(&staging).phase(&values);
         for name in ["ca", "etcd-ca", "front-proxy-ca"] {
             let make = kubeadm::running_command(&node, KubeadmCommand::MakeCertificate(name))?;
             make.with_config(config.clone()).run(&mut node).await?;
         }
         node.remove(STAGE);
         node.change(FileChange::Remove(NEXT.to_owned()));
-        node.change(FileChange::Move(part, NEXT.to_owned()));
+        node.change(FileChange::Move(staging, NEXT.to_owned()));
     }
     node.finish(()).await
 }
 
 /// Takes one of the steps after generation: trust the new CAs too, use them, or stop trusting the old ones. A worker
-/// gets only the Kubernetes CA certificate and, in the `Use` step, a new client certificate for its `kubelet`.
+/// gets only the Kubernetes CA certificate and, in the `Use` step, a new client certificate, `kubelet_cert`.
 ///
 /// # Errors
 /// kubeadm has failed, or a pod or the kubelet does not come back.
@@ -74,11 +74,11 @@ pub async fn rotate_cas(
     mut node: NodeSession<'_>,
     step: CaRotationStep,
     new: &CaFiles<'_>,
-    kubelet: Option<IssuedCertificate>,
+    kubelet_cert: Option<IssuedCertificate>,
 ) -> NodeResult<Finished> {
     node.start("replace the certificate authorities", LockMode::Exclusive)
         .await?;
-    let result = take_step(&mut node, step, new, kubelet).await;
+    let result = take_step(&mut node, step, new, kubelet_cert).await;
     proxy::finish(node, result).await
 }
 
@@ -86,15 +86,15 @@ async fn take_step(
     node: &mut NodeSession<'_>,
     step: CaRotationStep,
     new: &CaFiles<'_>,
-    mut kubelet: Option<IssuedCertificate>,
+    mut kubelet_cert: Option<IssuedCertificate>,
 ) -> NodeResult {
-    let reached = match step {
+    let next_stage = match step {
         CaRotationStep::Trust => Some("trusted"),
         CaRotationStep::Use => Some("used"),
         CaRotationStep::Forget => None,
         CaRotationStep::Make => unreachable!("another procedure makes them"),
     };
-    if !store_next(node, new).await? || Some(node.files().trimmed_text(STAGE)) == reached {
+    if !store_next(node, new).await? || Some(node.files().trimmed_text(STAGE)) == next_stage {
         return Ok(());
     }
     let is_control_plane = node.has_pod(Component::ApiServer);
@@ -106,14 +106,14 @@ async fn take_step(
     write_cas(node, step, new);
     certificates::trust_in_kubeconfigs(node).await?;
     if is_control_plane {
-        kubelet = update_control_plane(node, step).await?;
+        kubelet_cert = update_control_plane(node, step).await?;
     }
     if step == CaRotationStep::Use {
-        let Some(kubelet) = kubelet else {
+        let Some(kubelet_cert) = kubelet_cert else {
             let why = "there is no new certificate for the kubelet";
             return node.fail(ErrorClass::Retryable, why);
         };
-        store_kubelet_certificate(node, &kubelet);
+        store_kubelet_certificate(node, &kubelet_cert);
     }
     // Any controller manager may sign the next serving certificate, so all of them must use the new CA by then.
     let renews_at = if is_control_plane {
@@ -128,8 +128,8 @@ async fn take_step(
         let why = "the kubelet does not reach the API servers with its new certificates";
         return node.fail(ErrorClass::Retryable, why);
     }
-    if let Some(reached) = reached {
-        node.write(STAGE, format!("{reached}\n"));
+    if let Some(next_stage) = next_stage {
+        node.write(STAGE, format!("{next_stage}\n"));
         return Ok(());
     }
     if is_control_plane {
@@ -157,27 +157,27 @@ async fn store_next(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult
     paths.extend(CA_NAMES.map(|name| format!("{}/{name}.crt", paths::PKI)));
     node.read_texts(paths).await?;
     let files = node.files();
-    let desired = pem::certificates(file(new, "ca.crt").unwrap_or_default());
+    let desired = pem::certificates(content_of(new, "ca.crt").unwrap_or_default());
     let is_replacing = files.exists(NEXT) || files.exists(STAGE);
     if !is_replacing && pem::certificates(files.trimmed_text(paths::CA)) == desired {
         return Ok(false);
     }
     let stored = files.text(&format!("{NEXT}/ca.crt")).map(pem::certificates);
-    let is_other = stored.as_ref().is_some_and(|it| *it != desired);
+    let differs = stored.as_ref().is_some_and(|it| *it != desired);
     let is_complete = new
         .iter()
         .all(|(name, _)| files.text(&format!("{NEXT}/{name}")).is_some());
-    if is_other || !files.exists(STAGE) {
+    if differs || !files.exists(STAGE) {
         node.write(STAGE, "known\n");
     }
     // The node that generated the CAs may have the only copy, which must never be missing, even briefly.
-    if is_other || !is_complete {
+    if differs || !is_complete {
         write_dir(node, NEXT, new);
     }
     Ok(true)
 }
 
-fn file<'a>(files: &CaFiles<'a>, name: &str) -> Option<&'a str> {
+fn content_of<'a>(files: &CaFiles<'a>, name: &str) -> Option<&'a str> {
     files.iter().find(|it| it.0 == name).map(|it| it.1)
 }
 
@@ -206,18 +206,18 @@ fn write_signer(node: &mut NodeSession<'_>) {
 /// Writes the CA files for a step. The signing CA comes first in each file, because kubeadm uses the first one.
 fn write_cas(node: &mut NodeSession<'_>, step: CaRotationStep, new: &CaFiles<'_>) {
     for name in CA_NAMES {
-        let Some(certificate) = file(new, &format!("{name}.crt")) else {
+        let Some(certificate) = content_of(new, &format!("{name}.crt")) else {
             continue;
         };
         let path = format!("{}/{name}.crt", paths::PKI);
         let old = pem::certificates(node.files().trimmed_text(&path));
-        let new_one = pem::certificates(certificate);
+        let added = pem::certificates(certificate);
         let trusted = match step {
-            CaRotationStep::Make | CaRotationStep::Trust => [old, new_one].concat(),
-            CaRotationStep::Use => [new_one, old].concat(),
-            CaRotationStep::Forget => new_one,
+            CaRotationStep::Make | CaRotationStep::Trust => [old, added].concat(),
+            CaRotationStep::Use => [added, old].concat(),
+            CaRotationStep::Forget => added,
         };
-        let key = file(new, &format!("{name}.key")).filter(|_| step != CaRotationStep::Trust);
+        let key = content_of(new, &format!("{name}.key")).filter(|_| step != CaRotationStep::Trust);
         if let Some(key) = key {
             node.write(&format!("{}/{name}.key", paths::PKI), key);
         }

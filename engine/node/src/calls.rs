@@ -57,13 +57,13 @@ pub fn handle_call<'a>(
     manifest: &'a Manifest,
     call: &'a Call,
 ) -> Pending<'a, Reply> {
-    let work = NodeCall {
+    let handler = NodeCall {
         cluster,
         manifest,
         call,
         machine: call.target.machine(),
     };
-    Box::pin(async move { work.handle().await })
+    Box::pin(async move { handler.handle().await })
 }
 
 /// A call that is being handled.
@@ -165,7 +165,7 @@ impl<'a> NodeCall<'a> {
         files.extend(self.missing_keys(&config).await?);
         let node = self.node(CHANGE_TIMEOUT)?;
         control_plane::update_control_plane(node, &registration, &files).await?;
-        // A new control plane node has already received the others' keys during its join.
+        // A new control plane node has already received the encryption keys during its join.
         if self.call.verb == Verb::Update {
             self.offer_serving_certificate(address).await;
             self.settle_keys(&config).await?;
@@ -244,8 +244,8 @@ impl<'a> NodeCall<'a> {
         pool.is_some_and(|pool| pool.roles.contains(&Role::ControlPlane))
     }
 
-    /// Returns the labels and taints with which a new control plane node registers. The init or join call has only the
-    /// etcd member's spec, so they come from the pool. The rest is set later, from the control plane's spec.
+    /// Returns the labels and taints with which a new control plane node registers. They come from the pool, as an init
+    /// or join call has only the etcd member's spec. The rest is set later, from the control plane's spec.
     fn initial_metadata(&self) -> NodeMetadata {
         match self.pool() {
             Some(pool) => pool_node_metadata(pool, []),

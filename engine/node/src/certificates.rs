@@ -16,7 +16,7 @@ pub(crate) const READERS: [&[Component]; 2] = [
 
 /// Renews a control plane node's certificates and restarts its static pods, except etcd, which rereads the files for
 /// each connection. So no quorum is needed, and members with expired certificates reconnect. Works without the API,
-/// which is unusable after they have expired. A retry with the same idempotency key does nothing.
+/// which expired certificates make unusable. A retry with the same idempotency key does nothing.
 ///
 /// # Errors
 /// kubeadm fails, or a pod does not become ready.
@@ -58,8 +58,8 @@ pub(crate) async fn renew(node: &mut NodeSession<'_>) -> NodeResult {
     trust_in_kubeconfigs(node).await
 }
 
-/// Makes the kubeconfigs trust the same CAs as the rest of the node, because kubeadm puts only the first CA into those
-/// that it renews.
+/// Makes the kubeconfigs trust the same CAs as the rest of the node, because kubeadm puts only the first CA into the
+/// kubeconfigs that it renews.
 pub(crate) async fn trust_in_kubeconfigs(node: &mut NodeSession<'_>) -> NodeResult {
     let names = [
         "admin",
@@ -68,10 +68,10 @@ pub(crate) async fn trust_in_kubeconfigs(node: &mut NodeSession<'_>) -> NodeResu
         "scheduler",
         "kubelet",
     ];
-    let all = names.map(|name| format!("{}/{name}.conf", paths::KUBERNETES));
-    node.read_texts(all.to_vec()).await?;
+    let kubeconfigs = names.map(|name| format!("{}/{name}.conf", paths::KUBERNETES));
+    node.read_texts(kubeconfigs.to_vec()).await?;
     let trusted = node.files().text(paths::CA).unwrap_or_default().to_owned();
-    for path in all {
+    for path in kubeconfigs {
         if node.files().text(&path).is_some() {
             let old = api::kubeconfig(node, &path)?;
             let new = old.clone().with_cas(&trusted);
@@ -92,9 +92,9 @@ pub(crate) async fn restart_pods(
 ) -> NodeResult {
     let patterns = ["*.crt", "etcd/*.crt"].map(|it| format!("{}/{it}", paths::PKI));
     node.read_texts(patterns.into()).await?;
-    let all = node.files().texts_in(paths::PKI);
-    let all = all.filter(|(name, _)| name.ends_with(".crt") && !name.starts_with("next"));
-    let marker = pods::marker_for(&all.map(|(_, text)| text).collect::<String>());
+    let certs = node.files().texts_in(paths::PKI);
+    let certs = certs.filter(|(name, _)| name.ends_with(".crt") && !name.starts_with("next"));
+    let marker = pods::marker_for(&certs.map(|(_, text)| text).collect::<String>());
     proxy::disable_own_server(node).await?;
     let deadline = node.deadline(220);
     for batch in batches {
@@ -118,7 +118,7 @@ pub(crate) async fn restart_pods(
         );
         return Ok(());
     }
-    // This may be the last response of an old API server. The next control plane node must not restart with it.
+    // The old API server may have sent that response. Wait for the new pods before the next node restarts its own.
     let deadline = node.deadline(60);
     for component in batches.concat() {
         pods::is_ready_before(node, component, &marker, deadline).await?;

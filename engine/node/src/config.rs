@@ -24,11 +24,11 @@ use std::fmt;
 const API_PORT: u16 = 6443;
 
 /// How long an API server continues to serve after SIGTERM. Load balancers check twice a second, and act on the second
-/// consecutive equal result (`quorate-hosts`).
+/// consecutive equal result (see the crate `quorate-hosts`).
 const SHUTDOWN_DELAY: &str = "5s";
 
-/// The maximum time that the API server then takes to close its watches. Without this argument, they keep the server
-/// alive until the kubelet kills it, 30 s after SIGTERM.
+/// The maximum time that the API server takes to close its watches after that delay. Without this argument, watches
+/// keep the server alive until the kubelet kills it, 30 s after SIGTERM.
 const WATCH_GRACE_PERIOD: &str = "15s";
 
 /// Values that may differ from the manifest, or that only the node knows.
@@ -51,7 +51,7 @@ pub struct LocalValues {
 pub struct NodeRegistration<'a> {
     /// Its name.
     pub name: String,
-    /// Its `providerID`. A new Node is not ready, so a cloud controller manager would delete it without one.
+    /// Its `providerID`. A new Node is not ready, so a cloud controller manager would delete it if it had no such ID.
     pub provider_id: String,
     /// Its mesh address.
     pub address: String,
@@ -167,7 +167,7 @@ impl<'a> KubeadmConfig<'a> {
 
     /// Returns the configuration for `kubeadm init` on the first control plane node.
     pub fn init(&self, node: &NodeRegistration<'_>, values: &LocalValues) -> String {
-        let mut init = self.kubeadm("InitConfiguration");
+        let mut init = self.document("InitConfiguration");
         // kubeadm requires a token. No node uses it, because every join gets its own.
         init.insert("bootstrapTokens".into(), json!([{"ttl": "5m0s"}]));
         init.insert("localAPIEndpoint".into(), endpoint(&values.address));
@@ -182,32 +182,32 @@ impl<'a> KubeadmConfig<'a> {
 
     /// Returns the configuration for single phases of `kubeadm init` on a control plane node.
     pub fn phase(&self, values: &LocalValues) -> String {
-        let mut init = self.kubeadm("InitConfiguration");
+        let mut init = self.document("InitConfiguration");
         init.insert("localAPIEndpoint".into(), endpoint(&values.address));
         to_text([init, self.cluster(values)])
     }
 
     /// Returns the configuration for uploading the certificates that control plane nodes share.
     pub(crate) fn upload(&self, values: &LocalValues, key: &str) -> String {
-        let mut init = self.kubeadm("InitConfiguration");
+        let mut init = self.document("InitConfiguration");
         init.insert("certificateKey".into(), json!(key));
         init.insert("localAPIEndpoint".into(), endpoint(&values.address));
         to_text([init, self.cluster(values)])
     }
 
-    /// Returns the configuration for a join through the API server at `endpoint_`. The node joins as a control plane
-    /// node if `credentials` has a certificate key.
+    /// Returns the configuration for a join through the API server at `server`. The node joins as a control plane node
+    /// if `credentials` has a certificate key.
     pub fn join(
         &self,
         node: &NodeRegistration<'_>,
         credentials: &JoinCredentials,
-        endpoint_: &str,
+        server: &str,
     ) -> String {
-        let mut join = self.kubeadm("JoinConfiguration");
+        let mut join = self.document("JoinConfiguration");
         let mut discovery = Map::new();
         let token = json!({
             "token": credentials.token,
-            "apiServerEndpoint": endpoint_,
+            "apiServerEndpoint": server,
             "caCertHashes": [credentials.ca_cert_hash],
         });
         discovery.insert("bootstrapToken".into(), token);
@@ -235,7 +235,7 @@ impl<'a> KubeadmConfig<'a> {
 
     fn cluster(&self, values: &LocalValues) -> Map<String, Value> {
         let (settings, release) = (self.settings, &self.release);
-        let mut cluster = self.kubeadm("ClusterConfiguration");
+        let mut cluster = self.document("ClusterConfiguration");
         let mut put = |name: &str, value: Value| {
             cluster.insert(name.to_owned(), value);
         };
@@ -288,18 +288,18 @@ impl<'a> KubeadmConfig<'a> {
     }
 
     fn kubelet(&self) -> Map<String, Value> {
-        let ours = json!({"cgroupDriver": "systemd"});
+        let defaults = json!({"cgroupDriver": "systemd"});
         let kind = ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration");
-        merged(kind, ours, &kubelet_settings(self.settings))
+        merged(kind, defaults, &kubelet_settings(self.settings))
     }
 
     fn kube_proxy(&self) -> Option<Map<String, Value>> {
-        let theirs = &self.settings.kube_proxy;
+        let overrides = &self.settings.kube_proxy;
         let kind = ("kubeproxy.config.k8s.io/v1alpha1", "KubeProxyConfiguration");
-        (!theirs.is_empty()).then(|| merged(kind, json!({}), theirs))
+        (!overrides.is_empty()).then(|| merged(kind, json!({}), overrides))
     }
 
-    fn kubeadm(&self, kind: &str) -> Map<String, Value> {
+    fn document(&self, kind: &str) -> Map<String, Value> {
         new_document(self.release.api_version(), kind)
     }
 }

@@ -33,7 +33,7 @@ async fn update(
 ) -> NodeResult {
     kubeadm::check_programs(node).await?;
     certificates::install_new_certificate(node);
-    // First, because the kubelet runs the pods.
+    // Revert the kubelet first, because it runs the pods.
     kubelet::revert(node).await?;
     pods::revert_interrupted(node).await?;
     api::await_response_under_guard(node, 120).await?;
@@ -117,8 +117,8 @@ pub async fn change_etcd_timing(
     proxy::finish(node, result).await
 }
 
-/// Returns the marker of etcd's static pod with this timing. Machines store it, and a later release uses it to resume
-/// an interrupted change, so the hashed text must not change.
+/// Returns the restart marker, a hash that marks the etcd static pod with this timing. Machines store it, and a later
+/// release uses it to resume an interrupted change, so the hashed text must not change.
 fn timing_marker((heartbeat_ms, election_ms): (u32, u32)) -> String {
     pods::marker_for(&format!("({heartbeat_ms}, {election_ms})"))
 }
@@ -178,7 +178,7 @@ pub async fn stop_api_server(mut node: NodeSession<'_>) -> NodeResult<Finished> 
     if node.has_pod(Component::ApiServer) {
         let pod = node.pod(Component::ApiServer)?;
         node.remove(&Component::ApiServer.path());
-        // Kill it, because the kubelet would let it wait for those hanging requests.
+        // Kill the API server, because the kubelet would let it wait for its hanging requests.
         if let Some(address) = pod.flag("advertise-address") {
             node.step(NodeStep::KillApiServer(address.to_owned()))
                 .await?;

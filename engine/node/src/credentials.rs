@@ -30,7 +30,7 @@ pub struct IssuedCertificate {
 /// The API server here is not ready, or kubeadm has failed.
 pub async fn create_join_credentials(
     mut node: NodeSession<'_>,
-    joining: &str,
+    new_node: &str,
     role: NodeRole,
     ca_cert_hash: String,
 ) -> NodeResult<Finished<JoinCredentials>> {
@@ -61,7 +61,7 @@ pub async fn create_join_credentials(
             files.push(ServerFile::new(join::SIGNER_FILE, signer));
         }
     }
-    let token = create_token(&mut node, joining).await?;
+    let token = create_token(&mut node, new_node).await?;
     node.finish(JoinCredentials {
         token,
         ca_cert_hash,
@@ -80,8 +80,8 @@ async fn server_files(node: &mut NodeSession<'_>) -> NodeResult<Vec<ServerFile>>
     Ok(files.take(MAX_FILES).collect())
 }
 
-async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<String> {
-    let create = kubeadm::command(node, KubeadmCommand::CreateToken(joining.to_owned()));
+async fn create_token(node: &mut NodeSession<'_>, new_node: &str) -> NodeResult<String> {
+    let create = kubeadm::command(node, KubeadmCommand::CreateToken(new_node.to_owned()));
     let line = create.at(node, api::LOCAL_URL)?.run(node).await?;
     let token = line
         .split_whitespace()
@@ -103,7 +103,7 @@ async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<S
         }
         if !node.try_pause(deadline).await? {
             node.note(format!(
-                "the cluster has not signed cluster-info for the token of {joining} yet"
+                "the cluster has not signed cluster-info for the token of {new_node} yet"
             ));
             break;
         }

@@ -35,7 +35,7 @@ pub struct NodeKeys {
     pub source: KeySource,
     /// The content of the file that Quorate writes. The file remains after encryption is turned off.
     pub file: Option<String>,
-    /// The SHA-256 of the file that the API server last loaded, if it was queried. It checks the file once a minute.
+    /// The SHA-256 of the file that the API server last loaded, if queried. The server checks the file once a minute.
     pub in_use: Option<String>,
     /// The name of the key with which all Secrets were written, or `identity`, as far as this machine knows.
     pub encrypted_with: Option<String>,
@@ -126,29 +126,29 @@ pub async fn write_keys(mut node: NodeSession<'_>, file: &str) -> NodeResult<Fin
     node.finish(()).await
 }
 
-/// Rewrites all Secrets, which the API server encrypts with the key named `first`.
+/// Rewrites all Secrets, which the API server encrypts with the key named `key_name`.
 ///
 /// # Errors
 /// A Secret cannot be written.
-pub async fn rewrite_secrets(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
+pub async fn rewrite_secrets(mut node: NodeSession<'_>, key_name: &str) -> NodeResult<Finished> {
     node.start_without_facts(TITLE);
     let rewrite = NodeStep::Api(ApiRoute::Local, ClusterRequest::RewriteSecrets);
     node.require(rewrite, "rewrite all Secrets").await?;
-    mark_keys(node, first).await
+    mark_keys(node, key_name).await
 }
 
-/// Records that all Secrets are written with the key named `first`.
+/// Records that all Secrets are written with the key named `key_name`.
 ///
 /// # Errors
 /// Any error of the driver.
-pub async fn mark_keys(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
+pub async fn mark_keys(mut node: NodeSession<'_>, key_name: &str) -> NodeResult<Finished> {
     node.start_without_facts(TITLE);
-    node.write(paths::ENCRYPTED, format!("{first}\n"));
+    node.write(paths::ENCRYPTED, format!("{key_name}\n"));
     node.finish(()).await
 }
 
 /// Writes the keys for a snapshot that will be restored, whose Secrets may use other keys than the current ones.
-/// Without the marker of the key in use, every key is kept until all Secrets have been rewritten.
+/// Removes the record of the key in use, so that every key is kept until all Secrets have been rewritten.
 ///
 /// # Errors
 /// Any error of the driver.

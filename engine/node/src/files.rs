@@ -52,22 +52,22 @@ pub struct NodeFiles {
     pub names: BTreeMap<String, Option<String>>,
 }
 
-/// If `path` is `top` or lies below it, returns the remainder, which is empty or starts with a slash.
-fn below<'a>(path: &'a str, top: &str) -> Option<&'a str> {
-    let rest = path.strip_prefix(top);
+/// If `path` is `root` or lies below it, returns the remainder, which is empty or starts with a slash.
+fn below<'a>(path: &'a str, root: &str) -> Option<&'a str> {
+    let rest = path.strip_prefix(root);
     rest.filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 fn with_prefix<'a, T>(
-    all: &'a BTreeMap<String, T>,
+    entries: &'a BTreeMap<String, T>,
     prefix: &'a str,
 ) -> impl Iterator<Item = (&'a String, &'a T)> {
-    let from = all.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+    let from = entries.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
     from.take_while(move |(path, _)| path.starts_with(prefix))
 }
 
-fn has_below<T>(all: &BTreeMap<String, T>, top: &str) -> bool {
-    with_prefix(all, top).any(|(path, _)| below(path, top).is_some())
+fn has_below<T>(entries: &BTreeMap<String, T>, root: &str) -> bool {
+    with_prefix(entries, root).any(|(path, _)| below(path, root).is_some())
 }
 
 /// The part of a pattern before its first `*`.
@@ -75,27 +75,29 @@ fn fixed_part(pattern: &str) -> &str {
     pattern.split('*').next().unwrap_or_default()
 }
 
-fn remove_matching<T>(all: &mut BTreeMap<String, T>, pattern: &str) {
+fn remove_matching<T>(entries: &mut BTreeMap<String, T>, pattern: &str) {
     if pattern.contains('*') {
         let prefix = fixed_part(pattern);
-        all.retain(|path, _| !(path.starts_with(prefix) && NodeFiles::matches_glob(pattern, path)));
+        entries.retain(|path, _| {
+            !(path.starts_with(prefix) && NodeFiles::matches_glob(pattern, path))
+        });
     } else {
-        all.remove(pattern);
+        entries.remove(pattern);
     }
 }
 
 impl NodeFiles {
     /// Whether a path matches a shell glob pattern that has at most one `*` in each segment.
     fn matches_glob(pattern: &str, path: &str) -> bool {
-        let fits = |(pattern, name): (&str, &str)| match pattern.split_once('*') {
-            Some((prefix, end)) => {
+        let is_match = |(pattern, name): (&str, &str)| match pattern.split_once('*') {
+            Some((prefix, suffix)) => {
                 let rest = name.strip_prefix(prefix);
-                rest.is_some_and(|rest| rest.ends_with(end)) && !name.starts_with('.')
+                rest.is_some_and(|rest| rest.ends_with(suffix)) && !name.starts_with('.')
             }
             None => pattern == name,
         };
         let (patterns, names) = (pattern.split('/'), path.split('/'));
-        patterns.clone().count() == names.clone().count() && patterns.zip(names).all(fits)
+        patterns.clone().count() == names.clone().count() && patterns.zip(names).all(is_match)
     }
 
     /// The content of a file; none if it is missing or empty.
@@ -144,7 +146,7 @@ impl NodeFiles {
         self.names.extend(read.names);
     }
 
-    /// Returns what [`crate::NodeStep::Read`] would find among these files.
+    /// Returns what [`crate::NodeStep::Read`] would find among these files, given its two lists of glob patterns.
     #[must_use]
     pub fn select(&self, texts: &[String], names: &[String]) -> Self {
         let mut found = Self::default();
@@ -161,10 +163,10 @@ impl NodeFiles {
             for path in files.chain(with_prefix(&self.names, prefix).map(|it| it.0)) {
                 // A directory exists if it contains files.
                 let end = path.match_indices('/').nth(pattern.matches('/').count());
-                let top = end.map_or(&path[..], |(at, _)| &path[..at]);
-                if top == pattern || Self::matches_glob(pattern, top) {
-                    let target = self.names.get(top).cloned().flatten();
-                    found.names.insert(top.to_owned(), target);
+                let ancestor = end.map_or(&path[..], |(at, _)| &path[..at]);
+                if ancestor == pattern || Self::matches_glob(pattern, ancestor) {
+                    let target = self.names.get(ancestor).cloned().flatten();
+                    found.names.insert(ancestor.to_owned(), target);
                 }
             }
         }
@@ -206,8 +208,8 @@ impl NodeFiles {
     }
 
     /// Removes a file or directory, and returns the removed entries.
-    fn take(&mut self, top: &str) -> Self {
-        let is_taken = |path: &String| below(path, top).is_some();
+    fn take(&mut self, root: &str) -> Self {
+        let is_taken = |path: &String| below(path, root).is_some();
         Self {
             texts: self.texts.extract_if(.., |it, _| is_taken(it)).collect(),
             names: self.names.extract_if(.., |it, _| is_taken(it)).collect(),

@@ -89,12 +89,12 @@ pub(crate) async fn run_kubeadm(
         skipped.push("addon/coredns");
     }
     use_old_cas(node).await?;
-    let names = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
+    let write_names = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
     let init = kubeadm::command(node, KubeadmCommand::Init(skipped)).with_config(config);
-    let init = init.then(Some(names).filter(|_| !node.files().exists(paths::NAMES)));
-    let done = FileChange::write(paths::PROGRESS_MARKER, format!("{STARTED} done\n"));
-    let used = FileChange::Remove(paths::OLD_CAS.to_owned());
-    init.then([done, used]).run(node).await.map(drop)
+    let init = init.then(Some(write_names).filter(|_| !node.files().exists(paths::NAMES)));
+    let mark_done = FileChange::write(paths::PROGRESS_MARKER, format!("{STARTED} done\n"));
+    let remove_cas = FileChange::Remove(paths::OLD_CAS.to_owned());
+    init.then([mark_done, remove_cas]).run(node).await.map(drop)
 }
 
 /// Whether the machine has no image of CoreDNS. Other missing images are an error.
@@ -102,8 +102,8 @@ async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<b
     let list = kubeadm::command(node, KubeadmCommand::ListImages).with_config(config.to_owned());
     let required = list.attempt(node).await?;
     if required.has_failed {
-        let words = first_lines(required.errors.lines(), 3);
-        let why = format!("kubeadm rejects the settings in spec.kubernetes: {words}");
+        let detail = first_lines(required.errors.lines(), 3);
+        let why = format!("kubeadm rejects the settings in spec.kubernetes: {detail}");
         return node.fail(ErrorClass::Invalid, why);
     }
     let present = node
@@ -113,14 +113,14 @@ async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<b
         .output
         .lines()
         .filter(|it| !present.lines().any(|other| other == *it));
-    let is = |image: &str, name: &str| {
+    let is_image = |image: &str, name: &str| {
         [":", "@"]
             .iter()
             .any(|it| image.contains(&format!("{name}{it}")))
     };
     // The pause image belongs to the container runtime.
-    let missing = missing.filter(|image| !is(image, "pause"));
-    let (dns, others): (Vec<_>, Vec<_>) = missing.partition(|image| is(image, "coredns"));
+    let missing = missing.filter(|image| !is_image(image, "pause"));
+    let (dns, others): (Vec<_>, Vec<_>) = missing.partition(|image| is_image(image, "coredns"));
     if !others.is_empty() {
         let others = others.join(" ");
         let why = format!(
@@ -132,7 +132,7 @@ async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<b
     Ok(!dns.is_empty())
 }
 
-/// Installs an earlier cluster's CAs, if this one is recovered from its snapshot. kubeadm adds only missing ones.
+/// Installs an earlier cluster's CAs, if this cluster is recovered from its snapshot. kubeadm adds only missing CAs.
 async fn use_old_cas(node: &mut NodeSession<'_>) -> NodeResult {
     let dir = paths::OLD_CAS;
     if !node.files().exists(dir) {

@@ -91,7 +91,7 @@ async fn is_working(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bo
 }
 
 /// Joins a machine, continuing from the state that [`join_state`] found. With credentials, it resets an interrupted
-/// join and runs kubeadm. `member` is the fingerprint of the etcd member's spec; a worker has none.
+/// join and runs kubeadm. `etcd_hash` is the fingerprint of the etcd member's spec; a worker has none.
 ///
 /// # Errors
 /// As [`join_state`]. `Invalid`: kubeadm refuses the machine or the settings.
@@ -99,9 +99,9 @@ pub async fn join(
     mut node: NodeSession<'_>,
     registration: &NodeRegistration<'_>,
     credentials: Option<&JoinCredentials>,
-    member: Option<u64>,
+    etcd_hash: Option<u64>,
 ) -> NodeResult<Finished> {
-    let role = member.map_or(NodeRole::Worker, |_| NodeRole::ControlPlane);
+    let role = etcd_hash.map_or(NodeRole::Worker, |_| NodeRole::ControlPlane);
     node.start("join the cluster", LockMode::Exclusive).await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
@@ -133,7 +133,7 @@ pub async fn join(
     {
         settings::store(&mut node, role);
     }
-    if let Some((stored, fingerprint)) = stored.zip(member) {
+    if let Some((stored, fingerprint)) = stored.zip(etcd_hash) {
         kubeadm::store_names(&mut node, &stored);
         // Written last, because it records that all of the above is done.
         node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
@@ -158,8 +158,8 @@ async fn run_kubeadm(
     node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
     if role == NodeRole::ControlPlane {
         // The files from the node that issued the credentials match kubeadm's configuration in the cluster.
-        let theirs = credentials.files.iter().cloned();
-        let (signer, mut files): (Vec<_>, Vec<_>) = theirs.partition(|it| it.name == SIGNER_FILE);
+        let received = credentials.files.iter().cloned();
+        let (signer, mut files): (Vec<_>, Vec<_>) = received.partition(|it| it.name == SIGNER_FILE);
         files.extend(
             node.config()
                 .with_defaults_of(Some(&ServerFile::defaults().text))
@@ -209,7 +209,7 @@ async fn remove_drop_in(node: &mut NodeSession<'_>) -> NodeResult {
     Ok(())
 }
 
-/// Records it if the node has joined during a CA rotation.
+/// Records the CA rotation stage if the node has joined during a rotation, and so trusts two CAs.
 fn note_two_cas(node: &mut NodeSession<'_>) {
     let trusted = pem::certificates(node.files().trimmed_text(paths::CA));
     if trusted.len() > 1 && !node.files().exists(paths::CA_ROTATION_STAGE) {

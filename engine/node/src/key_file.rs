@@ -79,8 +79,9 @@ impl KeyFile {
             name: name.clone(),
             secret: secret.clone(),
         });
-        let plain = |text: &String| !text.is_empty() && !text.contains(char::is_whitespace);
-        let is_complete = names.len() == secrets.len() && names.iter().chain(&secrets).all(plain);
+        let is_token = |text: &String| !text.is_empty() && !text.contains(char::is_whitespace);
+        let is_complete =
+            names.len() == secrets.len() && names.iter().chain(&secrets).all(is_token);
         (is_complete && !names.is_empty()).then(|| Self {
             in_clear: providers.next() == Some("- identity: {}"),
             keys: keys.collect(),
@@ -88,7 +89,7 @@ impl KeyFile {
     }
 
     /// Returns the name of the key with which Secrets are written, or `identity`.
-    pub(crate) fn first(&self) -> &str {
+    pub(crate) fn active_name(&self) -> &str {
         match self.keys.first() {
             Some(key) if !self.in_clear => &key.name,
             _ => "identity",
@@ -126,7 +127,7 @@ pub(crate) struct KeyFileState {
     pub(crate) file: Option<KeyFile>,
     /// Whether its API server has loaded the current file.
     pub(crate) in_use: bool,
-    /// The key with which all Secrets were written, as far as this machine knows: see [`KeyFile::first`].
+    /// The name of the key with which all Secrets were written, or `identity`, as far as this machine knows.
     pub(crate) encrypted_with: Option<String>,
 }
 
@@ -146,7 +147,7 @@ pub(crate) enum KeyStep {
     Mark(Vec<usize>, String),
 }
 
-/// Decides on the next step. `in_clear`: see [`KeyFile`].
+/// Decides on the next step. `in_clear` is true if Secrets should be written as plaintext.
 pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
     let files = states.iter().map(|state| state.file.as_ref());
     let Some(files) = files.collect::<Option<Vec<_>>>() else {
@@ -164,14 +165,14 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
         let mut markers = states.iter().map(|state| &state.encrypted_with);
         markers.any(|marker| marker.as_ref().is_none_or(|name| *name == key.name))
     };
-    let oldest = newest.iter().rposition(is_needed).map_or(0, |at| at + 1);
-    newest.truncate(oldest.max(KEYS_TO_KEEP));
+    let needed_count = newest.iter().rposition(is_needed).map_or(0, |at| at + 1);
+    newest.truncate(needed_count.max(KEYS_TO_KEEP));
     let incomplete = files.iter().enumerate().filter_map(|(at, file)| {
-        let unknown = newest.iter().filter(|key| !file.keys.contains(key));
-        let unknown: Vec<_> = unknown.cloned().collect();
+        let missing = newest.iter().filter(|key| !file.keys.contains(key));
+        let missing: Vec<_> = missing.cloned().collect();
         let mut file = KeyFile::clone(file);
-        file.keys.extend(unknown.iter().cloned());
-        (!unknown.is_empty()).then_some((at, file))
+        file.keys.extend(missing.iter().cloned());
+        (!missing.is_empty()).then_some((at, file))
     });
     let incomplete: Vec<_> = incomplete.collect();
     if !incomplete.is_empty() {
@@ -181,22 +182,22 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
         in_clear,
         keys: newest,
     };
-    let others = files
+    let outdated = files
         .iter()
         .enumerate()
         .filter(|(_, file)| ***file != desired);
-    let others: Vec<_> = others.map(|(at, _)| (at, desired.clone())).collect();
-    if !others.is_empty() {
-        return KeyStep::Write(others);
+    let outdated: Vec<_> = outdated.map(|(at, _)| (at, desired.clone())).collect();
+    if !outdated.is_empty() {
+        return KeyStep::Write(outdated);
     }
-    let first = desired.first();
+    let active = desired.active_name();
     let unmarked = states.iter().enumerate();
-    let unmarked = unmarked.filter(|(_, state)| state.encrypted_with.as_deref() != Some(first));
+    let unmarked = unmarked.filter(|(_, state)| state.encrypted_with.as_deref() != Some(active));
     let unmarked: Vec<_> = unmarked.map(|(at, _)| at).collect();
     match unmarked.len() {
         0 => KeyStep::Done,
-        all if all == states.len() => KeyStep::Rewrite(first.to_owned()),
-        _ => KeyStep::Mark(unmarked, first.to_owned()),
+        all if all == states.len() => KeyStep::Rewrite(active.to_owned()),
+        _ => KeyStep::Mark(unmarked, active.to_owned()),
     }
 }
 

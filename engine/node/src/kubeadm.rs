@@ -104,28 +104,28 @@ fn arguments(command: &KubeadmCommand, config: &KubeadmConfig<'_>, release: &str
         Command::RenewCertificates if is_before_1_20(release) => "alpha certs renew all",
         Command::RenewCertificates => "certs renew all",
     };
-    let mut all: Vec<String> = words.split(' ').map(str::to_owned).collect();
-    let list = |name: &str, items: String| (!items.is_empty()).then(|| format!("--{name}={items}"));
+    let mut args: Vec<String> = words.split(' ').map(str::to_owned).collect();
+    let flag = |name: &str, items: String| (!items.is_empty()).then(|| format!("--{name}={items}"));
     match command {
-        Command::CreateToken(node) => all.push(format!("for {node}")),
+        Command::CreateToken(node) => args.push(format!("for {node}")),
         Command::Issue(client) => {
-            all.push(format!("--client-name={}", client.name));
-            all.extend(list("org", client.groups.join(",")));
-            all.push(format!("--validity-period={}s", client.validity.as_secs()));
+            args.push(format!("--client-name={}", client.name));
+            args.extend(flag("org", client.groups.join(",")));
+            args.push(format!("--validity-period={}s", client.validity.as_secs()));
         }
-        Command::Init(skipped) => all.extend(list("skip-phases", skipped.join(","))),
-        Command::Reset => all.push(config.release().runtime().to_owned()),
-        Command::UpgradeCluster => all.push(release.to_owned()),
-        Command::MakeCertificate(name) => all.push((*name).to_owned()),
+        Command::Init(skipped) => args.extend(flag("skip-phases", skipped.join(","))),
+        Command::Reset => args.push(config.release().runtime().to_owned()),
+        Command::UpgradeCluster => args.push(release.to_owned()),
+        Command::MakeCertificate(name) => args.push((*name).to_owned()),
         _ => {}
     }
     if let Command::Init(_) | Command::Join | Command::UpgradeCluster | Command::UpgradeNode =
         command
     {
         let ignored = config.settings().ignore_preflight_errors.join(",");
-        all.extend(list("ignore-preflight-errors", ignored));
+        args.extend(flag("ignore-preflight-errors", ignored));
     }
-    all
+    args
 }
 
 fn is_before_1_20(release: &str) -> bool {
@@ -151,7 +151,7 @@ impl KubeadmRun {
         self
     }
 
-    /// Runs kubeadm, and rereads the facts that it may have changed.
+    /// Runs kubeadm, and rereads the node's files that it may have changed.
     pub(crate) async fn attempt(self, node: &mut NodeSession<'_>) -> NodeResult<NodeResponse> {
         let changes_node = self.command.changes_node();
         let response = node.step(NodeStep::Kubeadm(self)).await?;
@@ -229,8 +229,8 @@ pub(crate) async fn upload_config(
 pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
     let response = command(node, KubeadmCommand::Reset).attempt(node).await?;
     if response.has_failed {
-        let words = errors::last_lines(&response.output, 2);
-        node.note(format!("kubeadm reset: {words}"));
+        let detail = errors::last_lines(&response.output, 2);
+        node.note(format!("kubeadm reset: {detail}"));
     }
     for component in Component::ALL {
         node.remove(&component.path());
@@ -260,6 +260,6 @@ pub(crate) fn store_names(node: &mut NodeSession<'_>, stored: &StoredConfig) {
 }
 
 /// Joins strings into a text with one on each line.
-pub(crate) fn lines(all: &[String]) -> String {
-    all.iter().flat_map(|line| [line, "\n"]).collect()
+pub(crate) fn lines(items: &[String]) -> String {
+    items.iter().flat_map(|line| [line, "\n"]).collect()
 }

@@ -90,7 +90,7 @@ fn decoded(data: &str) -> Option<String> {
 
 impl fmt::Display for Kubeconfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&yaml::text(self))
+        f.write_str(&yaml::render(self))
     }
 }
 

@@ -83,13 +83,13 @@ pub(crate) async fn api_connection_error(node: &mut NodeSession<'_>) -> NodeResu
 /// Waits until the node is ready, or is missing only the network plugin, which is installed after the node exists.
 pub(crate) async fn await_ready(node: &mut NodeSession<'_>) -> NodeResult {
     const SECONDS: u64 = 120;
-    let plugin_follows = node.config().settings().cni.name != CniName::Bridge;
+    let cni_pending = node.config().settings().cni.name != CniName::Bridge;
     let deadline = node.deadline(SECONDS);
     loop {
         let why = match status(node).await? {
             Lookup::Found(found) => match Condition::ready(&found.status.conditions) {
                 Some(ready) if ready.is_true() => return Ok(()),
-                Some(ready) if plugin_follows && lacks_plugin(&ready.message) => return Ok(()),
+                Some(ready) if cni_pending && lacks_plugin(&ready.message) => return Ok(()),
                 Some(ready) => ready.message.clone(),
                 None => "it reports no reason".to_owned(),
             },

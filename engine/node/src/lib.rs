@@ -1,10 +1,10 @@
 //! The procedures of a Kubernetes node: init, join, upgrade, settings, certificates, CAs, encryption keys, etcd
 //! restore, and reboots. [`handle_call`] chooses the procedures for a call from the engine.
 //!
-//! A procedure reads its node's facts, and then asks a [`NodeDriver`] to execute one [`NodeStep`] at a time. Each step
-//! depends only on the responses so far: a procedure has no clock, entropy or runtime, and is `async` only so that it
-//! reads from top to bottom. It keeps no state after it returns. After an interruption at any step it starts again, and
-//! the node's files show what is left to do.
+//! A procedure reads its node's *facts* (the files that show its state), and then asks a [`NodeDriver`] to execute one
+//! [`NodeStep`] at a time. Each step depends only on the responses so far: a procedure has no clock, entropy or
+//! runtime, and is `async` only so that it reads from top to bottom. It keeps no state after it returns. After an
+//! interruption at any step it starts again, and the node's files show what is left to do.
 //!
 //! Must not know how a step reaches a machine, nor in which order nodes are changed.
 

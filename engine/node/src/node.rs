@@ -1,4 +1,4 @@
-//! The session of one procedure with a node: the facts read from it, the pending file changes, and its time.
+//! One procedure's session with a node: the *facts* (files read from the node), pending file changes, and the time.
 //!
 //! Must not know any procedure.
 
@@ -16,7 +16,7 @@ use quorate_model::resource::ResourceId;
 const POLL: Span = Span::from_ms(500);
 
 /// The files whose content procedures read first, besides the static pod manifests.
-const TEXTS: [&str; 16] = [
+const FILES_TO_READ: [&str; 16] = [
     paths::PROGRESS_MARKER,
     paths::DEFAULTS,
     paths::MEMBER_MARKER,
@@ -36,7 +36,7 @@ const TEXTS: [&str; 16] = [
 ];
 
 /// The paths for which procedures only check whether they exist.
-const NAMES: [&str; 19] = [
+const PATHS_TO_CHECK: [&str; 19] = [
     paths::OWNER,
     paths::CONTROL_PLANE_MARKER,
     paths::WORKER_MARKER,
@@ -94,7 +94,7 @@ impl NodeRole {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LockMode {
     Exclusive,
-    /// The procedure does not touch what other procedures work on.
+    /// The procedure takes no lock, because it changes nothing that other procedures work on.
     Shared,
 }
 
@@ -148,7 +148,7 @@ impl<'a> NodeSession<'a> {
     }
 
     /// If another control plane node joins next, this join returns once its etcd member is a voter, while the other
-    /// components are still starting. The last join waits for all of them, so that no old node is removed too early.
+    /// components are still starting. The last join waits for all components, so that no old node is removed too early.
     #[must_use]
     pub fn before_another_join(mut self, follows: bool) -> Self {
         self.another_join_follows = follows;
@@ -190,8 +190,12 @@ impl<'a> NodeSession<'a> {
     /// Reads the common facts. Call it again after a program has changed them.
     pub(crate) async fn read_facts(&mut self, lock: Option<String>) -> NodeResult {
         let pods = Component::ALL.map(Component::path);
-        let texts = TEXTS.map(str::to_owned).into_iter().chain(pods).collect();
-        self.read(lock, texts, NAMES.map(str::to_owned).into())
+        let texts = FILES_TO_READ
+            .map(str::to_owned)
+            .into_iter()
+            .chain(pods)
+            .collect();
+        self.read(lock, texts, PATHS_TO_CHECK.map(str::to_owned).into())
             .await
     }
 
@@ -219,12 +223,12 @@ impl<'a> NodeSession<'a> {
         self.send(&step).await
     }
 
-    /// Like [`Self::step`], for a command that must succeed. `what` follows "cannot" in the error message.
-    pub(crate) async fn require(&mut self, step: NodeStep, what: &str) -> NodeResult<String> {
+    /// Like [`Self::step`], for a command that must succeed. `action` follows "cannot" in the error message.
+    pub(crate) async fn require(&mut self, step: NodeStep, action: &str) -> NodeResult<String> {
         let response = self.step(step).await?;
         if response.has_failed {
-            let words = first_lines(response.errors.lines(), 3);
-            return self.fail(ErrorClass::Retryable, format!("cannot {what}: {words}"));
+            let detail = first_lines(response.errors.lines(), 3);
+            return self.fail(ErrorClass::Retryable, format!("cannot {action}: {detail}"));
         }
         Ok(response.output)
     }
@@ -288,12 +292,12 @@ impl<'a> NodeSession<'a> {
         Ok(true)
     }
 
-    /// Like [`Self::try_pause`], but fails with the message `otherwise` if the deadline has passed.
-    pub(crate) async fn pause_or_fail(&mut self, deadline: Time, otherwise: &str) -> NodeResult {
+    /// Like [`Self::try_pause`], but fails with the message `why` if the deadline has passed.
+    pub(crate) async fn pause_or_fail(&mut self, deadline: Time, why: &str) -> NodeResult {
         if self.try_pause(deadline).await? {
             return Ok(());
         }
-        self.fail(ErrorClass::Retryable, otherwise)
+        self.fail(ErrorClass::Retryable, why)
     }
 
     pub(crate) fn name(&self) -> String {
@@ -382,9 +386,9 @@ pub(crate) fn first_lines<'a>(lines: impl IntoIterator<Item = &'a str>, limit: u
     distinct.join(" ")
 }
 
-/// The last line of a log that has one of these lowercase words, for a message.
-pub(crate) fn last_error(log: &str, words: &[&str]) -> String {
-    let is_error = |line: &&str| words.iter().any(|it| line.to_lowercase().contains(it));
+/// The last line of a log that has one of these lowercase keywords, for a message.
+pub(crate) fn last_error(log: &str, keywords: &[&str]) -> String {
+    let is_error = |line: &&str| keywords.iter().any(|it| line.to_lowercase().contains(it));
     let line = log.lines().rfind(is_error);
     first_lines([line.unwrap_or("its log has no error")], 1)
 }

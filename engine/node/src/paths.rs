@@ -24,7 +24,7 @@ pub const PKI: &str = "/etc/kubernetes/pki";
 pub const CA: &str = "/etc/kubernetes/pki/ca.crt";
 /// The etcd CAs that the node trusts. The first one signs.
 pub const ETCD_CA: &str = "/etc/kubernetes/pki/etcd/ca.crt";
-/// The certificate with which controller managers sign after a CA rotation.
+/// A file with only the signing CA's certificate, for controller managers, which reject a file with several.
 pub const SIGNER: &str = "/etc/kubernetes/pki/signer.crt";
 /// New CAs that are about to replace the current ones.
 pub const NEXT_CAS: &str = "/etc/kubernetes/pki/next";
@@ -81,7 +81,7 @@ pub const KUBELET_BACKUP: &str = "/var/lib/quorate/kubelet.before";
 pub const CA_ROTATION_STAGE: &str = "/var/lib/quorate/new-authorities";
 /// The CAs of an earlier cluster, for the next init.
 pub const OLD_CAS: &str = "/var/lib/quorate/authorities";
-/// The boot in which the machine's maintenance started, and its progress.
+/// The ID of the boot in which the machine's maintenance started, and the progress of the maintenance.
 pub const REBOOTING: &str = "/var/lib/quorate/rebooting";
 /// etcd's old data, in one directory for each restore.
 pub const RESTORE: &str = "/var/lib/quorate/restore";

@@ -25,6 +25,6 @@ pub(crate) fn text(certificates: &[String]) -> String {
 }
 
 /// Returns the first certificate of a text, as PEM.
-pub(crate) fn first(all: &str) -> String {
-    text(certificates(all).get(..1).unwrap_or_default())
+pub(crate) fn first(bundle: &str) -> String {
+    text(certificates(bundle).get(..1).unwrap_or_default())
 }

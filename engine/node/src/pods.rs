@@ -3,7 +3,7 @@
 use crate::api::{self, Condition, ObjectMetadata};
 use crate::files::FileChange;
 use crate::node::{NodeResult, NodeSession, last_error};
-use crate::static_pod::{Component, MARK, StaticPod};
+use crate::static_pod::{Component, RESTART_KEY, StaticPod};
 use crate::step::{ApiRoute, ClusterObject, NodeStep};
 use crate::{paths, proxy};
 use quorate_manifest::time::{Span, Time};
@@ -45,7 +45,7 @@ struct MirrorState {
     running: Option<IgnoredAny>,
 }
 
-/// Returns a restart marker that is the hash of `text`.
+/// Returns the hash of `text` as a restart marker: an annotation whose change makes the kubelet restart a static pod.
 pub(crate) fn marker_for(text: &str) -> String {
     format!("{:016x}", hash_name(text))
 }
@@ -62,7 +62,7 @@ async fn is_ready(
     let pod = api::get::<MirrorPod>(node, ApiRoute::Proxy, object).await?;
     let Some(pod) = pod
         .found()
-        .filter(|it| it.metadata.annotation(MARK) == marker)
+        .filter(|it| it.metadata.annotation(RESTART_KEY) == marker)
     else {
         return Ok(false);
     };
@@ -102,19 +102,19 @@ pub(crate) fn write(
     }
 }
 
-/// Waits until a pod has restarted with a marker. `with` describes what is new, for the error message.
+/// Waits until a pod has restarted with a marker. `change` describes what is new, for the error message.
 pub(crate) async fn await_restart(
     node: &mut NodeSession<'_>,
     component: Component,
     marker: &str,
     deadline: Time,
-    with: &str,
+    change: &str,
 ) -> NodeResult {
     if is_ready_before(node, component, marker, deadline).await? {
         return Ok(());
     }
     let name = component.name();
-    let why = format!("{name} does not become ready with {with}: see its container's log");
+    let why = format!("{name} does not become ready with {change}: see its container's log");
     node.fail(ErrorClass::Retryable, why)
 }
 

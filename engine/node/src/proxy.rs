@@ -21,7 +21,7 @@ const RESTART_DUE: &str = "quorate.dev/restart";
 /// Returns the proxy's name for the local API server, or `None` if the proxy has no other server.
 fn own_server(node: &NodeSession<'_>) -> Option<String> {
     let pod = node.pod(Component::ApiServer).ok()?;
-    let own = format!("{}:6443", pod.flag("advertise-address")?);
+    let own_address = format!("{}:6443", pod.flag("advertise-address")?);
     let (mut is_api, mut servers) = (false, Vec::new());
     for line in node.files().text(paths::PROXY_CONFIG)?.lines() {
         match line.split_whitespace().collect::<Vec<_>>()[..] {
@@ -30,12 +30,14 @@ fn own_server(node: &NodeSession<'_>) -> Option<String> {
             _ => {}
         }
     }
-    let (name, _) = servers.iter().find(|(_, address)| *address == own)?;
+    let (name, _) = servers
+        .iter()
+        .find(|(_, address)| *address == own_address)?;
     (servers.len() > 1 && node.files().exists(paths::PROXY_SOCKET)).then(|| (*name).to_owned())
 }
 
 /// Takes the local API server out of rotation. While its etcd restarts, that server stalls all requests, including
-/// those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. If no other server
+/// those of the kubelet (which has to start etcd) and of kubeadm (which waits for the kubelet). If no other server
 /// responds, the local one stays in use.
 pub(crate) async fn disable_own_server(node: &mut NodeSession<'_>) -> NodeResult {
     let Some(server) = own_server(node) else {
@@ -104,17 +106,17 @@ pub(crate) async fn route_kube_proxy(node: &mut NodeSession<'_>) -> NodeResult {
     let Some(map) = api::config_map(node, object.clone()).await? else {
         return Ok(());
     };
-    let due = |value: Value| json!({"annotations": {RESTART_DUE: value}});
+    let annotate = |value: Value| json!({"annotations": {RESTART_DUE: value}});
     let config = map.data.get(FILE).and_then(|it| Kubeconfig::parse(it));
     if let Some(config) = config.filter(|it| it.server() != api::proxy_url()) {
         let text = config.with_server(&api::proxy_url()).to_string();
-        let change = json!({"metadata": due(json!("due")), "data": {FILE: text}});
+        let change = json!({"metadata": annotate(json!("due")), "data": {FILE: text}});
         api::patch(node, ApiRoute::Local, object.clone(), change).await?;
     } else if map.metadata.annotation(RESTART_DUE).is_empty() {
         return Ok(());
     }
     let restart = NodeStep::Api(ApiRoute::Local, ClusterRequest::RestartKubeProxy);
     node.require(restart, "restart kube-proxy").await?;
-    let done = json!({"metadata": due(Value::Null)});
-    api::patch(node, ApiRoute::Local, object, done).await
+    let clear = json!({"metadata": annotate(Value::Null)});
+    api::patch(node, ApiRoute::Local, object, clear).await
 }

@@ -8,7 +8,7 @@ use crate::paths::{self, REBOOTING};
 use crate::step::{NodeStep, SystemStep};
 use quorate_model::call::ErrorClass;
 
-/// The marker's second word, between the boot ID and a digest of the packages before the updates.
+/// The second word of the `REBOOTING` file, between the boot ID and a digest of the packages before the updates.
 const INSTALLS: &str = "installs";
 const REBOOTS: &str = "reboots";
 
@@ -35,16 +35,16 @@ struct SystemFacts {
 }
 
 async fn read_facts(node: &mut NodeSession<'_>) -> NodeResult<SystemFacts> {
-    let look = NodeStep::System(SystemStep::ReadFacts);
-    let line = node.require(look, "read the state of the system").await?;
-    let [boot, packages, asks, updates] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+    let step = NodeStep::System(SystemStep::ReadFacts);
+    let line = node.require(step, "read the state of the system").await?;
+    let [boot, packages, reboot, updates] = line.split_whitespace().collect::<Vec<_>>()[..] else {
         let why = "the machine did not report the state of its operating system";
         return node.fail(ErrorClass::Retryable, why);
     };
     Ok(SystemFacts {
         boot: boot.to_owned(),
         packages: packages.to_owned(),
-        requires_reboot: asks == "yes",
+        requires_reboot: reboot == "yes",
         has_pending_updates: updates != "0",
     })
 }
@@ -81,13 +81,13 @@ pub async fn maintenance_stage(
     node.finish(stage).await
 }
 
-/// Installs security updates if `installs` is true, and reboots the machine if necessary.
+/// Installs security updates if `with_updates` is true, and reboots the machine if necessary.
 ///
 /// # Errors
 /// `Busy` if another program holds the package lock. Other errors come from the driver.
 pub async fn start_maintenance(
     mut node: NodeSession<'_>,
-    installs: bool,
+    with_updates: bool,
 ) -> NodeResult<Finished<MaintenanceStage>> {
     node.start_without_facts("update and reboot the machine");
     read_marker(&mut node, Some(paths::RUN)).await?;
@@ -98,7 +98,7 @@ pub async fn start_maintenance(
     }
     let marker = node.files().trimmed_text(REBOOTING).to_owned();
     if let Some(old_packages) = marker.strip_prefix(&format!("{boot} {INSTALLS} ")) {
-        if installs {
+        if with_updates {
             let install = node.step(NodeStep::System(SystemStep::InstallUpdates));
             if install.await?.has_failed {
                 let note =

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KubernetesRelease {
     minor: u32,
-    text: String,
+    tag: String,
 }
 
 /// The API versions of kubeadm's configuration (kubernetes.io, "kubeadm Configuration").
@@ -48,13 +48,13 @@ impl KubernetesRelease {
         }
         Ok(Self {
             minor,
-            text: format!("v{bare}"),
+            tag: format!("v{bare}"),
         })
     }
 
     /// The version with a leading `v`, as in the tags of images.
     pub(crate) fn tag(&self) -> &str {
-        &self.text
+        &self.tag
     }
 
     fn config_version(&self) -> KubeadmApiVersion {

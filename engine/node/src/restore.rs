@@ -69,7 +69,7 @@ const SNAPSHOT: &str = "snapshot.db";
 const NEW_DATA: &str = "new";
 const NEW_MEMBER: &str = "new/member";
 const OLD_MEMBER: &str = "member-before";
-/// Markers: the snapshot is a copy of a member's database; the old data was moved away; four actions have finished.
+/// Markers: the snapshot was copied from disk; the old data was moved away; then one per finished action.
 const COPIED: &str = "taken";
 const CLEARED: &str = "cleared";
 const PREPARED: &str = "prepared";
@@ -77,7 +77,7 @@ const ASIDE: &str = "aside";
 const RESTORED: &str = "restored";
 const STARTED: &str = "started";
 
-/// The API server stops first, so that there are no further writes.
+/// The pods to stop. The API server comes first, so that there are no further writes.
 const PODS: [Component; 2] = [Component::ApiServer, Component::Etcd];
 
 struct Restoration<'a, 'b> {
@@ -85,7 +85,7 @@ struct Restoration<'a, 'b> {
     paths: &'b EtcdPaths,
 }
 
-/// Executes one action. Each action can be repeated, even after later ones. `peer` is this member's peer URL.
+/// Executes one action. Each action can be repeated, even after later ones.
 ///
 /// # Errors
 /// `Busy` if etcd has not stopped yet. `Invalid` if the snapshot is damaged, or there is no data.
@@ -93,7 +93,7 @@ pub async fn restore(
     node: NodeSession<'_>,
     paths: &EtcdPaths,
     action: &RestoreAction,
-    peer: &str,
+    peer_url: &str,
 ) -> NodeResult<Finished> {
     let title = match action {
         RestoreAction::Upload(_) => "upload the etcd snapshot",
@@ -108,10 +108,10 @@ pub async fn restore(
     match action {
         RestoreAction::Upload(file) => restoration.upload(file.clone()).await?,
         RestoreAction::CopyDisk => restoration.copy_disk().await?,
-        RestoreAction::Prepare => restoration.prepare(peer).await?,
+        RestoreAction::Prepare => restoration.prepare(peer_url).await?,
         RestoreAction::Stop => restoration.stop().await?,
         RestoreAction::Replace => restoration.replace().await?,
-        RestoreAction::Start => restoration.start(peer)?,
+        RestoreAction::Start => restoration.start(peer_url)?,
         RestoreAction::MoveAside => restoration.move_aside().await?,
     }
     restoration.node.finish(()).await
@@ -238,7 +238,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(())
     }
 
-    async fn prepare(&mut self, peer: &str) -> NodeResult {
+    async fn prepare(&mut self, peer_url: &str) -> NodeResult {
         if self.has(RESTORED) || self.has(PREPARED) {
             return Ok(());
         }
@@ -255,8 +255,8 @@ impl<'a, 'b> Restoration<'a, 'b> {
             self.paths.work_file(SNAPSHOT),
             format!("--data-dir={data}"),
             format!("--name={name}"),
-            format!("--initial-cluster={name}={peer}"),
-            format!("--initial-advertise-peer-urls={peer}"),
+            format!("--initial-cluster={name}={peer_url}"),
+            format!("--initial-advertise-peer-urls={peer_url}"),
             format!("--initial-cluster-token=restored-{id}"),
             // A member's database has no trailing checksum.
             format!("--skip-hash-check={}", self.has(COPIED)),
@@ -331,7 +331,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
                     self.keep_old_data().await?;
                     self.write_marker(CLEARED);
                 }
-                // Otherwise the new data is already in place, and what remains at its source may be incomplete.
+                // If the directory exists, the new data is already in place, and its source may be incomplete.
                 if !self.node.files().exists(&self.paths.member) {
                     let new = self.paths.work_file(NEW_MEMBER);
                     self.node
@@ -346,7 +346,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
     }
 
     /// etcd starts first, because an API server without etcd would exit.
-    fn start(&mut self, peer: &str) -> NodeResult {
+    fn start(&mut self, peer_url: &str) -> NodeResult {
         if self.has(STARTED) {
             return Ok(());
         }
@@ -358,7 +358,10 @@ impl<'a, 'b> Restoration<'a, 'b> {
         let [server, etcd] = PODS.map(|it| it.path_in(&self.paths.work_dir));
         if self.node.files().exists(&etcd) {
             let mut pod = self.node.pod_at(&etcd)?;
-            pod.set_flag("initial-cluster", &format!("{}={peer}", self.node.name()));
+            pod.set_flag(
+                "initial-cluster",
+                &format!("{}={peer_url}", self.node.name()),
+            );
             pod.set_flag("initial-cluster-state", "new");
             self.node.write(
                 &Component::Etcd.path_in(&self.paths.manifests),

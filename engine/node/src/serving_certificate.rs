@@ -6,13 +6,13 @@ use crate::node::{LockMode, NodeResult, NodeSession};
 use crate::paths::KUBELET_SERVING_CERTIFICATE as LINK;
 use quorate_model::call::ErrorClass;
 
-/// The file of the current certificate, if there is one. The kubelet stores each certificate in a new file.
+/// The path of the current certificate, if there is one. The kubelet stores each certificate in a new file.
 pub(crate) async fn current(node: &mut NodeSession<'_>) -> NodeResult<Option<String>> {
     node.read(None, Vec::new(), vec![LINK.to_owned()]).await?;
     Ok(node.files().names.get(LINK).cloned().flatten())
 }
 
-/// Restarts the kubelet with the certificate in `file`. With `None`, it requests a new one. Pods keep running.
+/// Restarts the kubelet with the certificate in `file`, or with none so that it requests one. Pods keep running.
 pub(crate) async fn restart_with(mut node: NodeSession<'_>, file: Option<String>) -> NodeResult {
     node.start(
         "renew the kubelet's serving certificate",

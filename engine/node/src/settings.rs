@@ -27,11 +27,11 @@ fn desired(node: &NodeSession<'_>, role: NodeRole) -> String {
 
 /// The hash of the manifest's settings, or an empty string if it has none.
 fn desired_hash(node: &NodeSession<'_>) -> String {
-    let all = desired(node, NodeRole::ControlPlane);
-    if all.is_empty() {
-        all
+    let settings = desired(node, NodeRole::ControlPlane);
+    if settings.is_empty() {
+        settings
     } else {
-        pods::marker_for(&all)
+        pods::marker_for(&settings)
     }
 }
 
@@ -57,8 +57,8 @@ pub(crate) fn store(node: &mut NodeSession<'_>, role: NodeRole) {
     node.remove(paths::SETTINGS_CHANGING);
 }
 
-/// Starts a change if the node's settings differ or are unknown. Until the change finishes, the machine reports that it
-/// differs from every spec, including the old one.
+/// Starts a change if the node's settings differ or are unknown, and returns whether it did. Until the change finishes,
+/// the machine reports that it differs from every spec, including the old one.
 fn start_change(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
     let is_same = node.files().trimmed_text(paths::SETTINGS) == desired(node, role).trim_end();
     if is_same && !node.files().exists(paths::SETTINGS_CHANGING) {
@@ -83,8 +83,10 @@ pub(crate) async fn update_control_plane(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
 ) -> NodeResult {
-    let kube_proxy_lines = |all: &str| -> Vec<String> {
-        let lines = all.lines().filter(|line| line.starts_with("kubeProxy."));
+    let kube_proxy_lines = |settings: &str| -> Vec<String> {
+        let lines = settings
+            .lines()
+            .filter(|line| line.starts_with("kubeProxy."));
         lines.map(str::to_owned).collect()
     };
     let changes_kube_proxy = node.files().exists(paths::SETTINGS_CHANGING)
@@ -145,8 +147,8 @@ async fn upload(
         let run = kubeadm::command(node, command).with_config(config.to_owned());
         run.at(node, api::LOCAL_URL)
     };
-    let kubelets = phase(node, KubeadmCommand::UploadKubeletConfig)?;
-    kubelets.run(node).await?;
+    let upload_kubelet = phase(node, KubeadmCommand::UploadKubeletConfig)?;
+    upload_kubelet.run(node).await?;
     let kube_proxy = api::system_map("kube-proxy");
     if changes_kube_proxy && api::config_map(node, kube_proxy).await?.is_some() {
         let install = phase(node, KubeadmCommand::InstallKubeProxy)?;
@@ -164,8 +166,8 @@ pub(crate) async fn write_server_files(
     files: &[ServerFile],
 ) -> NodeResult {
     for file in files {
-        let is_final = has_hash(&file.name) || encryption::needs_key(&file.text);
-        if !(is_final && node.files().exists(&file.path())) {
+        let is_write_once = has_hash(&file.name) || encryption::needs_key(&file.text);
+        if !(is_write_once && node.files().exists(&file.path())) {
             let text = encryption::with_new_key(node, &file.text).await?;
             node.write(&file.path(), text);
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// The kubelet restarts a static pod when this annotation changes.
-pub(crate) const MARK: &str = "quorate.dev/certificate";
+pub(crate) const RESTART_KEY: &str = "quorate.dev/certificate";
 
 /// A static pod of a control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -120,7 +120,7 @@ impl StaticPod {
 
     /// Sets an argument. A new argument is inserted in sorted order, as kubeadm does.
     pub fn set_flag(&mut self, name: &str, value: &str) {
-        let (command, word) = (
+        let (command, flag) = (
             &mut self.spec.containers[0].command,
             format!("--{name}={value}"),
         );
@@ -128,14 +128,17 @@ impl StaticPod {
         command.retain(|it| flag_value(it, name).is_none());
         let later = command
             .iter()
-            .position(|it| it.starts_with("--") && *it > word);
-        command.insert(old.or(later).unwrap_or(command.len()), word);
+            .position(|it| it.starts_with("--") && *it > flag);
+        command.insert(old.or(later).unwrap_or(command.len()), flag);
     }
 
     /// The value of the annotation with which Quorate last restarted the pod.
     #[must_use]
     pub fn restart_marker(&self) -> Option<&str> {
-        self.metadata.annotations.get(MARK).map(String::as_str)
+        self.metadata
+            .annotations
+            .get(RESTART_KEY)
+            .map(String::as_str)
     }
 
     /// Returns the pod with the restart marker set or removed.
@@ -143,8 +146,8 @@ impl StaticPod {
     pub fn with_restart_marker(mut self, marker: Option<&str>) -> Self {
         let annotations = &mut self.metadata.annotations;
         match marker {
-            Some(marker) => annotations.insert(MARK.to_owned(), marker.to_owned()),
-            None => annotations.remove(MARK),
+            Some(marker) => annotations.insert(RESTART_KEY.to_owned(), marker.to_owned()),
+            None => annotations.remove(RESTART_KEY),
         };
         self
     }
@@ -152,7 +155,7 @@ impl StaticPod {
 
 impl fmt::Display for StaticPod {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&yaml::text(self))
+        f.write_str(&yaml::render(self))
     }
 }
 
@@ -164,8 +167,8 @@ fn flag_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
 
 /// The tag of an image; empty if it has none.
 pub(crate) fn image_tag(image: &str) -> &str {
-    let named = image.split('@').next().unwrap_or_default();
-    let last = named.rsplit('/').next().unwrap_or_default();
+    let reference = image.split('@').next().unwrap_or_default();
+    let last = reference.rsplit('/').next().unwrap_or_default();
     last.split_once(':').map_or("", |(_, tag)| tag)
 }
 
@@ -239,7 +242,10 @@ status: {}
                 .unwrap()
                 .with_restart_marker(Some(mark));
             let text = pod.to_string();
-            assert!(!text.contains(&format!("{MARK}: {mark}\n")), "{mark}");
+            assert!(
+                !text.contains(&format!("{RESTART_KEY}: {mark}\n")),
+                "{mark}"
+            );
             assert_eq!(StaticPod::parse(&text), Some(pod));
         }
     }

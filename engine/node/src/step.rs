@@ -39,8 +39,8 @@ pub struct NodeResponse {
 pub enum NodeStep {
     /// Reads the files that match shell patterns.
     Read {
-        /// A directory with a lock. This step and all later ones wait until the lock is held neither by another
-        /// procedure nor by the leftover processes of an interrupted one.
+        /// A directory with a lock. This step and all later ones wait until no other procedure holds the lock, and no
+        /// leftover process of an interrupted procedure does.
         lock: Option<String>,
         /// The files whose content is needed.
         texts: Vec<String>,
@@ -175,7 +175,7 @@ pub enum KubeadmCommand {
     Version,
     /// Prints the images of a configuration.
     ListImages,
-    /// Prints a join command with a token for this node.
+    /// Prints a join command with a token for the named node.
     CreateToken(String),
     /// Stores the shared control plane certificates in the cluster, encrypted.
     UploadCertificates,
@@ -208,7 +208,7 @@ pub enum KubeadmCommand {
 }
 
 impl KubeadmCommand {
-    /// Whether the command changes the node. If so, it finishes even without a waiting caller, and its output is a log.
+    /// Whether the command changes the node. If so, it finishes even if Quorate disconnects, and its output is a log.
     #[must_use]
     pub fn changes_node(&self) -> bool {
         !matches!(
@@ -276,7 +276,7 @@ pub enum ClusterRequest {
     Patch(ClusterObject, Value),
     /// Deletes an object of the core group.
     Delete(ClusterObject),
-    /// Waits up to three seconds for this node to be ready. Polling would use half a CPU core.
+    /// Waits up to three seconds for the named node to be ready. Polling would use half a CPU core.
     AwaitReady(String),
     /// Restarts the pods of kube-proxy, node by node.
     RestartKubeProxy,
@@ -290,6 +290,6 @@ pub enum ClusterRequest {
     ListPods,
     /// Prints the metric in which the API server reports the encryption keys that it has loaded (since 1.34).
     KeysInUse,
-    /// Rewrites every Secret unchanged. A concurrent update or deletion of a Secret serves the same purpose.
+    /// Rewrites every Secret unchanged, to re-encrypt it. A concurrent update or deletion serves the same purpose.
     RewriteSecrets,
 }

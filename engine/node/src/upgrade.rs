@@ -25,7 +25,7 @@ pub(crate) async fn upgrade(
     for component in Component::KUBERNETES {
         has_old_pod |= node.pod(component)?.tag() != release;
     }
-    // `upgrade apply` changes the version in the cluster before it is done, and `upgrade node` would not do the rest.
+    // `upgrade apply` updates the stored version before it finishes, and `upgrade node` would not complete its work.
     let command = if stored.kubernetes_version != release
         || node.files().trimmed_text(paths::UPGRADING) == "apply"
     {
@@ -44,8 +44,8 @@ pub(crate) async fn upgrade(
     kubelet::require_running(node).await?;
     proxy::disable_own_server(node).await?;
     let upgrade = kubeadm::command(node, command).at(node, &api::proxy_url())?;
-    let done = FileChange::Remove(paths::UPGRADING.to_owned());
-    upgrade.then([done]).run(node).await?;
+    let remove_marker = FileChange::Remove(paths::UPGRADING.to_owned());
+    upgrade.then([remove_marker]).run(node).await?;
     api::await_response(node, 120, " after the upgrade").await
 }
 
@@ -62,7 +62,7 @@ fn etcd_version(image: &str) -> Option<(u32, u32)> {
 async fn check_etcd(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
-    from: &str,
+    current: &str,
 ) -> NodeResult {
     let release = node.release();
     let config = node
@@ -70,8 +70,8 @@ async fn check_etcd(
         .init(registration, &kubeadm::local_values(node, &release)?);
     let list = kubeadm::command(node, KubeadmCommand::ListImages).with_config(config);
     let images = list.attempt(node).await?.output;
-    let next = images.lines().find(|image| image.contains("/etcd:"));
-    if next
+    let new_image = images.lines().find(|image| image.contains("/etcd:"));
+    if new_image
         .and_then(etcd_version)
         .is_some_and(|(minor, _)| minor <= 5)
     {
@@ -86,7 +86,7 @@ async fn check_etcd(
     let versions = response.output.lines().filter_map(etcd_version);
     match versions.filter(|(minor, _)| *minor == 5).min() {
         Some((_, patch)) if patch < SAFE_ETCD_3_5 => {
-            let minor = from.rsplit_once('.').map_or(from, |(minor, _)| minor);
+            let minor = current.rsplit_once('.').map_or(current, |(minor, _)| minor);
             let why = format!(
                 "the cluster has etcd 3.5.{patch}, which cannot be upgraded safely to the etcd of {release}: \
                  upgrade to the newest patch release of {minor} first, which has 3.5.{SAFE_ETCD_3_5} or newer"

@@ -1,10 +1,10 @@
-//! The procedure that moves local volumes to another node. It derives the next action from the facts of a move.
+//! The procedure that moves local volumes to another node. It derives the next action from the observed [`MoveFacts`].
 //!
 //! No claim is ever deleted, so no controller can recreate one with an empty volume. Instead, each PersistentVolume is
 //! replaced by one of the same name. While the copy is completed, the volumes are *fenced*: no node matches their
 //! affinity, so no pod can start with either copy. The procedure never changes or deletes the source directory.
 //!
-//! A driver stores the [`MoveState`] in the cluster, and calls again after each action. Every action can be repeated.
+//! The caller stores the [`MoveState`] in the cluster, and calls again after each action. Every action can be repeated.
 
 use quorate_model::call::MovePhase;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,7 @@ pub enum MoveNode {
     Gone,
 }
 
-/// What a driver has observed just before it requests the next action.
+/// The state of the cluster, observed just before the next action is chosen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MoveFacts {
     /// The node that the volumes come from.
@@ -60,7 +60,7 @@ pub struct MoveFacts {
     pub binding: Option<VolumeBinding>,
     /// A pod that uses the volumes is on a node, and has not terminated.
     pub has_scheduled_pods: bool,
-    /// Why these pods must not be evicted now.
+    /// Why the pods that use the volumes must not be evicted now.
     pub eviction_obstacle: Option<String>,
     /// Why the pods of the volumes are not Ready.
     pub not_ready: Option<String>,
@@ -68,7 +68,7 @@ pub struct MoveFacts {
     pub copy: Option<Result<(), String>>,
 }
 
-/// The driver's next action.
+/// The caller's next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MoveAction {
     /// Store this state.
@@ -86,7 +86,7 @@ pub enum MoveAction {
     Cancel,
     /// Replace the move with one in the opposite direction, into new directories.
     Return,
-    /// Delete the record, which releases the copy on the source.
+    /// Delete the move's record, which releases the copy on the source.
     Finish,
     /// Try again later.
     Wait(String),
@@ -180,7 +180,7 @@ impl MoveState {
         }
     }
 
-    /// A pod may be waiting on a new node that has the name of the lost target.
+    /// Rolls back to the source's copy. First evicts any pod that waits on a new node with the lost target's name.
     fn use_previous_copy(self, facts: &MoveFacts) -> MoveAction {
         if facts.binding != Some(VolumeBinding::Fenced) {
             MoveAction::Bind(VolumeBinding::Fenced)

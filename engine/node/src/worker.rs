@@ -61,11 +61,11 @@ fn with_topology(argument: &str, region: &str, zone: &str) -> String {
     let Some(labels) = argument.strip_prefix("--node-labels=") else {
         return argument.to_owned();
     };
-    let label = |label: &str| match label.split_once('=') {
+    let relabel = |relabel: &str| match relabel.split_once('=') {
         Some((key @ REGION, _)) => format!("{key}={region}"),
         Some((key @ ZONE, _)) => format!("{key}={zone}"),
-        _ => label.to_owned(),
+        _ => relabel.to_owned(),
     };
-    let labels: Vec<_> = labels.split(',').map(label).collect();
+    let labels: Vec<_> = labels.split(',').map(relabel).collect();
     format!("--node-labels={}", labels.join(","))
 }

@@ -11,9 +11,9 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ErrorClass;
 use serde_json::json;
 
-/// The annotation on kubeadm's ConfigMap that records when the restart for a marker started: `MARKER-SECONDS`, and
-/// `MARKER-SECONDS-done` once it has finished.
-const PROGRESS: &str = "quorate.dev/pods";
+/// The annotation on kubeadm's ConfigMap that records when the restart started: `MARKER-SECONDS`, and
+/// `MARKER-SECONDS-done` once it has finished. `MARKER` identifies the CA, and `SECONDS` is a Unix time.
+const PROGRESS_KEY: &str = "quorate.dev/pods";
 
 /// How long one call waits for pods, in seconds. The next call continues to wait.
 const TIMEOUT_S: u64 = 240;
@@ -36,49 +36,54 @@ pub async fn restart_workloads(
         .await?;
     let deadline = node.deadline(TIMEOUT_S);
     let stored = api::stored_config(&mut node).await?;
-    let progress = stored.metadata.annotation(PROGRESS).split_once('-');
+    let progress = stored.metadata.annotation(PROGRESS_KEY).split_once('-');
     let progress = progress
-        .filter(|(known, _)| *known == marker)
+        .filter(|(recorded, _)| *recorded == marker)
         .map(|it| it.1);
     // Earlier releases did not record a time.
     if progress == Some("done") {
         return node.finish(()).await;
     }
     let finished = progress.and_then(|it| it.strip_suffix("-done"));
-    let since = match finished.or(progress).and_then(|it| it.parse::<u32>().ok()) {
+    let started_at = match finished.or(progress).and_then(|it| it.parse::<u32>().ok()) {
         Some(seconds) => u64::from(seconds),
         None => {
             await_published(&mut node, ca).await?;
             let seconds = node.now().since(Time::ZERO).as_secs();
-            api::annotate_cluster(&mut node, PROGRESS, &format!("{marker}-{seconds}")).await?;
+            api::annotate_cluster(&mut node, PROGRESS_KEY, &format!("{marker}-{seconds}")).await?;
             seconds
         }
     };
-    let end = Time::ZERO + Span::from_secs(since) + MAX_WAIT;
-    let old = loop {
+    let give_up_at = Time::ZERO + Span::from_secs(started_at) + MAX_WAIT;
+    let old_pods = loop {
         if finished.is_none() {
             restart_unmarked(&mut node, marker).await?;
         }
-        let old = OldPods::parse(
+        let old_pods = OldPods::parse(
             &list(&mut node, ClusterRequest::ListPods).await?,
             marker,
-            since,
+            started_at,
         );
-        let wait_reason = old
+        let wait_reason = old_pods
             .wait_reason()
-            .filter(|_| finished.is_none() && node.now() <= end);
+            .filter(|_| finished.is_none() && node.now() <= give_up_at);
         match wait_reason {
-            None => break old,
+            None => break old_pods,
             Some(why) if node.now() >= deadline => return node.fail(ErrorClass::Busy, why),
             Some(_) => node.step(NodeStep::Pause(POLL)).await?,
         };
     };
     // Every call reports these pods, because an earlier call may have exited before its notes were shown.
-    for note in old.notes() {
+    for note in old_pods.notes() {
         node.note(note);
     }
     if finished.is_none() {
-        api::annotate_cluster(&mut node, PROGRESS, &format!("{marker}-{since}-done")).await?;
+        api::annotate_cluster(
+            &mut node,
+            PROGRESS_KEY,
+            &format!("{marker}-{started_at}-done"),
+        )
+        .await?;
     }
     node.finish(()).await
 }

@@ -14,7 +14,7 @@ pub(crate) fn parse<T: DeserializeOwned>(text: &str) -> Option<T> {
 }
 
 /// Serializes with sorted keys and each scalar on one line, as kubeadm does: people and scripts search these files.
-pub(crate) fn text(value: &impl Serialize) -> String {
+pub(crate) fn render(value: &impl Serialize) -> String {
     let mut value = serde_json::to_value(value).expect("plain data");
     value.sort_all_objects();
     let options = serde_saphyr::ser_options! {

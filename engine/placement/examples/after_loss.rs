@@ -33,7 +33,7 @@ fn evaluate(case: Case) -> Value {
     for node in case.nodes {
         cluster.add_node(node);
     }
-    let (workloads, mut pods) = (case.workloads.len(), Vec::new());
+    let (workload_count, mut pods) = (case.workloads.len(), Vec::new());
     for (template, replicas) in case.workloads {
         let template = cluster.add_template(template);
         pods.extend((0..replicas).map(|id| Pod { template, id }));
@@ -55,7 +55,7 @@ fn evaluate(case: Case) -> Value {
     }
     queue.sort_by_key(|pod| std::cmp::Reverse(cluster.template(pod.template).priority));
     let waiting = (0..SEEDS).map(|seed| {
-        let mut waiting = vec![0; workloads];
+        let mut waiting = vec![0; workload_count];
         for pod in cluster.trial(|it| it.schedule(queue.clone(), seed)).pending {
             waiting[pod.template.0] += 1;
         }

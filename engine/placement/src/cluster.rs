@@ -70,7 +70,7 @@ pub enum NodeState {
     Deleted,
 }
 
-/// The number of pods on one node that match a counter.
+/// The number of pods on one node that match a counter. A counter is the index of a set of pods, such as a selector's.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct PodCount {
     all: u32,
@@ -93,8 +93,8 @@ pub struct Cluster {
     /// Indexed by counter; see [`Self::expect_many_pods`].
     sums: BTreeMap<usize, Vec<RunningSums>>,
     /// The maximum number of nodes to score for a pod. `None` scores as many as kube-scheduler does.
-    sample: Option<usize>,
-    /// The undo log of the running trials.
+    score_limit: Option<usize>,
+    /// The undo log of the innermost running [`Self::trial`].
     undo: Option<Vec<Undo>>,
 }
 
@@ -131,10 +131,10 @@ impl Cluster {
     pub fn add_template(&mut self, template: PodTemplate) -> TemplateId {
         let id = Arc::make_mut(&mut self.catalog).add_template(template);
         self.grow_sums();
-        let known = self.counts.len();
+        let first_new = self.counts.len();
         let counters = self.catalog.groups.counter_count();
         self.counts.resize(counters, BTreeMap::new());
-        for counter in known..counters {
+        for counter in first_new..counters {
             self.count_bound_pods(counter);
         }
         TemplateId(id)
@@ -237,7 +237,7 @@ impl Cluster {
             *sum = apply(*sum, amount);
         }
         for counter in self.catalog.groups.counters_of(bound.pod.template.0) {
-            count(&mut self.counts[*counter], node, bound, step);
+            update_count(&mut self.counts[*counter], node, bound, step);
             for sums in self.sums.get_mut(counter).into_iter().flatten() {
                 sums.add_pod(node, bound, step);
             }
@@ -253,7 +253,7 @@ impl Cluster {
         for (node, pods) in self.pods.iter().enumerate() {
             for bound in pods {
                 if groups.counters_of(bound.pod.template.0).contains(&counter) {
-                    count(&mut self.counts[counter], node, *bound, 1);
+                    update_count(&mut self.counts[counter], node, *bound, 1);
                 }
             }
         }
@@ -269,7 +269,7 @@ impl Cluster {
     }
 }
 
-fn count(by_node: &mut BTreeMap<usize, PodCount>, node: usize, bound: BoundPod, step: i32) {
+fn update_count(by_node: &mut BTreeMap<usize, PodCount>, node: usize, bound: BoundPod, step: i32) {
     let count = by_node.entry(node).or_default();
     count.all = count.all.strict_add_signed(step);
     if !bound.terminating {

@@ -86,7 +86,7 @@ impl PodTemplate {
     }
 }
 
-/// A preference.
+/// A preferred term with its weight.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Weighted<T> {
     /// From 1 to 100.
@@ -105,7 +105,7 @@ pub struct PodAffinity {
     pub preferred: Vec<Weighted<PodAffinityTerm>>,
 }
 
-/// Selects other pods, and defines which nodes count as near them.
+/// Selects other pods, and defines which nodes count as co-located with them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct PodAffinityTerm {
@@ -113,7 +113,7 @@ pub struct PodAffinityTerm {
     pub selector: Option<LabelSelector>,
     /// The namespaces of the other pods.
     pub namespaces: Namespaces,
-    /// Nodes with the same value of this label are near each other.
+    /// Nodes with the same value of this label are in the same topology domain.
     pub topology_key: String,
     /// Label keys for which the other pods must have the same value as this pod.
     pub match_label_keys: Vec<String>,

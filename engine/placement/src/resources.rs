@@ -1,4 +1,4 @@
-//! Amounts of resources, by Kubernetes' names.
+//! Amounts of resources, keyed by their Kubernetes names.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -99,10 +99,10 @@ impl LabelSelector {
     }
 
     /// For each of `keys` that is in the pod's `own` labels, adds a condition with the pod's value.
-    pub(crate) fn with_own_values(mut self, keys: &[String], own: &Labels, how: Operator) -> Self {
+    pub(crate) fn with_own_values(mut self, keys: &[String], own: &Labels, op: Operator) -> Self {
         let values = keys.iter().filter_map(|key| own.get_key_value(key));
         let conditions = values.map(|(key, value)| Requirement {
-            operator: how,
+            operator: op,
             ..Requirement::equals(key, value)
         });
         self.match_expressions.extend(conditions);

@@ -102,13 +102,13 @@ fn ready_nodes(observed: &Observation) -> BTreeMap<&ResourceId, &NodeView> {
     ready.map(|node| (&node.machine, node)).collect()
 }
 
+/// The state of one check. In its methods, `at` is the index of the step that is being checked.
 struct PlanCheck<'a> {
     plan: &'a Plan,
     observed: &'a Observation,
     by_resource: StepIndex<'a>,
     /// Resources that any provider lists.
     listed: BTreeSet<&'a ResourceId>,
-    /// Resources that the plan lists as blocked.
     blocked: BTreeSet<&'a ResourceId>,
     ready_nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
     problems: Vec<Problem>,
@@ -138,14 +138,14 @@ impl PlanCheck<'_> {
     fn duplicates(&mut self, at: usize, step: &Step) {
         let is_duplicate = |other: &usize| {
             let earlier = &self.plan.steps[*other];
-            let follows = step.verb == Verb::Update
+            let is_follow_up = step.verb == Verb::Update
                 && earlier.desired != step.desired
                 && step.after.contains(&(*other as u32));
-            *other < at && earlier.verb == step.verb && !follows
+            *other < at && earlier.verb == step.verb && !is_follow_up
         };
-        let twice =
+        let is_repeated =
             step.verb.mutates() && self.by_resource[&step.resource].iter().any(is_duplicate);
-        if twice {
+        if is_repeated {
             self.report(at, format!("{} is in the plan twice", step.title()));
         }
     }
@@ -153,7 +153,7 @@ impl PlanCheck<'_> {
     /// Each component on a machine has its prerequisite, which either exists already or is created by an earlier step.
     fn prerequisites(&mut self, at: usize, step: &Step) {
         let machine = step.resource.machine();
-        let needed = match (step.verb, step.kind) {
+        let required = match (step.verb, step.kind) {
             (Verb::Create, Kind::Host) => (machine.clone(), Kind::Machine),
             (Verb::Create, Kind::Peer) => (machine.child("host"), Kind::Host),
             (Verb::Create, Kind::Links) => (machine.child("peer"), Kind::Peer),
@@ -175,13 +175,13 @@ impl PlanCheck<'_> {
                 Verb::Create | Verb::Await | Verb::Update
             ) && self.plan.steps[*index].until != Some(WaitCondition::Off)
         };
-        let planned: Vec<usize> = self
+        let creators: Vec<usize> = self
             .by_resource
-            .get(&needed.0)
+            .get(&required.0)
             .map(|steps| steps.iter().copied().filter(provides).collect())
             .unwrap_or_default();
-        if planned.is_empty() {
-            let exists = match needed.1 {
+        if creators.is_empty() {
+            let exists = match required.1 {
                 // If the machine is missing, its adapter reports that, and nothing is lost.
                 Kind::Machine => true,
                 // These steps go through etcd and the Kubernetes API, so they work on an unreachable machine.
@@ -191,13 +191,17 @@ impl PlanCheck<'_> {
             if !exists {
                 self.report(
                     at,
-                    format!("{} needs {}, which no step creates", step.title(), needed.0),
+                    format!(
+                        "{} needs {}, which no step creates",
+                        step.title(),
+                        required.0
+                    ),
                 );
             }
-        } else if !planned.iter().all(|dep| self.depends_on(at, *dep)) {
+        } else if !creators.iter().all(|dep| self.depends_on(at, *dep)) {
             self.report(
                 at,
-                format!("{} does not wait for {}", step.title(), needed.0),
+                format!("{} does not wait for {}", step.title(), required.0),
             );
         }
     }
@@ -224,8 +228,8 @@ impl PlanCheck<'_> {
     fn dependencies(&self, step: usize) -> BTreeSet<usize> {
         let (mut pending, mut visited) = (vec![step], BTreeSet::new());
         while let Some(next) = pending.pop() {
-            let before = self.plan.steps[next].after.iter().map(|it| *it as usize);
-            pending.extend(before.filter(|before| visited.insert(*before)));
+            let deps = self.plan.steps[next].after.iter().map(|it| *it as usize);
+            pending.extend(deps.filter(|deps| visited.insert(*deps)));
         }
         visited
     }
@@ -274,7 +278,7 @@ impl PlanCheck<'_> {
     }
 
     /// No step uses a provider that did not respond, or changes a blocked machine. The exceptions are the machine's
-    /// links and API proxy, because it has to reach new machines for as long as it stays in the cluster.
+    /// links and API proxy, because a blocked machine has to reach new machines for as long as it stays in the cluster.
     fn targets(&mut self, at: usize, step: &Step) {
         if let AdapterId::Provider(name) = &step.adapter
             && let Some(Err(error)) = self.observed.providers.get(&**name)
@@ -285,13 +289,13 @@ impl PlanCheck<'_> {
                 format!("{title} needs {name}, which did not respond ({error})"),
             );
         }
-        let host = step.resource.machine();
+        let machine = step.resource.machine();
         let changes = step.adapter == AdapterId::Machines
             && !matches!(step.kind, Kind::Links | Kind::ApiProxy);
-        if changes && self.blocked.contains(&host) {
+        if changes && self.blocked.contains(&machine) {
             self.report(
                 at,
-                format!("{} changes {host}, which is blocked", step.title()),
+                format!("{} changes {machine}, which is blocked", step.title()),
             );
         }
     }

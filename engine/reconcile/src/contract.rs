@@ -1,7 +1,7 @@
 //! The contract of [`crate::seam`] as assertions. Every driver puts a [`Contract`] between itself and the engine, so
 //! that simulated and real runs follow the same rules.
 //!
-//! It sees only events and effects, and knows neither the engine's state nor how a driver executes effects.
+//! The contract sees only events and effects, and knows neither the engine's state nor how a driver executes effects.
 
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event, Notice};
@@ -34,7 +34,7 @@ pub struct Contract {
     now: Time,
     started: bool,
     done: bool,
-    /// The number of the last call; 0 before the first.
+    /// The ID of the last call; 0 before the first.
     last_call: u64,
     pending_calls: BTreeSet<CallId>,
     /// For each resource, the call that its latest journal entry announces, or `None` if that call has finished.
@@ -133,12 +133,12 @@ impl Contract {
         self.renewed_at = self.now;
     }
 
-    fn check_call(&mut self, id: CallId, check_call: &Call, deadline: Time) {
-        let title = || format!("{} {}", check_call.verb, check_call.target);
+    fn check_call(&mut self, id: CallId, call: &Call, deadline: Time) {
+        let title = || format!("{} {}", call.verb, call.target);
         assert!(deadline > self.now, "a call has time: {}", title());
         assert!(id.0 > self.last_call, "calls are numbered: {}", title());
         assert!(
-            self.is_announced(check_call),
+            self.is_announced(call),
             "{} was called before it was recorded",
             title()
         );
@@ -176,8 +176,8 @@ impl Contract {
         self.announced.insert(resource.clone(), announced);
     }
 
-    /// Rule 1: a mutating call is made only if the journal's latest entry about its resource announces it. Entries of
-    /// an earlier engine do not count, so a repeated call is announced again.
+    /// Rule 1 of [`crate::seam`]: a mutating call is made only if the journal's latest entry about its resource
+    /// announces it. Entries of an earlier engine do not count, so a repeated call is announced again.
     fn is_announced(&self, call: &Call) -> bool {
         let last = self.announced.get(&call.target).copied().flatten();
         !call.verb.mutates() || last == Some((call.verb, call.key))

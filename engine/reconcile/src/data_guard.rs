@@ -60,7 +60,7 @@ pub struct DataGuard<'a> {
     data: &'a DataView,
     /// For each machine, the indices of the volumes that have a replica on it.
     volumes_on: BTreeMap<&'a ResourceId, Vec<usize>>,
-    /// Machines that are not [`Service::Up`].
+    /// Machines that are not [`Availability::Up`].
     impaired: BTreeMap<ResourceId, Availability>,
     /// For each volume, the healthy replicas that evacuations will have created on machines that the storage chooses.
     new_replicas: Vec<u32>,
@@ -134,11 +134,11 @@ impl<'a> DataGuard<'a> {
         if disruption == Disruption::Forget {
             return false;
         }
-        let concerns = |volume: &VolumeView| {
+        let is_affected = |volume: &VolumeView| {
             disruption != Disruption::Interrupt || volume.system != VolumeSystem::Local
         };
         self.may_hide_replicas(machine)
-            || self.volumes_on(machine).any(concerns)
+            || self.volumes_on(machine).any(is_affected)
             || self.databases_on(machine).next().is_some()
     }
 
@@ -165,18 +165,18 @@ impl<'a> DataGuard<'a> {
             (Disruption::Evacuate, _) => {
                 let movable = self.indexed_volumes_on(machine);
                 let movable = movable.filter(|(_, volume)| volume.system != VolumeSystem::Local);
-                let created: Vec<_> = movable
+                let rebuilt: Vec<_> = movable
                     .map(|(index, volume)| {
                         let good =
                             self.count_replicas(index, Some(machine), VolumeReplicaState::Good);
-                        let source = self.has_source(index, machine);
+                        let has_source = self.has_source(index, machine);
                         (
                             index,
-                            volume.desired.saturating_sub(good) * u32::from(source),
+                            volume.desired.saturating_sub(good) * u32::from(has_source),
                         )
                     })
                     .collect();
-                for (index, replicas) in created {
+                for (index, replicas) in rebuilt {
                     self.new_replicas[index] += replicas;
                 }
                 return;
@@ -224,11 +224,11 @@ impl<'a> DataGuard<'a> {
 
     /// Whether the volume's replica on this machine is serving now, or may be.
     fn serves(&self, volume: &VolumeView, machine: &ResourceId) -> bool {
-        let mut own = volume
+        let mut replicas = volume
             .replicas
             .iter()
             .filter(|replica| replica.machine == *machine);
-        own.any(
+        replicas.any(
             |replica| match (self.availability(machine), replica.state) {
                 (Availability::Up, VolumeReplicaState::Good | VolumeReplicaState::Unknown)
                 | (Availability::Drained, VolumeReplicaState::Good) => true,
@@ -239,12 +239,12 @@ impl<'a> DataGuard<'a> {
         )
     }
 
-    /// Whether the storage has a replica of the volume to copy from when this machine is evacuated.
+    /// Whether the storage has a replica of volume `index` to copy from when this machine is evacuated.
     fn has_source(&self, index: usize, machine: &ResourceId) -> bool {
         self.serves(&self.data.volumes[index], machine) || self.survives(index, machine)
     }
 
-    /// Whether a volume has a healthy replica on another running machine. A drained machine's disks still count.
+    /// Whether volume `index` has a healthy replica on another running machine. A drained machine's disks still count.
     fn survives(&self, index: usize, machine: &ResourceId) -> bool {
         let mut replicas = self.data.volumes[index].replicas.iter();
         self.new_replicas[index] > 0
@@ -257,7 +257,7 @@ impl<'a> DataGuard<'a> {
             })
     }
 
-    /// Counts a volume's replicas in this state on running machines, excluding the replica on `except`.
+    /// Counts the replicas of volume `index` in this state on running machines, excluding the replica on `except`.
     ///
     /// Drained machines count only for a step on another drained machine. Otherwise two drained machines could wait for
     /// each other forever.
@@ -268,7 +268,7 @@ impl<'a> DataGuard<'a> {
         state: VolumeReplicaState,
     ) -> u32 {
         let counts_drained =
-            except.is_some_and(|own| self.availability(own) == Availability::Drained);
+            except.is_some_and(|machine| self.availability(machine) == Availability::Drained);
         let replicas = self.data.volumes[index].replicas.iter();
         let counted = replicas.filter(|replica| {
             let works = match self.availability(&replica.machine) {

@@ -10,7 +10,7 @@
 //! denies), `tag_updates`.
 //! - `adopt`, `forget` and `unreachable_providers` serve commands from the last observation, and `preview` plans for an
 //!   observation made elsewhere.
-//! - `fixed_settings` refuses changes of immutable settings, and `first_firewalls` keeps a service from closing ports.
+//! - `fixed_settings` refuses changes of immutable settings; `first_firewalls` keeps `quorate run` from closing ports.
 //! - `safeguards` guards against human error: `mismatch` (the wrong account or state), `removals` (what a manifest
 //!   removes), `settling` (a file that is still being written) and `accepted` (a standby's manifest).
 
@@ -88,9 +88,9 @@ pub struct Engine {
     addons: AddonAttempts,
     denials: Denials,
     tags: TagUpdates,
-    /// The run in which the renewal of each kubelet serving certificate last failed.
+    /// For each kubelet serving certificate, the number of the run (plan execution) in which its renewal last failed.
     failed_renewals: BTreeMap<ResourceId, u32>,
-    /// The number of consecutive rounds that left work undone.
+    /// The number of consecutive rounds (observe, plan, execute) that left work undone.
     failed_rounds: u32,
     /// The work that the last round left undone, with the errors.
     undone: Vec<(String, ApiError)>,
@@ -108,7 +108,7 @@ pub struct Engine {
     /// Whether the engine has already observed again because a created resource was missing from its provider's list,
     /// which may lag.
     list_checked_again: bool,
-    /// The points in which the last observation contradicts the journal.
+    /// The contradictions between the last observation and the journal.
     mismatches: Vec<StateMismatch>,
     /// The announced removals, and the time of the announcement. After a crash the notice period restarts.
     announced_removals: Option<(BTreeSet<ResourceId>, Time)>,
@@ -224,12 +224,12 @@ impl Engine {
             .in_flight
             .values()
             .any(|verb| *verb == Verb::Create);
-        let settle = if was_creating {
+        let delay = if was_creating {
             self.task.limits.longest_settle()
         } else {
             Span::ZERO
         };
-        self.rest(now + settle, out);
+        self.rest(now + delay, out);
         self.handle_input(now, ExecutorInput::Wake, out);
     }
 
@@ -247,7 +247,7 @@ impl Engine {
     }
 
     /// Passes an input to the running executor, and moves to the next phase when the executor has finished.
-    fn handle_input(&mut self, now: Time, handle_input: ExecutorInput, out: &mut Vec<Effect>) {
+    fn handle_input(&mut self, now: Time, input: ExecutorInput, out: &mut Vec<Effect>) {
         match &mut self.phase {
             EnginePhase::New => panic!("an engine starts before it gets other events"),
             EnginePhase::Ended => {}
@@ -257,17 +257,16 @@ impl Engine {
                 }
             }
             EnginePhase::Observing(run) => {
-                run.executor
-                    .handle(now, handle_input, &mut self.journal, out);
+                run.executor.handle(now, input, &mut self.journal, out);
                 if run.executor.finished().is_some() {
                     self.advance_observation(now, out);
                 }
             }
             EnginePhase::Changing(executor) => {
-                let first = out.len();
-                executor.handle(now, handle_input, &mut self.journal, out);
+                let start = out.len();
+                executor.handle(now, input, &mut self.journal, out);
                 if self.task.safeguards.is_some() {
-                    mismatch::add_serial(&mut out[first..], &self.journal);
+                    mismatch::add_serial(&mut out[start..], &self.journal);
                 }
                 if executor.finished().is_some() {
                     self.plan_ended(now, out);

@@ -107,11 +107,11 @@ pub struct Executor {
     cluster_adapter: u32,
     in_flight: BTreeMap<CallId, u32>,
     timers: BTreeSet<(Time, u32, StepTimer)>,
-    /// The step that holds the membership slot. Only that step may change etcd's membership.
+    /// The step that holds the membership slot: the lock that lets one step at a time change etcd's membership.
     slot_holder: Option<u32>,
     slot_queue: BTreeSet<QueuePosition>,
     disrupted: DisruptedMachines,
-    /// Whether a wait for data ends early while a machine is broken.
+    /// Whether a wait for data ends early while a machine is broken, so that the next plan can repair the machine.
     yields_to_repairs: bool,
     /// Machines that the plan does not wait for if their provider is out of capacity.
     optional_machines: BTreeSet<ResourceId>,
@@ -165,10 +165,10 @@ impl Executor {
         let cluster_adapter = adapters.index(&AdapterId::Cluster, &setup.limits);
         let mut steps: Vec<StepState> = Vec::with_capacity(setup.plan.steps.len());
         for (index, step) in setup.plan.steps.iter().enumerate() {
-            let missing = (step.after.len() + step.settled.len()) as u32;
+            let dep_count = (step.after.len() + step.settled.len()) as u32;
             assert!(step.deadline.0 > 0, "a step has time: {}", step.title());
             let adapter = adapters.index(&step.adapter, &setup.limits);
-            steps.push(StepState::new(missing, adapter));
+            steps.push(StepState::new(dep_count, adapter));
             link_dependencies(&mut steps, index, step);
         }
         measure_remaining(&mut steps, &setup.plan);
@@ -240,7 +240,7 @@ impl Executor {
         }
     }
 
-    /// The plan.
+    /// The plan that is being executed.
     #[must_use]
     pub fn plan(&self) -> &Plan {
         &self.plan
@@ -258,7 +258,7 @@ impl Executor {
         self.next_call
     }
 
-    /// A step as planned.
+    /// Returns the plan's entry for the step with this index.
     fn planned(&self, step: u32) -> &Step {
         &self.plan.steps[step as usize]
     }

@@ -29,7 +29,7 @@ pub enum JournalEntry {
         /// A random number.
         uid: u64,
     },
-    /// A plan starts.
+    /// A run starts. A run is one execution of a plan.
     RunStarted {
         /// The number of the run, from 1.
         run: u32,
@@ -74,8 +74,8 @@ pub enum JournalEntry {
         /// The pinned CAs.
         ca: ClusterCa,
     },
-    /// The cluster has new CAs, and is going to use them. Until they are pinned, it may present the old or the new
-    /// ones.
+    /// The cluster has new CAs, and is going to use them. Until they are pinned, the cluster may present the old or the
+    /// new ones.
     CaAnnounced {
         /// The new CAs.
         ca: ClusterCa,
@@ -139,7 +139,7 @@ pub enum JournalEntry {
     Confirmed {
         /// The resource.
         resource: ResourceId,
-        /// What the call does.
+        /// The change that has succeeded.
         verb: Verb,
     },
     /// A plan has finished.

@@ -98,15 +98,15 @@ fn policy_allows(
 /// While a voter restarts, the others must keep a quorum. That is impossible with one or two voters, so those may
 /// always restart.
 fn may_restart(member: &MemberView, members: &[MemberView]) -> Result<(), MembershipRefusal> {
-    let now = FailureTolerance::of(members);
-    let needed = quorum(now.voters);
-    if member.learner || !member.healthy || now.voters < 3 || now.healthy > needed {
+    let current = FailureTolerance::of(members);
+    let needed = quorum(current.voters);
+    if member.learner || !member.healthy || current.voters < 3 || current.healthy > needed {
         return Ok(());
     }
     Err(MembershipRefusal::QuorumWouldBreak {
         machine: member.machine.clone(),
-        voters_after: now.voters,
-        healthy_after: now.healthy - 1,
+        voters_after: current.voters,
+        healthy_after: current.healthy - 1,
         needed,
     })
 }

@@ -123,11 +123,11 @@ pub enum Notice {
         #[serde(skip)]
         index: u32,
     },
-    /// A membership change violates Quorate's policy, and is made because the user forced it.
+    /// A step proceeds only because the user overrode a guard: the quorum policy, or the data guard in `spec.volumes`.
     Forced {
         /// The step's title.
         step: String,
-        /// The quorum guard's reason for refusing the change.
+        /// The refusal that was overridden, or the data loss or interruption that the manifest allows.
         refusal: String,
     },
     /// A step has failed permanently.

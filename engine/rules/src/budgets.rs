@@ -72,8 +72,8 @@ pub fn eviction_refusal(pod: PodHealth, budgets: &[BudgetStatus]) -> Option<Evic
         _ => return Some(EvictionRefusal::Overlap),
     };
     let is_met = budget.needed > 0 && budget.healthy >= budget.needed;
-    let is_spare = pod == PodHealth::NotReady && (is_met || budget.always_evicts_unhealthy);
-    if is_spare || budget.allowed > 0 {
+    let is_exempt = pod == PodHealth::NotReady && (is_met || budget.always_evicts_unhealthy);
+    if is_exempt || budget.allowed > 0 {
         None
     } else if budget.never_allows() {
         Some(EvictionRefusal::Never)
@@ -107,17 +107,17 @@ impl DesignBudget {
 /// Returns the distinct budgets of these workloads, sorted by name.
 #[must_use]
 pub fn design_budgets(workloads: &[Workload]) -> Vec<DesignBudget> {
-    let mut all = BTreeMap::new();
-    for (at, workload) in workloads.iter().enumerate() {
+    let mut by_name = BTreeMap::new();
+    for (index, workload) in workloads.iter().enumerate() {
         for budget in workload.budgets() {
-            let shared = all.entry(budget.name.clone()).or_insert(DesignBudget {
+            let shared = by_name.entry(budget.name.clone()).or_insert(DesignBudget {
                 budget,
                 workloads: Vec::new(),
                 expected: 0,
             });
-            shared.workloads.push(at);
+            shared.workloads.push(index);
             shared.expected += workload.replicas as usize;
         }
     }
-    all.into_values().collect()
+    by_name.into_values().collect()
 }

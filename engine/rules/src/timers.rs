@@ -22,7 +22,7 @@ pub struct Timers {
     pub toleration: Span,
     /// The time between two NoExecute taints in a zone: the inverse of `--node-eviction-rate`.
     pub eviction: Span,
-    /// The time between two such taints in a large, partly disrupted zone: see `--secondary-node-eviction-rate`.
+    /// The same interval in a large, partly disrupted zone: the inverse of `--secondary-node-eviction-rate`.
     pub secondary_eviction: Span,
     /// `--leader-elect-lease-duration`.
     pub leader_lease: Span,
@@ -105,7 +105,7 @@ impl Timers {
     /// If the flag is unknown, or its value is invalid.
     pub fn set(&mut self, flag: &str, value: &str) -> Result<(), String> {
         let invalid = |expected: &str| format!("`{flag}` must be {expected}, but it is `{value}`");
-        let time = || match value.parse() {
+        let duration = || match value.parse() {
             Ok(Duration(span)) => Ok(span.clamp(MIN_PERIOD, NEVER)),
             Err(_) => Err(invalid("a duration such as `40s`")),
         };
@@ -116,8 +116,8 @@ impl Timers {
         };
         let interval = || number().map(|rate| Span((1e9 / rate).round() as u64).min(NEVER));
         match flag {
-            "node-monitor-period" => self.monitor = time()?,
-            "node-monitor-grace-period" => self.grace = time()?,
+            "node-monitor-period" => self.monitor = duration()?,
+            "node-monitor-grace-period" => self.grace = duration()?,
             "default-unreachable-toleration-seconds" => {
                 self.toleration = Span::from_secs(count()?.into()).min(NEVER);
             }
@@ -127,8 +127,8 @@ impl Timers {
             "unhealthy-zone-threshold" => {
                 self.unhealthy_percent = (number()?.min(1.0) * 100.0).round() as usize;
             }
-            "leader-elect-lease-duration" => self.leader_lease = time()?,
-            "leader-elect-retry-period" => self.leader_retry = time()?,
+            "leader-elect-lease-duration" => self.leader_lease = duration()?,
+            "leader-elect-retry-period" => self.leader_retry = duration()?,
             _ => return Err(format!("`{flag}` is not one of {}", Self::FLAGS.join(", "))),
         }
         Ok(())

@@ -47,7 +47,7 @@ impl WebhookRule {
     }
 }
 
-/// The requests that a webhook intercepts, as far as the replacement of a lost pod depends on them.
+/// Which of the requests needed to replace a lost pod a webhook intercepts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WebhookScope {
     /// Whether these requests are refused while the webhook does not respond.
@@ -99,6 +99,7 @@ impl WebhookScope {
         self.fails_closed && self.object_selector.matches(labels)
     }
 
+    /// Returns `matches`, or `None` (unknown) if it is true but `matchConditions` could exempt the request.
     fn unless_exempt(&self, matches: bool) -> Option<bool> {
         (!(matches && self.has_conditions)).then_some(matches)
     }
@@ -118,6 +119,6 @@ pub fn next_retry(refused_for: Span) -> Span {
         waited += retry_delay(failures).0;
         failures += 1;
     }
-    let rest = refused_for.0.saturating_sub(waited);
-    Span(waited) + MAX_RETRY.times(rest.div_ceil(MAX_RETRY.0))
+    let remaining = refused_for.0.saturating_sub(waited);
+    Span(waited) + MAX_RETRY.times(remaining.div_ceil(MAX_RETRY.0))
 }

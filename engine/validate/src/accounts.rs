@@ -9,11 +9,11 @@ use quorate_manifest::manifest::{NodePool, Provider, ProviderKind};
 use quorate_model::catalog;
 use std::collections::BTreeSet;
 
-const THREE_CLOUDS: &str = "`aws`, `azure` and `gcp`";
+const SUPPORTED_CLOUDS: &str = "`aws`, `azure` and `gcp`";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
-        unsupported_fields(&path, provider, found);
+        check_provider_fields(&path, provider, found);
         if provider.profile.is_some() && provider.credentials.is_some() {
             let message = format!("`{}` has both `profile` and `credentials`", provider.name);
             found.push(
@@ -45,7 +45,7 @@ fn unsupported(path: &Path, field: &str, supported: &str) -> Finding {
         .fix(format!("remove `{field}`"))
 }
 
-fn unsupported_fields(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+fn check_provider_fields(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     let kind = provider.kind;
     if provider.profile.is_some() && kind != ProviderKind::Aws {
         found.push(unsupported(path, "profile", "`aws`").why("other vendors have no AWS profiles"));
@@ -54,7 +54,7 @@ fn unsupported_fields(path: &Path, provider: &Provider, found: &mut Vec<Finding>
         found.push(unsupported(path, "osLogin", "`gcp`"));
     }
     if !provider.regions.is_empty() && !kind.has_region_settings() {
-        found.push(unsupported(path, "regions", THREE_CLOUDS));
+        found.push(unsupported(path, "regions", SUPPORTED_CLOUDS));
     }
     if !provider.tags.is_empty() && !kind.has_tags() {
         let kinds = ProviderKind::ALL.into_iter().filter(|it| it.has_tags());
@@ -63,8 +63,8 @@ fn unsupported_fields(path: &Path, provider: &Provider, found: &mut Vec<Finding>
     }
 }
 
-/// Reports settings for a region without pools. A misspelling is an error, because the real region would get a new
-/// network and the provider's disk key.
+/// Reports settings for a region without pools. A misspelled region is an error, because the intended region would get
+/// a new network and the vendor's default disk encryption key.
 fn unused_region(
     view: ManifestView<'_>,
     path: &Path,
@@ -73,18 +73,18 @@ fn unused_region(
 ) -> Option<Finding> {
     let pools = view.spec.node_pools.iter();
     let pools = pools.filter(|pool| pool.provider == provider.name);
-    let used: BTreeSet<_> = pools.filter_map(|pool| pool.region.as_deref()).collect();
-    if used.contains(region) {
+    let used_regions: BTreeSet<_> = pools.filter_map(|pool| pool.region.as_deref()).collect();
+    if used_regions.contains(region) {
         return None;
     }
     let message = format!("no node pool of `{}` is in `{region}`", provider.name);
-    let mut known = catalog::regions(provider.kind).iter();
-    let is_typo = !used.is_empty() && !known.any(|it| it.name == region);
+    let mut regions = catalog::regions(provider.kind).iter();
+    let is_typo = !used_regions.is_empty() && !regions.any(|it| it.name == region);
     let finding = super::view::error_or_warning(is_typo, "region-settings-unused", path, message);
     Some(
         finding
             .why("machines in other regions do not use these subnets and this key")
-            .fix(suggest_name(region, used, "remove the entry")),
+            .fix(suggest_name(region, used_regions, "remove the entry")),
     )
 }
 
@@ -96,11 +96,11 @@ fn check_pool_settings(
 ) {
     if !provider.kind.has_region_settings() {
         if pool.secure_boot {
-            found.push(unsupported(path, "secureBoot", THREE_CLOUDS));
+            found.push(unsupported(path, "secureBoot", SUPPORTED_CLOUDS));
         }
         if pool.is_private() {
             let why = "for an existing host without a public address, set `behindNat`";
-            let finding = unsupported(path, "publicAddress", THREE_CLOUDS);
+            let finding = unsupported(path, "publicAddress", SUPPORTED_CLOUDS);
             let is_static = provider.kind == ProviderKind::Static;
             found.push(if is_static { finding.why(why) } else { finding });
         }

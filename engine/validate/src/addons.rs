@@ -57,7 +57,7 @@ fn invalid_fields(path: &Path, addon: &Addon) -> Option<Finding> {
                 .fix("set a duration such as `30m`"),
         );
     }
-    let has_settings =
+    let has_chart_fields =
         !addon.values.is_empty() || !addon.values_files.is_empty() || addon.prune || addon.adopt;
     let (message, fix) = match (addon.files.is_empty(), &addon.chart) {
         (true, None) => (
@@ -68,7 +68,7 @@ fn invalid_fields(path: &Path, addon: &Addon) -> Option<Finding> {
             "this add-on has both `files` and `chart`",
             "split it into two add-ons",
         ),
-        (false, None) if has_settings => (
+        (false, None) if has_chart_fields => (
             "`values`, `valuesFiles`, `prune` and `adopt` apply only to a chart",
             "remove these fields",
         ),

@@ -61,11 +61,11 @@ fn ranges(view: ManifestView<'_>) -> Vec<AddressRange> {
         "the mesh",
         spec.mesh.cidr,
     )];
-    if let Some(given) = &spec.kubernetes {
+    if let Some(settings) = &spec.kubernetes {
         let services = kubernetes.field("serviceCidr");
         ranges.extend([
-            range(kubernetes.field("podCidr"), "pods", given.pod_cidr),
-            range(services, "services", given.service_cidr),
+            range(kubernetes.field("podCidr"), "pods", settings.pod_cidr),
+            range(services, "services", settings.service_cidr),
         ]);
     }
     for (path, provider) in with_paths(view.spec_path("providers"), &spec.providers) {
@@ -98,7 +98,7 @@ fn check_range(range: &AddressRange, found: &mut Vec<Finding>) {
         "100.64.0.0/10",
     ];
     let private = private.map(|net| net.parse::<Ipv4Net>().expect("constants are ranges"));
-    if !private.iter().any(|home| home.contains(&net.trunc())) {
+    if !private.iter().any(|block| block.contains(&net.trunc())) {
         let message = format!("{net} for {} is not private", range.description);
         found.push(
             Finding::warning("cidr-not-private", path, message)

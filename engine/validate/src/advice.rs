@@ -1,8 +1,8 @@
 //! Tests that following each finding's advice removes the finding and causes no new error.
 //!
-//! A line of `advice.txt` has a code, an excerpt of its advice, and the edits that follow the advice. An excerpt that
-//! starts with `=` is the whole advice. An edit sets a path below `spec` to JSON, to text, or to `@` and a path in the
-//! shipped manifest; `null` removes the field. A line without edits is for advice that requires no change.
+//! A line of `advice.txt` has a code, an excerpt of its advice, and the edits that apply the advice. An excerpt that
+//! starts with `=` is the whole advice. An edit sets a path below `spec` to JSON, to text, or with `@PATH` to a value
+//! of the example manifest; `null` removes the field. A line without edits is for advice that requires no change.
 
 use super::rule_cases::{RuleCase, all_cases, case, edit, shipped_manifest};
 use super::validate;
@@ -17,13 +17,13 @@ fn findings(document: &Value) -> Vec<Finding> {
 }
 
 /// The advice without its names and numbers.
-fn kind_of(finding: &Finding) -> (&'static str, String) {
+fn advice_key(finding: &Finding) -> (&'static str, String) {
     let words: String = finding.fix.split('`').step_by(2).collect();
     let words = words.replace(|c: char| c.is_ascii_digit() || c == '.', "");
     (finding.code, words)
 }
 
-fn follow(mut document: Value, edits: &str, shipped: &Value) -> Value {
+fn apply_edits(mut document: Value, edits: &str, example: &Value) -> Value {
     let pointer = |path: &str| {
         if path.starts_with('/') {
             path.to_owned()
@@ -33,7 +33,7 @@ fn follow(mut document: Value, edits: &str, shipped: &Value) -> Value {
     };
     for (path, text) in edits.split("; ").filter_map(|it| it.split_once('=')) {
         let value = match text.strip_prefix('@') {
-            Some(from) => shipped.pointer(&pointer(from)).expect("it exists").clone(),
+            Some(from) => example.pointer(&pointer(from)).expect("it exists").clone(),
             None => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
         };
         edit(&mut document, &pointer(path), value);
@@ -130,62 +130,62 @@ fn refused_arguments() -> impl Iterator<Item = RuleCase> {
         ("controllerManager", "allocate-node-cidrs"),
         ("scheduler", "kubeconfig"),
     ];
-    let with = |code, (component, name): (&str, &str)| {
+    let make_case = |code, (component, name): (&str, &str)| {
         let path = format!("/spec/kubernetes/{component}");
         case(code, &path, json!({"extraArgs": {name: "1"}}))
     };
-    let removed = removed.map(|it| with("argument-removed", it));
+    let removed = removed.map(|it| make_case("argument-removed", it));
     removed
         .into_iter()
-        .chain(owned.map(|it| with("argument-owned", it)))
+        .chain(owned.map(|it| make_case("argument-owned", it)))
 }
 
 #[test]
 fn every_advice_helps() {
-    let shipped = shipped_manifest("three-clouds.yaml");
+    let example = shipped_manifest("three-clouds.yaml");
     let mut advised = Vec::new();
     for case in all_cases()
         .into_iter()
         .chain(variants())
         .chain(refused_arguments())
     {
-        let document = case.document(&shipped);
+        let document = case.document(&example);
         let found = findings(&document);
-        let own = found
+        let finding = found
             .iter()
             .find(|it| Some(it.code) == case.primary_code)
             .cloned();
-        advised.extend(own.map(|own| (own, found, document)));
+        advised.extend(finding.map(|finding| (finding, found, document)));
     }
-    let shipped = serde_json::to_value(shipped).expect("manifests are data");
-    let mut unfollowed: BTreeSet<_> = advised.iter().map(|it| kind_of(&it.0)).collect();
-    let mut useless = Vec::new();
+    let example = serde_json::to_value(example).expect("manifests are data");
+    let mut untested: BTreeSet<_> = advised.iter().map(|it| advice_key(&it.0)).collect();
+    let mut failures = Vec::new();
     for line in ADVICE.lines() {
-        let [code, words, edits] = line.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
+        let [code, excerpt, edits] = line.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
             panic!("{line}: three columns")
         };
         let matches_advice = |fix: &str| {
-            words
+            excerpt
                 .strip_prefix('=')
-                .map_or(fix.contains(words), |all| fix == all)
+                .map_or(fix.contains(excerpt), |all| fix == all)
         };
         let case = advised
             .iter()
             .find(|it| it.0.code == code && matches_advice(&it.0.fix));
-        let (own, before, document) = case.unwrap_or_else(|| panic!("{line}: no such advice"));
-        unfollowed.remove(&kind_of(own));
-        let mut after = findings(&follow(document.clone(), edits, &shipped));
+        let (finding, before, document) = case.unwrap_or_else(|| panic!("{line}: no such advice"));
+        untested.remove(&advice_key(finding));
+        let mut after = findings(&apply_edits(document.clone(), edits, &example));
         after.retain(|it| {
-            let is_own = (it.code, &it.path) == (own.code, &own.path);
+            let is_own = (it.code, &it.path) == (finding.code, &finding.path);
             let is_new = before.iter().all(|old| old.code != it.code);
             (is_own && !edits.is_empty()) || (it.severity == Severity::Error && (is_own || is_new))
         });
-        useless.extend(
+        failures.extend(
             after
                 .iter()
                 .map(|it| format!("{line}\n  {}: {}", it.code, it.message)),
         );
     }
-    assert!(useless.is_empty(), "{}", useless.join("\n"));
-    assert_eq!(unfollowed, BTreeSet::new(), "add them to advice.txt");
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert_eq!(untested, BTreeSet::new(), "add them to advice.txt");
 }

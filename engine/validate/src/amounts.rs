@@ -28,7 +28,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// With `is_error`, such a small amount is impossible; otherwise it is only improbable, and gets a warning.
+/// `is_error` is set where such a small amount is impossible. Where it is only improbable, it gets a warning.
 fn check_unit(path: &Path, amount: Bytes, is_error: bool, found: &mut Vec<Finding>) {
     if amount.0 == 0 || amount.0 >= BYTES_MIN {
         return;

@@ -7,24 +7,24 @@ use quorate_manifest::manifest::Workload;
 use quorate_manifest::text::count_text;
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, design_budgets, eviction_refusal};
 
-const STUCK: &str =
+const WHY_BLOCKED: &str =
     "no pod may be evicted, so drains, upgrades and replacements of nodes get stuck";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let all = design_budgets(&view.spec.workloads);
+    let budgets = design_budgets(&view.spec.workloads);
     let workloads = with_paths(view.spec_path("workloads"), &view.spec.workloads);
     for (index, (path, workload)) in workloads.enumerate() {
-        let own: Vec<_> = all
+        let matched: Vec<_> = budgets
             .iter()
             .filter(|it| it.workloads.contains(&index))
             .collect();
-        let healthy: Vec<BudgetStatus> = own.iter().map(|it| it.status(it.expected)).collect();
+        let statuses: Vec<BudgetStatus> = matched.iter().map(|it| it.status(it.expected)).collect();
         let path = path.field("minAvailable");
-        let refusal = eviction_refusal(PodHealth::Ready, &healthy);
+        let refusal = eviction_refusal(PodHealth::Ready, &statuses);
         if workload.object.is_none() {
             found.extend(min_available_finding(&path, workload, refusal.is_some()));
         } else if refusal == Some(EvictionRefusal::Overlap) {
-            let names: Vec<&str> = own.iter().map(|it| it.budget.name.as_str()).collect();
+            let names: Vec<&str> = matched.iter().map(|it| it.budget.name.as_str()).collect();
             let message = format!(
                 "the pods of `{}` match several PodDisruptionBudgets: {}",
                 workload.name,
@@ -32,10 +32,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
             found.push(
                 Finding::warning("budget-blocks-drains", &path, message)
-                    .why(STUCK)
+                    .why(WHY_BLOCKED)
                     .fix("change their selectors so that each pod matches only one"),
             );
-        } else if let (Some(_), [only]) = (refusal, own.as_slice())
+        } else if let (Some(_), [only]) = (refusal, matched.as_slice())
             && only.workloads[0] == index
         {
             let (name, rule) = (&only.budget.name, only.budget.rule);
@@ -45,7 +45,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
             found.push(
                 Finding::warning("budget-blocks-drains", &path, message)
-                    .why(STUCK)
+                    .why(WHY_BLOCKED)
                     .fix(if workload.is_object(CLOUDNATIVE_PG) {
                         "set `instances` to 2 or more, or `enablePDB: false`"
                     } else {
@@ -56,7 +56,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn min_available_finding(path: &Path, workload: &Workload, blocks: bool) -> Option<Finding> {
+fn min_available_finding(path: &Path, workload: &Workload, blocks_drains: bool) -> Option<Finding> {
     let minimum = workload.min_available.filter(|minimum| *minimum > 0)?;
     let (name, replicas) = (&workload.name, workload.replicas);
     if minimum > replicas {
@@ -70,10 +70,10 @@ fn min_available_finding(path: &Path, workload: &Workload, blocks: bool) -> Opti
                 )),
         );
     }
-    blocks.then(|| {
+    blocks_drains.then(|| {
         let message = format!("`{name}` must keep all of its pods running");
         Finding::warning("budget-blocks-drains", path, message)
-            .why(STUCK)
+            .why(WHY_BLOCKED)
             .fix(format!(
                 "set minAvailable to {}, or raise replicas",
                 minimum - 1

@@ -9,9 +9,9 @@ use quorate_model::catalog::location_pair;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let mut known = BTreeSet::new();
+    let mut seen_pairs = BTreeSet::new();
     for (path, distance) in with_paths(view.spec_path("distances"), &view.spec.distances) {
-        if !known.insert(location_pair(distance)) {
+        if !seen_pairs.insert(location_pair(distance)) {
             let [a, b] = &distance.between;
             let message = format!(
                 "the distance between {} and {} is given twice",

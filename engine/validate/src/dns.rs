@@ -1,5 +1,5 @@
 //! Validates DNS: TTLs, health checks, how long clients may get a failed address, and whether one outage takes down
-//! both a zone and its load balancers.
+//! both a DNS zone and its load balancers.
 
 use super::view::{ManifestView, provider_names, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -85,7 +85,7 @@ fn shortest_ttl(kind: ProviderKind) -> Option<(&'static str, u64, &'static str)>
 }
 
 fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
-    let has_checks = view.spec.checks_addresses(&dns.provider);
+    let can_check = view.spec.checks_addresses(&dns.provider);
     let Some(check) = dns.health_check else {
         let message = format!(
             "`{}` has no health check, so clients keep getting the addresses of failed nodes",
@@ -97,7 +97,7 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
                     "when one of n load balancer nodes fails, one in n connections waits for its \
                      timeout, up to 131 s on Linux",
                 )
-                .fix(if has_checks {
+                .fix(if can_check {
                     "add `healthCheck: { interval: 10s, threshold: 3 }`"
                 } else {
                     "host it at a provider of type `builtin`, and add `healthCheck: { interval: \
@@ -106,8 +106,8 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
         );
         return;
     };
-    let zero = check.interval.0.0 == 0 || check.timeout.0.0 == 0 || check.threshold == 0;
-    if zero || check.timeout > check.interval {
+    let has_zero = check.interval.0.0 == 0 || check.timeout.0.0 == 0 || check.threshold == 0;
+    if has_zero || check.timeout > check.interval {
         let message = "this health check cannot work";
         found.push(
             Finding::error("dns-check-invalid", &path.field("healthCheck"), message)
@@ -117,7 +117,7 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
         return;
     }
     found.extend(super::provider_checks::finding(view, path, dns));
-    if !has_checks {
+    if !can_check {
         let message = format!(
             "the health check of `{}` has no effect: `{}` does not check addresses",
             dns.full_name(),
@@ -154,7 +154,7 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
     }
 }
 
-/// Warns if the zone's provider also hosts the load balancer that the zone points to, or shares its failure group.
+/// Warns if the DNS zone's provider also hosts the record's load balancer, or shares a failure group with its host.
 fn check_shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
     let (Some(zone_provider), Some(balancer)) = (
         view.provider(&dns.provider),
@@ -166,24 +166,24 @@ fn check_shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &
         return;
     };
     let pools = balancer.pools.iter().filter_map(|name| view.pool(name));
-    let hosting = provider_names(pools.filter(|pool| pool.node_range().1 > 0));
-    let shared = |name: &str| {
-        let carrier = view.provider(name);
+    let lb_providers = provider_names(pools.filter(|pool| pool.node_range().1 > 0));
+    let shares_failure = |name: &str| {
+        let lb_provider = view.provider(name);
         name == zone_provider.name
-            || carrier.is_some_and(|c| {
+            || lb_provider.is_some_and(|c| {
                 c.failure_groups
                     .iter()
                     .any(|g| zone_provider.failure_groups.contains(g))
             })
     };
     if view.must_survive(Domain::Provider)
-        && let Some(carrier) = hosting.iter().find(|name| shared(name))
+        && let Some(lb_provider) = lb_providers.iter().find(|name| shares_failure(name))
     {
-        let message = if **carrier == zone_provider.name {
-            format!("`{carrier}` hosts both the zone and the load balancer that it points to")
+        let message = if **lb_provider == zone_provider.name {
+            format!("`{lb_provider}` hosts both the zone and the load balancer that it points to")
         } else {
             format!(
-                "`{}` hosts the zone and shares a failure group with `{carrier}`, which hosts the \
+                "`{}` hosts the zone and shares a failure group with `{lb_provider}`, which hosts the \
                  load balancer",
                 zone_provider.name
             )

@@ -8,22 +8,22 @@ use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
-    for (entry, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
-        let others = entry.field("alternativeNames");
-        let others = (0..dns.alternative_names.len()).map(|number| others.index(number));
-        let paths = std::iter::once(entry.field("hostname")).chain(others);
-        for (path, full) in paths.zip(dns.full_names()) {
-            check_dns_name(&path, &full, found);
+    for (base, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+        let aliases = base.field("alternativeNames");
+        let aliases = (0..dns.alternative_names.len()).map(|index| aliases.index(index));
+        let paths = std::iter::once(base.field("hostname")).chain(aliases);
+        for (path, fqdn) in paths.zip(dns.full_names()) {
+            check_dns_name(&path, &fqdn, found);
             if let Some(provider) = view.provider(&dns.provider) {
-                check_wildcard(&path, &full, provider.kind, found);
+                check_wildcard(&path, &fqdn, provider.kind, found);
             }
             // Two providers may serve the same name, so that one can take over from the other.
-            if !seen.insert((&dns.provider, full.clone())) {
+            if !seen.insert((&dns.provider, fqdn.clone())) {
                 found.push(
                     Finding::error(
                         "duplicate-dns-name",
                         &path,
-                        format!("{full} is given twice"),
+                        format!("{fqdn} is given twice"),
                     )
                     .why(
                         "a DNS record has one set of addresses, so the entries would overwrite \
@@ -58,8 +58,8 @@ fn check_wildcard(path: &Path, name: &str, kind: ProviderKind, found: &mut Vec<F
 /// RFC 1035: labels of at most 63 characters, and 253 in total. The first label may be `*`.
 pub(super) fn check_dns_name(path: &Path, name: &str, found: &mut Vec<Finding>) {
     let body = name.strip_prefix("*.").unwrap_or(name);
-    let good = |part: &str| is_label(part) && part.len() <= LABEL_MAX;
-    if name.len() > 253 || !body.split('.').all(good) {
+    let is_valid = |part: &str| is_label(part) && part.len() <= LABEL_MAX;
+    if name.len() > 253 || !body.split('.').all(is_valid) {
         found.push(
             Finding::error("bad-dns-name", path, format!("`{name}` is not a DNS name"))
                 .why(

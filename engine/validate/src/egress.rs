@@ -1,4 +1,4 @@
-//! Validates the machines' HTTP proxy: its address must be usable by their programs and contain no credentials.
+//! Validates the machines' HTTP proxy: its address must work in the programs that use it, and contain no credentials.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;

@@ -1,6 +1,6 @@
 //! Validates etcd's version, and checks its timing against the round-trip times between members.
 //!
-//! `timing` calculates the values that the manifest leaves unset. The rules here report the result, and check the
+//! `EtcdTiming` calculates the values that the manifest leaves unset. The rules here report the result, and check the
 //! values that the manifest sets.
 
 mod snapshots;
@@ -97,11 +97,14 @@ fn check_round_trips(
     found: &mut Vec<Finding>,
 ) {
     let (heartbeat, election) = (timing.heartbeat, timing.election);
-    let Some(far) = &timing.farthest else {
+    let Some(farthest) = &timing.farthest else {
         return;
     };
-    let rtt = far.rtt;
-    let between = format!("between {} and {}", far.between[0], far.between[1]);
+    let rtt = farthest.rtt;
+    let between = format!(
+        "between {} and {}",
+        farthest.between[0], farthest.between[1]
+    );
     let (advised_heartbeat, advised_election) = timing_for(rtt);
     if timing.is_automatic && !timing.is_default() {
         found.push(

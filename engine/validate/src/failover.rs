@@ -4,7 +4,7 @@ use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Manifest, Role};
 
-/// Each witness pings every machine five times a second, and each agent that loses a peer queries all witnesses.
+/// Limited because witnesses ping every machine five times a second, and agents that lose a peer query all witnesses.
 pub const MAX_FAILOVER_MACHINES: u64 = 250;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

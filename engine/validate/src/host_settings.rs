@@ -113,15 +113,15 @@ fn check_sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
 }
 
 fn owned_sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
-    let (_, needed) = OWNED_SYSCTLS.iter().find(|it| it.0 == name)?;
-    (value != *needed).then(|| {
-        Finding::error(OWNED, path, format!("Quorate sets `{name}` to {needed}"))
+    let (_, required) = OWNED_SYSCTLS.iter().find(|it| it.0 == name)?;
+    (value != *required).then(|| {
+        Finding::error(OWNED, path, format!("Quorate sets `{name}` to {required}"))
             .why("the cluster's network depends on this value")
             .fix("remove the sysctl")
     })
 }
 
-/// Returns the sysctls in `file` if a booting machine applies it after Quorate's own sysctl file.
+/// Returns the sysctls that `file` sets, if it is applied at boot after Quorate's own sysctl file.
 fn boot_sysctls(file: &HostFile) -> BTreeMap<String, &str> {
     let is_later = file
         .path
@@ -135,7 +135,7 @@ fn boot_sysctls(file: &HostFile) -> BTreeMap<String, &str> {
         .collect()
 }
 
-/// sshd uses the first value of a keyword. Only the machine can evaluate `Match` and `Include`.
+/// sshd uses the first value of a keyword. False with `Match` or `Include`, which only the machine can evaluate.
 fn forbids_root_login(file: &HostFile) -> bool {
     let content = file.content.as_deref().unwrap_or_default();
     let content = content.to_lowercase().replace(['=', '"'], " ");
@@ -155,25 +155,25 @@ fn logs_in_as_root(view: ManifestView<'_>, pool: &NodePool) -> bool {
     }
 }
 
-fn check_file(path: &Path, check_file: &HostFile, found: &mut Vec<Finding>) {
+fn check_file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
     let is_part = |part: &str| is_made_of(part, ".-_+@:=,~") && part != "." && part != "..";
-    let below_root = check_file.path.strip_prefix('/');
-    if !below_root.is_some_and(|it| it.split('/').all(is_part)) {
-        let message = format!("`{}` is not a plain absolute file path", check_file.path);
+    let relative = file.path.strip_prefix('/');
+    if !relative.is_some_and(|it| it.split('/').all(is_part)) {
+        let message = format!("`{}` is not a plain absolute file path", file.path);
         found.push(
             Finding::error(INVALID, &path.field("path"), message)
                 .why("its parts can contain only ASCII letters, digits and `.-_+@:=,~`, and cannot be `..`")
                 .fix("write it like `/etc/motd`"),
         );
     }
-    if check_file.content.is_some() == check_file.from.is_some() {
+    if file.content.is_some() == file.from.is_some() {
         found.push(
             Finding::error(INVALID, path, "the file needs exactly one source")
                 .why("its content comes either from the manifest or from a local file")
                 .fix("set either `content` or `from`"),
         );
     }
-    let mode = check_file.permissions();
+    let mode = file.permissions();
     if !(3..=4).contains(&mode.len()) || !mode.chars().all(|it| it.is_digit(8)) {
         found.push(
             Finding::error(

@@ -1,6 +1,6 @@
 //! Reports kubelet and kube-proxy settings that keep the component from starting, or that have a surprising effect.
 //!
-//! Knows only common fields.
+//! Only commonly used fields are checked.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -71,7 +71,7 @@ impl Settings<'_> {
         map.into_iter().flatten()
     }
 
-    fn refused(&self, field: &str, message: String, fix: impl Into<String>) -> Finding {
+    fn rejection(&self, field: &str, message: String, fix: impl Into<String>) -> Finding {
         Finding::error("setting-refused", &self.path.field(field), message)
             .why("the kubelet does not start with this setting")
             .fix(fix.into())
@@ -99,13 +99,13 @@ fn check_types(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
         if let Some(value) = given.filter(|value| !value.as_i64().is_some_and(fits)) {
             let message = format!("`{field}` cannot be {value}");
             let fix = format!("write a number from {min} to {max}, without quotes");
-            found.push(kubelet.refused(field, message, fix));
+            found.push(kubelet.rejection(field, message, fix));
         }
     }
     for field in STRING_MAPS {
         for (key, value) in kubelet.entries(field).filter(|(_, it)| it.is_number()) {
             let message = format!("`{key}` of `{field}` is a number, but must be a string");
-            found.push(kubelet.refused(field, message, format!("write `\"{value}\"`")));
+            found.push(kubelet.rejection(field, message, format!("write `\"{value}\"`")));
         }
     }
 }
@@ -114,31 +114,31 @@ fn check_types(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
 fn check_related_fields(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     let [high, low] = ["imageGCHighThresholdPercent", "imageGCLowThresholdPercent"];
     let (start, stop) = (kubelet.number(high), kubelet.number(low));
-    let given = if start.is_some() { high } else { low };
+    let field = if start.is_some() { high } else { low };
     let (start, stop) = (start.unwrap_or(85), stop.unwrap_or(80));
     if stop >= start {
         let message = format!(
             "image garbage collection would start at {start} % disk usage and stop at {stop} %"
         );
         let fix = format!("set `{low}` below `{high}`");
-        found.push(kubelet.refused(given, message, fix));
+        found.push(kubelet.rejection(field, message, fix));
     }
     let [parallel, serial] = ["maxParallelImagePulls", "serializeImagePulls"];
     let is_serial = kubelet.fields.get(serial) == Some(&Value::Bool(true));
     if is_serial && kubelet.number(parallel).is_some_and(|pulls| pulls > 1) {
         let message = format!("`{parallel}` contradicts `{serial}`");
-        found.push(kubelet.refused(parallel, message, format!("remove `{serial}`")));
+        found.push(kubelet.rejection(parallel, message, format!("remove `{serial}`")));
     }
     let enforced = "enforceNodeAllocatable";
     let parts = kubelet.fields.get(enforced).and_then(Value::as_array);
-    for (part, group) in [
+    for (part, cgroup) in [
         ("kube-reserved", "kubeReservedCgroup"),
         ("system-reserved", "systemReservedCgroup"),
     ] {
         let is_enforced = parts.is_some_and(|parts| parts.contains(&part.into()));
-        if is_enforced && !kubelet.fields.contains_key(group) {
+        if is_enforced && !kubelet.fields.contains_key(cgroup) {
             let message = format!("`{part}` is enforced, but has no cgroup");
-            found.push(kubelet.refused(enforced, message, format!("add `{group}`")));
+            found.push(kubelet.rejection(enforced, message, format!("add `{cgroup}`")));
         }
     }
 }
@@ -151,7 +151,7 @@ fn check_evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
         if !has(periods, signal) && value != "0%" && value != "100%" {
             let message = format!("the soft threshold of `{signal}` has no grace period");
             let fix = format!("add `{periods}: {{ {signal}: 90s }}`");
-            found.push(kubelet.refused("evictionSoft", message, fix));
+            found.push(kubelet.rejection("evictionSoft", message, fix));
         }
     }
     let (hard, merge) = ("evictionHard", "mergeDefaultEvictionSettings");

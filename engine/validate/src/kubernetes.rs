@@ -35,13 +35,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         );
         return;
     };
-    let plain = format!("{major}.{minor}.{patch}");
-    if version.trim_start_matches('v') != plain && !has_custom_packages(view) {
+    let release = format!("{major}.{minor}.{patch}");
+    if version.trim_start_matches('v') != release && !has_custom_packages(view) {
         let message = format!("the Kubernetes project has no packages of `{version}`");
         found.push(
             Finding::warning("kubernetes-version-without-packages", &path, message)
                 .why("machines would be created, and none of them would become a node")
-                .fix(format!("write `{plain}`, or name a source in `packages`")),
+                .fix(format!("write `{release}`, or name a source in `packages`")),
         );
     }
     if EtcdVersion::for_kubernetes(version).is_err() {
@@ -59,12 +59,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             )),
         );
     } else if major == 1 && !SUPPORTED_MINORS.contains(&minor) {
-        let known = if minor < *SUPPORTED_MINORS.start() {
+        let status = if minor < *SUPPORTED_MINORS.start() {
             "no longer supported"
         } else {
             "not known"
         };
-        let message = format!("Kubernetes {version} is {known}");
+        let message = format!("Kubernetes {version} is {status}");
         found.push(
             Finding::warning("kubernetes-version-unsupported", &path, message)
                 .why(
@@ -106,9 +106,9 @@ fn check_archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(Packages::Archive(archive)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
         return;
     };
-    let digit = |b: u8| b.is_ascii_digit() || (b'a'..=b'f').contains(&b);
-    let wrong = |sum: &&str| sum.len() != 64 || !sum.bytes().all(digit);
-    if let Some(sum) = archive.sha256().filter(wrong) {
+    let is_hex_digit = |b: u8| b.is_ascii_digit() || (b'a'..=b'f').contains(&b);
+    let is_malformed = |sum: &&str| sum.len() != 64 || !sum.bytes().all(is_hex_digit);
+    if let Some(sum) = archive.sha256().filter(is_malformed) {
         let path = view.spec_path("kubernetes").field("packages");
         found.push(
             Finding::error(
@@ -128,8 +128,8 @@ fn check_repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>
     else {
         return;
     };
-    let wrong = |text: &&str| text.len() != 40 || !text.bytes().all(|b| b.is_ascii_hexdigit());
-    if let Some(fingerprint) = repository.fingerprint.as_deref().filter(wrong) {
+    let is_invalid = |text: &&str| text.len() != 40 || !text.bytes().all(|b| b.is_ascii_hexdigit());
+    if let Some(fingerprint) = repository.fingerprint.as_deref().filter(is_invalid) {
         let path = view.spec_path("kubernetes").field("packages");
         found.push(
             Finding::error(
@@ -189,7 +189,7 @@ fn check_without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             spec.maintenance.is_some(),
         ),
     ];
-    let parts = parts.into_iter().filter(|(_, _, given)| *given);
+    let parts = parts.into_iter().filter(|(_, _, is_set)| *is_set);
     let parts = parts.map(|(field, what, _)| (view.spec_path(field), what.to_owned()));
     let autoscaled = view.pools().filter(|(_, pool)| pool.autoscale.is_some());
     let autoscaled = autoscaled.map(|(path, pool)| {

@@ -14,11 +14,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn check_taints(list: Path, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_taints(list_path: Path, pool: &NodePool, found: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
-    for (path, taint) in with_paths(list, &pool.taints) {
-        let one = BTreeMap::from([(taint.key.clone(), taint.value.clone())]);
-        check_syntax(&path, &one, true, found);
+    for (path, taint) in with_paths(list_path, &pool.taints) {
+        let as_label = BTreeMap::from([(taint.key.clone(), taint.value.clone())]);
+        check_syntax(&path, &as_label, true, found);
         let effect = format!("{:?}", taint.effect);
         if !seen.insert((taint.key.as_str(), effect.clone())) {
             let message = format!(
@@ -36,15 +36,15 @@ fn check_taints(list: Path, pool: &NodePool, found: &mut Vec<Finding>) {
 
 /// Returns whether a key and a value have the syntax of a label (Kubernetes documentation, "Labels and selectors").
 pub(super) fn is_valid_label(key: &str, value: &str) -> bool {
-    let ends = |text: &str| {
-        let outer = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
-        outer(text.chars().next()) && outer(text.chars().last())
+    let ends_ok = |text: &str| {
+        let is_edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
+        is_edge(text.chars().next()) && is_edge(text.chars().last())
     };
     let inner = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let name = |text: &str| text.len() <= LABEL_MAX && ends(text) && text.chars().all(inner);
+    let is_name = |text: &str| text.len() <= LABEL_MAX && ends_ok(text) && text.chars().all(inner);
     let (prefix, last) = key.rsplit_once('/').unwrap_or(("example", key));
-    let prefixed = prefix.len() <= 253 && prefix.split('.').all(is_label);
-    name(last) && prefixed && (value.is_empty() || name(value))
+    let is_prefix_ok = prefix.len() <= 253 && prefix.split('.').all(is_label);
+    is_name(last) && is_prefix_ok && (value.is_empty() || is_name(value))
 }
 
 /// Checks the keys of labels, annotations or taints. With `check_values`, also checks their values.

@@ -28,7 +28,7 @@ impl<'a> LargestCluster<'a> {
     /// supports. A pool gets no more nodes than there are pods, or than `MAX_ZONES` if that is more.
     pub(super) fn of(view: ManifestView<'a>) -> Option<Self> {
         let workers = || view.pools_with_role(Role::Worker);
-        let is_known = workers().all(|pool| view.node_capacity(pool).is_some());
+        let is_sized = workers().all(|pool| view.node_capacity(pool).is_some());
         let workloads = view.spec.workloads.iter();
         let pods = workloads
             .map(|it| u64::from(it.replicas))
@@ -37,7 +37,7 @@ impl<'a> LargestCluster<'a> {
         let is_node = |role: &Role| *role != Role::LoadBalancer;
         let all = view.spec.node_pools.iter();
         let all = all.filter(|pool| pool.roles.iter().any(is_node));
-        if !is_known || workers().next().is_none() || all.clone().map(size).sum::<u64>() > MAX_NODES
+        if !is_sized || workers().next().is_none() || all.clone().map(size).sum::<u64>() > MAX_NODES
         {
             return None;
         }
@@ -65,13 +65,13 @@ impl<'a> LargestCluster<'a> {
         })
     }
 
-    /// Adds the pod template of a workload, keeping only its first `constraints` spread constraints.
-    pub(super) fn add_workload(&mut self, workload: &Workload, constraints: usize) -> TemplateId {
+    /// Adds the pod template of a workload, keeping only its first `max_spreads` topology spread constraints.
+    pub(super) fn add_workload(&mut self, workload: &Workload, max_spreads: usize) -> TemplateId {
         let mut template = PodTemplate {
             owner_selector: None,
             ..pod_template(self.view.manifest, workload)
         };
-        template.spread.truncate(constraints);
+        template.spread.truncate(max_spreads);
         self.cluster.add_template(template)
     }
 
@@ -86,7 +86,7 @@ impl<'a> LargestCluster<'a> {
         nodes.filter(move |(node, _)| self.cluster.is_eligible(pod, *node))
     }
 
-    /// Deletes the nodes that cannot run the pod from pools that may be empty. Such a pool would not scale up for it.
+    /// Deletes the nodes that cannot run the pod from pools with a minimum size of 0, which would not scale up for it.
     pub(super) fn delete_unused_nodes(&mut self, pod: TemplateId) {
         for (node, pool) in self.nodes().collect::<Vec<_>>() {
             let is_usable =
@@ -97,7 +97,7 @@ impl<'a> LargestCluster<'a> {
         }
     }
 
-    /// If the pods do not all fit in the empty cluster, returns how many do and why the next one does not.
+    /// If `replicas` such pods do not fit in the empty cluster, returns how many do and why the next one does not.
     pub(super) fn shortfall_alone(
         &self,
         pod: PodTemplate,

@@ -1,7 +1,7 @@
 //! Validates a manifest: reports, all at once, every error that its types cannot rule out.
 //!
-//! Each rule is a pure function that adds findings with a path, a reason and a fix. `references` reports an unknown
-//! name once, and all other rules ignore it. This crate knows no source text, lines or files.
+//! Each rule is a pure function that adds findings with a path, a reason and a fix. Only the module `references`
+//! reports an undefined name; all other rules ignore it. This crate knows no source text, lines or files.
 
 mod accounts;
 mod addons;

@@ -36,22 +36,22 @@ const BACKEND_CHECK_MIN: Duration = Duration(Span::from_ms(10));
 pub struct LimitCheck<'a>(pub &'a mut Vec<Finding>);
 
 impl LimitCheck<'_> {
-    /// Checks that the value of `field` under `path`, if it is set, is not above `most`.
+    /// Checks that the value of `field` under `path`, if it is set, is not above `max`.
     pub fn at_most<T: PartialOrd + Display>(
         &mut self,
         (path, field): (&Path, &str),
         value: impl Into<Option<T>>,
-        most: T,
+        max: T,
     ) {
-        if let Some(value) = value.into().filter(|value| *value > most) {
+        if let Some(value) = value.into().filter(|value| *value > max) {
             let message = format!("{value} is unrealistically large");
             let finding = Finding::error(TOO_LARGE, &path.field(field), message);
-            self.0.push(finding.fix(format!("write at most {most}")));
+            self.0.push(finding.fix(format!("write at most {max}")));
         }
     }
 
     /// Checks that the `interval` under `path` is not below `min`. Zero is checked by the field's own rules.
-    pub fn interval(&mut self, path: &Path, value: Duration, min: Duration) {
+    pub fn check_interval(&mut self, path: &Path, value: Duration, min: Duration) {
         if value.0 > Span::ZERO && value < min {
             let message = format!("every {value} is too often");
             let finding = Finding::error("too-often", &path.field("interval"), message);
@@ -59,21 +59,21 @@ impl LimitCheck<'_> {
         }
     }
 
-    /// Checks that a sum of several values is not above `most`. `what` follows the number in the message.
-    pub fn total(&mut self, path: &Path, (sum, what): (u64, &str), most: u64) {
-        if sum > most {
+    /// Checks that a sum of several values is not above `max`. `what` follows the number in the message.
+    pub fn check_total(&mut self, path: &Path, (sum, what): (u64, &str), max: u64) {
+        if sum > max {
             let message = format!("{sum} {what} are too many");
             let finding = Finding::error(TOO_LARGE, path, message);
-            self.0.push(finding.fix(format!("stay within {most}")));
+            self.0.push(finding.fix(format!("stay within {max}")));
         }
     }
 
-    fn resources(&mut self, path: &Path, resources: Resources) {
+    fn check_resources(&mut self, path: &Path, resources: Resources) {
         self.at_most((path, "cpu"), resources.cpu, CPU_MAX);
         self.at_most((path, "memory"), resources.memory, MEMORY_MAX);
     }
 
-    fn pools(&mut self, view: ManifestView<'_>) {
+    fn check_pools(&mut self, view: ManifestView<'_>) {
         let mut nodes = 0;
         for (path, pool) in view.pools() {
             // A single pool that is too large gets its own error.
@@ -81,30 +81,30 @@ impl LimitCheck<'_> {
                 .filter(|most| *most <= NODES_MAX)
                 .unwrap_or(0);
             if let Some(capacity) = pool.capacity {
-                self.resources(&path.field("capacity"), capacity);
+                self.check_resources(&path.field("capacity"), capacity);
             }
             if let Some(size) = pool.system_disk {
                 self.at_most((&path, "systemDisk"), size, DISK_MAX);
             }
             if view.kind(pool) == Some(ProviderKind::Exoscale) {
                 let disks = (pool.disks.len() as u64, "disks for a machine at Exoscale");
-                self.total(&path.field("disks"), disks, EXOSCALE_DISKS_MAX);
+                self.check_total(&path.field("disks"), disks, EXOSCALE_DISKS_MAX);
             }
             for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
                 self.at_most((&path, "size"), disk.size, DISK_MAX);
             }
         }
         let path = view.spec_path("nodePools");
-        self.total(&path, (nodes, "nodes in all pools"), NODES_MAX);
+        self.check_total(&path, (nodes, "nodes in all pools"), NODES_MAX);
     }
 
-    fn workloads(&mut self, view: ManifestView<'_>) {
-        let (all, mut pods) = (view.spec_path("workloads"), 0);
-        for (path, workload) in with_paths(all.clone(), &view.spec.workloads) {
+    fn check_workloads(&mut self, view: ManifestView<'_>) {
+        let (list_path, mut pods) = (view.spec_path("workloads"), 0);
+        for (path, workload) in with_paths(list_path.clone(), &view.spec.workloads) {
             let replicas = u64::from(workload.replicas);
             self.at_most((&path, "replicas"), replicas, PODS_MAX);
             pods += Some(replicas).filter(|own| *own <= PODS_MAX).unwrap_or(0);
-            self.resources(&path.field("requests"), workload.requests);
+            self.check_resources(&path.field("requests"), workload.requests);
             if let Some(traffic) = &workload.traffic {
                 let path = path.field("traffic");
                 self.at_most((&path, "rate"), traffic.rate, RATE_MAX);
@@ -128,14 +128,14 @@ impl LimitCheck<'_> {
                 self.at_most((&path, "failover"), replication.failover, DURATION_MAX);
             }
         }
-        self.total(&all, (pods, "pods in all workloads"), PODS_MAX);
+        self.check_total(&list_path, (pods, "pods in all workloads"), PODS_MAX);
     }
 
-    fn health_checks(&mut self, view: ManifestView<'_>) {
+    fn check_health_checks(&mut self, view: ManifestView<'_>) {
         let balancers = with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers);
         for (path, balancer) in balancers {
             let (path, check) = (path.field("healthCheck"), balancer.health_check);
-            self.interval(&path, check.interval, BACKEND_CHECK_MIN);
+            self.check_interval(&path, check.interval, BACKEND_CHECK_MIN);
             self.at_most((&path, "interval"), check.interval, WAIT_MAX);
             self.at_most((&path, "timeout"), check.timeout, WAIT_MAX);
             self.at_most((&path, "connectTimeout"), check.connect_timeout, WAIT_MAX);
@@ -143,7 +143,7 @@ impl LimitCheck<'_> {
         for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
             if let Some(check) = dns.health_check {
                 let path = path.field("healthCheck");
-                self.interval(&path, check.interval, DNS_CHECK_MIN);
+                self.check_interval(&path, check.interval, DNS_CHECK_MIN);
                 self.at_most((&path, "interval"), check.interval, WAIT_MAX);
             }
         }
@@ -152,9 +152,9 @@ impl LimitCheck<'_> {
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let mut check = LimitCheck(found);
-    check.pools(view);
-    check.workloads(view);
-    check.health_checks(view);
+    check.check_pools(view);
+    check.check_workloads(view);
+    check.check_health_checks(view);
     for (path, distance) in with_paths(view.spec_path("distances"), &view.spec.distances) {
         check.at_most((&path, "rtt"), distance.rtt, RTT_MAX);
         check.at_most((&path, "jitter"), distance.jitter, RTT_MAX);

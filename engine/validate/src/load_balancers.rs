@@ -60,7 +60,7 @@ fn check_pools(
         );
         return;
     }
-    let count: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
+    let min_nodes: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
     let domain = view.spec.resilience.survive.unwrap_or(Domain::Provider);
     if pools.is_empty() {
         let message = format!("`{}` has no pools", balancer.name);
@@ -68,7 +68,7 @@ fn check_pools(
             Finding::error("load-balancer-without-pools", &path, message)
                 .fix("name pools with the role load-balancer, at two providers or more"),
         );
-    } else if count == 1 {
+    } else if min_nodes == 1 {
         let is_error = view.must_survive(Domain::Node);
         let message = format!("`{}` runs on a single node", balancer.name);
         found.push(
@@ -91,7 +91,7 @@ fn check_pools(
 }
 
 fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
-    let (required, code, what) = match listener.kind {
+    let (required, code, problem) = match listener.kind {
         LbKind::Api => (
             Role::ControlPlane,
             "api-target-not-control-plane",
@@ -109,7 +109,7 @@ fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: 
             .is_some_and(|pool| !pool.roles.contains(&required))
         {
             found.push(
-                Finding::error(code, &path, format!("`{name}` {what}"))
+                Finding::error(code, &path, format!("`{name}` {problem}"))
                     .why("every backend there would be down")
                     .fix(
                         "remove it; without `targetPools` all pools with the right role are \
@@ -148,20 +148,20 @@ fn validate_health_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<F
     }
 }
 
-/// Several API servers need one load balancer, and never two.
+/// Checks that several API servers have a load balancer, and that there is no second one for the API.
 fn check_api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let balancers = &view.spec.load_balancers;
     let has_api = |b: &LoadBalancer| b.listeners.iter().any(|r| r.kind == LbKind::Api);
     let for_api: Vec<_> = with_paths(view.spec_path("loadBalancers"), balancers)
         .filter(|(_, balancer)| has_api(balancer))
         .collect();
-    let members: u64 = view
+    let api_servers: u64 = view
         .pools_with_role(Role::ControlPlane)
         .map(|p| p.node_range().0)
         .sum();
-    if for_api.is_empty() && members > 1 {
+    if for_api.is_empty() && api_servers > 1 {
         let is_error = view.must_survive(Domain::Node);
-        let message = format!("{members} API servers have no load balancer");
+        let message = format!("{api_servers} API servers have no load balancer");
         found.push(
             error_or_warning(
                 is_error,

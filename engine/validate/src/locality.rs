@@ -1,4 +1,4 @@
-//! Reports clusters in which Services cannot prefer the provider of the caller.
+//! Reports clusters in which Services cannot prefer backends at the calling pod's own provider.
 
 use super::failover::MAX_FAILOVER_MACHINES;
 use super::view::{ManifestView, provider_names};

@@ -10,18 +10,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let keys = view.spec.ssh.authorized_keys.as_deref().unwrap_or_default();
     let path = view.spec_path("ssh").field("authorizedKeys");
     for (path, key) in with_paths(path, keys) {
-        require_key(&path, key, found);
+        check_key(&path, key, found);
     }
     for (path, pool) in view.pools() {
         for (path, host) in with_paths(path.field("hosts"), &pool.hosts) {
             if let Some(key) = &host.host_key {
-                require_key(&path.field("hostKey"), key, found);
+                check_key(&path.field("hostKey"), key, found);
             }
         }
     }
 }
 
-fn require_key(path: &Path, line: &str, found: &mut Vec<Finding>) {
+fn check_key(path: &Path, line: &str, found: &mut Vec<Finding>) {
     if is_public_key(line) {
         return;
     }
@@ -40,7 +40,7 @@ fn is_public_key(line: &str) -> bool {
     let is_base64 = |b: u8| b.is_ascii_alphanumeric() || b"+/=".contains(&b);
     let is_key = |pair: &[&str]| {
         let [kind, key] = pair else { return false };
-        // The data begins with the length of the type's name, in four bytes.
+        // The key data starts with the four-byte length of the type's name, so its Base64 form starts with `AAAA`.
         KEY_TYPES.iter().any(|known| kind.starts_with(known))
             && key.starts_with("AAAA")
             && key.bytes().all(is_base64)

@@ -7,7 +7,7 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
 use quorate_model::catalog;
 
-/// The catalog has too few types of these providers to recognize a typing error.
+/// The catalog lists too few machine types of these providers to recognize a typo.
 const PARTLY_LISTED: [ProviderKind; 4] = [
     ProviderKind::Cloudrift,
     ProviderKind::Exoscale,
@@ -77,8 +77,8 @@ fn check_name(
                 .fix(format!("write `{shape} 4/16` for 4 vCPUs and 16 GiB")),
         );
     }
-    let sold = |other: &&str| catalog::successor(kind, other, region).is_none();
-    let known: Vec<&str> = catalog::machines(kind).filter(sold).collect();
+    let is_sold = |other: &&str| catalog::successor(kind, other, region).is_none();
+    let known: Vec<&str> = catalog::machines(kind).filter(is_sold).collect();
     if known.is_empty() || PARTLY_LISTED.contains(&kind) {
         return;
     }
@@ -131,9 +131,9 @@ fn check_capacity(
     kind: ProviderKind,
     found: &mut Vec<Finding>,
 ) {
-    let given = pool.machine_type.is_some() || kind == ProviderKind::Static;
-    let worker = pool.roles.contains(&Role::Worker);
-    if worker && given && view.node_capacity(pool).is_none() {
+    let has_type = pool.machine_type.is_some() || kind == ProviderKind::Static;
+    let is_worker = pool.roles.contains(&Role::Worker);
+    if is_worker && has_type && view.node_capacity(pool).is_none() {
         let message = format!(
             "CPU and memory of the nodes of `{}` are not known",
             pool.name

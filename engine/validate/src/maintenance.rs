@@ -31,9 +31,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .fix("write a time between `1m` and `7d`, like `4h`"),
         );
     }
-    let mut known = BTreeSet::new();
+    let mut seen = BTreeSet::new();
     for (path, day) in with_paths(path.field("days"), &window.days) {
-        if !known.insert(*day) {
+        if !seen.insert(*day) {
             found.push(
                 Finding::error(
                     "maintenance-day-twice",

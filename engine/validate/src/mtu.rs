@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{CniName, Mtu, Role};
 use quorate_model::catalog::{path_mtu, public_mtu};
 use quorate_model::graph::MESH_OVERHEAD;
 
-/// VXLAN's overhead over IPv4, which all three plugins use by default (RFC 7348).
+/// The overhead of VXLAN over IPv4 (RFC 7348), which Cilium, Calico and Flannel use by default.
 const VXLAN_OVERHEAD: u16 = 50;
 /// Every IPv6 link must support this MTU (RFC 8200), so it works even where path MTU discovery is blocked.
 const MTU_MIN: u16 = 1_280;
@@ -18,34 +18,34 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .iter()
         .filter_map(|pool| view.kind(pool));
     let path_mtu = path_mtu(kinds.clone());
-    let safe = path_mtu - MESH_OVERHEAD;
+    let safe_mtu = path_mtu - MESH_OVERHEAD;
     let mesh_path = view.spec_path("mesh").field("mtu");
-    let mesh = match view.spec.mesh.mtu {
-        Mtu::Auto => safe,
+    let mesh_mtu = match view.spec.mesh.mtu {
+        Mtu::Auto => safe_mtu,
         Mtu::Fixed(mtu) => mtu,
     };
-    if mesh > safe {
+    if mesh_mtu > safe_mtu {
         let message = format!(
-            "an MTU of {mesh} is too large: the path MTU is {path_mtu}, and WireGuard uses \
+            "an MTU of {mesh_mtu} is too large: the path MTU is {path_mtu}, and WireGuard uses \
              {MESH_OVERHEAD} bytes of it"
         );
-        let finding = if mesh > public_mtu(kinds) - MESH_OVERHEAD {
+        let finding = if mesh_mtu > public_mtu(kinds) - MESH_OVERHEAD {
             Finding::error("mesh-mtu-too-large", &mesh_path, message)
                 .why("only large packets are dropped, so connections open and then hang")
         } else {
             Finding::warning("mesh-mtu-too-large", &mesh_path, message)
                 .why("private networks fragment every large packet")
         };
-        found.push(finding.fix(format!("write `mtu: auto`, or at most {safe}")));
-    } else if mesh < MTU_MIN {
-        let message = format!("an MTU of {mesh} is smaller than any network requires");
+        found.push(finding.fix(format!("write `mtu: auto`, or at most {safe_mtu}")));
+    } else if mesh_mtu < MTU_MIN {
+        let message = format!("an MTU of {mesh_mtu} is smaller than any network requires");
         found.push(
             Finding::error("mesh-mtu-too-small", &mesh_path, message)
                 .why("IPv6 does not work below 1280, and each packet wastes more on headers")
-                .fix(format!("write `mtu: auto`, or {MTU_MIN} to {safe}")),
+                .fix(format!("write `mtu: auto`, or {MTU_MIN} to {safe_mtu}")),
         );
     }
-    let Some(Mtu::Fixed(cni)) = view.spec.kubernetes.as_ref().map(|k| k.cni.mtu) else {
+    let Some(Mtu::Fixed(cni_mtu)) = view.spec.kubernetes.as_ref().map(|k| k.cni.mtu) else {
         return;
     };
     let path = view.spec_path("kubernetes").field("cni").field("mtu");
@@ -55,13 +55,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         Some(CniName::Bridge) => 0,
         Some(CniName::Cilium | CniName::Calico | CniName::Flannel) | None => VXLAN_OVERHEAD,
     };
-    let max = mesh.saturating_sub(overhead);
-    if cni > max {
-        let taken = match overhead {
+    let max = mesh_mtu.saturating_sub(overhead);
+    if cni_mtu > max {
+        let vxlan_note = match overhead {
             0 => String::new(),
             _ => format!(", and VXLAN uses {overhead} bytes of it"),
         };
-        let message = format!("an MTU of {cni} is too large: the mesh MTU is {mesh}{taken}");
+        let message =
+            format!("an MTU of {cni_mtu} is too large: the mesh MTU is {mesh_mtu}{vxlan_note}");
         found.push(
             Finding::error("cni-mtu-too-large", &path, message)
                 .why(
@@ -70,9 +71,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 )
                 .fix(format!("write `mtu: auto`, or at most {max}")),
         );
-    } else if cni < MTU_MIN - overhead && view.pools_with_role(Role::Worker).next().is_some() {
+    } else if cni_mtu < MTU_MIN - overhead && view.pools_with_role(Role::Worker).next().is_some() {
         let message =
-            format!("an MTU of {cni} is smaller than even the smallest mesh MTU requires");
+            format!("an MTU of {cni_mtu} is smaller than even the smallest mesh MTU requires");
         found.push(
             Finding::error("cni-mtu-too-small", &path, message)
                 .why("each packet wastes more on headers")

@@ -23,8 +23,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn check_misplaced(list: &Path, provider: &Provider, found: &mut Vec<Finding>) {
-    let (text, fix) = match (provider.kind, &provider.endpoint) {
+fn check_misplaced(list_path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+    let (problem, fix) = match (provider.kind, &provider.endpoint) {
         (ProviderKind::Builtin, None) => return,
         (ProviderKind::Builtin, Some(_)) => (
             "has `endpoint` and `nameServers`",
@@ -35,26 +35,26 @@ fn check_misplaced(list: &Path, provider: &Provider, found: &mut Vec<Finding>) {
             "remove them, or make it a provider of type `builtin`",
         ),
     };
-    let message = format!("`{}` {text}", provider.name);
-    found.push(Finding::error("name-servers-misplaced", list, message).fix(fix));
+    let message = format!("`{}` {problem}", provider.name);
+    found.push(Finding::error("name-servers-misplaced", list_path, message).fix(fix));
 }
 
 /// Resolvers cannot look up a name server's host name in a zone that only this server serves, so the parent zone needs
 /// its address (a glue record).
 fn check_addresses(
     view: ManifestView<'_>,
-    list: &Path,
+    list_path: &Path,
     provider: &Provider,
     found: &mut Vec<Finding>,
 ) {
     let hosted = view.spec.dns.iter().filter(|d| d.provider == provider.name);
     let zones: Vec<&str> = hosted.map(|dns| dns.zone.as_str()).collect();
-    for (path, server) in with_paths(list.clone(), &provider.name_servers) {
-        let inside = |zone: &&&str| {
+    for (path, server) in with_paths(list_path.clone(), &provider.name_servers) {
+        let has_server = |zone: &&&str| {
             let prefix = server.name.strip_suffix(**zone);
             prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('.'))
         };
-        if let Some(zone) = zones.iter().find(inside)
+        if let Some(zone) = zones.iter().find(has_server)
             && server.address.is_none()
         {
             let message = format!(

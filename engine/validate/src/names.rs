@@ -58,8 +58,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// Two StorageClasses with one name would overwrite each other.
 fn check_storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let providers = &view.spec.providers;
-    let unnamed = providers.iter().filter(|it| it.storage_class.is_none());
-    let mut taken: BTreeSet<_> = unnamed.map(|it| format!("longhorn-{}", it.name)).collect();
+    let defaults = providers.iter().filter(|it| it.storage_class.is_none());
+    let mut taken: BTreeSet<_> = defaults.map(|it| format!("longhorn-{}", it.name)).collect();
     taken.insert("longhorn".to_owned());
     for (path, provider) in with_paths(view.spec_path("providers"), providers) {
         let Some(name) = &provider.storage_class else {
@@ -120,27 +120,27 @@ fn check_names<T>(
     list: Path,
     items: &[T],
     what: &str,
-    max: usize,
+    max_len: usize,
     name: impl Fn(&T) -> &String,
     found: &mut Vec<Finding>,
 ) {
     for (path, item) in with_paths(list.clone(), items) {
-        check_label(&path.field("name"), what, name(item), max, found);
+        check_label(&path.field("name"), what, name(item), max_len, found);
     }
     check_unique(list, items, what, |item| name(item).as_str(), found);
 }
 
 /// Whether `text` has the syntax of a DNS label. Does not check its length.
 pub(super) fn is_label(text: &str) -> bool {
-    let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    !text.is_empty() && text.chars().all(inner) && !text.starts_with('-') && !text.ends_with('-')
+    let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    !text.is_empty() && text.chars().all(allowed) && !text.starts_with('-') && !text.ends_with('-')
 }
 
 pub(super) fn check_label(
     path: &Path,
     what: &str,
     name: &str,
-    max: usize,
+    max_len: usize,
     found: &mut Vec<Finding>,
 ) {
     if !is_label(name) {
@@ -158,13 +158,13 @@ pub(super) fn check_label(
         );
     }
     let length = name.chars().count();
-    if length > max {
+    if length > max_len {
         let message =
-            format!("the {what} name `{name}` has {length} characters, {max} are allowed");
+            format!("the {what} name `{name}` has {length} characters, {max_len} are allowed");
         found.push(
             Finding::error("name-too-long", path, message)
                 .why("it becomes part of node names, which can have at most 63 characters")
-                .fix(format!("shorten it by {}", length - max)),
+                .fix(format!("shorten it by {}", length - max_len)),
         );
     }
 }
@@ -209,8 +209,8 @@ pub(super) fn is_host(text: &str) -> bool {
     if text.split('.').all(numeric) {
         return text.parse::<Ipv4Addr>().is_ok();
     }
-    let first = text.split('-').next().unwrap_or_default();
-    if first.parse::<Ipv4Addr>().is_ok() && text.split(['.', '-']).all(numeric) {
+    let range_start = text.split('-').next().unwrap_or_default();
+    if range_start.parse::<Ipv4Addr>().is_ok() && text.split(['.', '-']).all(numeric) {
         return false;
     }
     let inner = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';

@@ -6,24 +6,24 @@ use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let all = &view.spec.workloads;
-    for (at, (path, workload)) in with_paths(view.spec_path("workloads"), all).enumerate() {
+    let workloads = &view.spec.workloads;
+    for (at, (path, workload)) in with_paths(view.spec_path("workloads"), workloads).enumerate() {
         let path = path.field("needs");
         for (path, name) in with_paths(path.clone(), &workload.needs) {
-            check_name(&path, name, all, found);
+            check_name(&path, name, workloads, found);
         }
         if !workload.needs.is_empty() {
-            check_cycle(&path, at, all, found);
+            check_cycle(&path, at, workloads, found);
         }
     }
 }
 
-fn check_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding>) {
-    let exists = all.iter().any(|workload| workload.name == name);
+fn check_name(path: &Path, name: &str, workloads: &[Workload], found: &mut Vec<Finding>) {
+    let exists = workloads.iter().any(|workload| workload.name == name);
     match (WorkloadNeed::of(name), exists) {
         (WorkloadNeed::Workload(_), true) => {}
         (WorkloadNeed::Workload(_), false) => {
-            let names = all.iter().map(|workload| workload.name.as_str());
+            let names = workloads.iter().map(|workload| workload.name.as_str());
             let known = names.chain(["api", "etcd"]);
             let fix = suggest_name(name, known, "declare it in spec.workloads");
             let message = format!("there is no workload `{name}`");
@@ -42,16 +42,18 @@ fn check_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding
     }
 }
 
-/// Reports a cycle once, at its first workload.
-fn check_cycle(path: &Path, index: usize, all: &[Workload], found: &mut Vec<Finding>) {
-    let Some(cycle) = find_cycle(all, index) else {
+/// Reports a cycle through the workload at `index`, but only if no earlier workload is in it, to avoid duplicates.
+fn check_cycle(path: &Path, index: usize, workloads: &[Workload], found: &mut Vec<Finding>) {
+    let Some(cycle) = find_cycle(workloads, index) else {
         return;
     };
     if cycle.iter().any(|other| *other < index) {
         return;
     }
-    let ends = cycle.iter().chain([&index]);
-    let names: Vec<&str> = ends.map(|index| all[*index].name.as_str()).collect();
+    let indices = cycle.iter().chain([&index]);
+    let names: Vec<&str> = indices
+        .map(|index| workloads[*index].name.as_str())
+        .collect();
     let message = format!(
         "`{}` has a circular dependency: {}",
         names[0],
@@ -65,17 +67,17 @@ fn check_cycle(path: &Path, index: usize, all: &[Workload], found: &mut Vec<Find
 }
 
 /// Returns the workloads on a dependency path from `start` back to itself.
-fn find_cycle(all: &[Workload], start: usize) -> Option<Vec<usize>> {
+fn find_cycle(workloads: &[Workload], start: usize) -> Option<Vec<usize>> {
     let mut seen = BTreeSet::new();
     let mut stack = vec![vec![start]];
     while let Some(path) = stack.pop() {
-        for name in &all[path[path.len() - 1]].needs {
-            let next = all.iter().position(|workload| workload.name == *name);
+        for name in &workloads[path[path.len() - 1]].needs {
+            let next = workloads.iter().position(|workload| workload.name == *name);
             match next {
                 Some(next) if next == start => return Some(path),
                 Some(next) if seen.insert(next) => {
-                    let further = path.iter().copied().chain([next]);
-                    stack.push(further.collect());
+                    let extended = path.iter().copied().chain([next]);
+                    stack.push(extended.collect());
                 }
                 Some(_) | None => {}
             }

@@ -1,4 +1,4 @@
-//! Validates listeners that also forward to an old cluster. Their values become part of HAProxy's configuration.
+//! Validates listeners that also forward to the old cluster of a migration. Their fields go into HAProxy's config.
 
 use super::names::is_host;
 use super::ports::require_port;
@@ -20,14 +20,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 }
                 continue;
             };
-            let (path, found_before) = (path.field("oldCluster"), found.len());
+            let (path, count_before) = (path.field("oldCluster"), found.len());
             found.extend(unsupported(&path, listener));
             require_port(&path.field("port"), old.port.unwrap_or(1), found);
             let same_port = old.port.is_none_or(|port| port == listener.port);
-            let own = own_addresses(view, balancer, same_port);
-            check_addresses(&path.field("addresses"), old, &own, found);
+            let own_addrs = own_addresses(view, balancer, same_port);
+            check_addresses(&path.field("addresses"), old, &own_addrs, found);
             validate_health_check(&path, old, found);
-            if found.len() == found_before {
+            if found.len() == count_before {
                 found.push(in_use_warning(&path, balancer, listener));
             }
         }
@@ -100,7 +100,7 @@ fn own_addresses(view: ManifestView<'_>, balancer: &LoadBalancer, same_port: boo
     own
 }
 
-fn check_addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Vec<Finding>) {
+fn check_addresses(path: &Path, old: &OldCluster, own_addrs: &[String], found: &mut Vec<Finding>) {
     let fix = "write the old cluster's own address, like `203.0.113.7` or `lb.example.net`, and its port in `port`";
     if old.addresses.is_empty() {
         found.push(Finding::error(INVALID, path, "the old cluster has no address").fix(fix));
@@ -109,7 +109,7 @@ fn check_addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Ve
         let name = address.strip_suffix('.').unwrap_or(address);
         let ip = address.parse::<IpAddr>().ok();
         let is_name = is_host(name) && name.parse::<IpAddr>().is_err();
-        let is_own = own.iter().any(|it| it.eq_ignore_ascii_case(name));
+        let is_own = own_addrs.iter().any(|it| it.eq_ignore_ascii_case(name));
         let message = if ip.is_none() && !is_name {
             format!("`{address}` is neither an IP address nor a DNS name")
         } else if is_own || ip.is_some_and(|it| it.is_unspecified()) {

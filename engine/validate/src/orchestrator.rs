@@ -1,4 +1,4 @@
-//! Validates the locations of `quorate run` and its standbys, and the providers of buckets.
+//! Validates where `quorate run` and its standbys run, and the providers of the buckets for state and backups.
 
 use super::view::{ManifestView, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -43,7 +43,7 @@ fn check_standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     let list = view.spec_path("standbys").field("pools");
     for (at, name) in names.iter().enumerate() {
-        let why = match view.pool(name) {
+        let problem = match view.pool(name) {
             _ if names[..at].contains(name) => "is listed twice",
             Some(pool) if pool.node_range().0 == 0 => "can be empty",
             Some(pool) if pool.roles.contains(&Role::Worker) => {
@@ -55,7 +55,7 @@ fn check_standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let finding = Finding::error(
             "standby-pool-unfit",
             &list.index(at),
-            format!("`{name}` {why}"),
+            format!("`{name}` {problem}"),
         );
         found.push(finding.fix("name another pool, such as a control plane pool"));
     }

@@ -131,7 +131,7 @@ fn check_machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 .fix("keep `zone` for one zone, or `zones` for several"),
         );
     }
-    let parts = [
+    let required = [
         ("region-missing", "region", pool.region.is_some()),
         (
             "machine-type-missing",
@@ -140,8 +140,8 @@ fn check_machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ),
         ("image-missing", "image", pool.image.is_some()),
     ];
-    for (code, field, given) in parts {
-        if !given {
+    for (code, field, is_set) in required {
+        if !is_set {
             let message = format!("`{}` has no `{field}`", pool.name);
             found.push(
                 Finding::error(code, path, message)
@@ -172,8 +172,8 @@ fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ("spot", pool.spot),
         ("systemDisk", pool.system_disk.is_some()),
     ];
-    for (field, given) in ignored {
-        if given {
+    for (field, is_set) in ignored {
+        if is_set {
             let message = format!("`{field}` has no effect on existing hosts");
             found.push(
                 Finding::warning("static-field-ignored", &path.field(field), message)
@@ -227,8 +227,8 @@ fn check_zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
 }
 
 /// Reports an error if `amount` is 0.
-pub(super) fn require_positive(path: &Path, what: &str, amount: u64, found: &mut Vec<Finding>) {
+pub(super) fn require_positive(path: &Path, message: &str, amount: u64, found: &mut Vec<Finding>) {
     if amount == 0 {
-        found.push(Finding::error("zero", path, what).fix("write a value above 0"));
+        found.push(Finding::error("zero", path, message).fix("write a value above 0"));
     }
 }

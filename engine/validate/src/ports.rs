@@ -14,8 +14,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     require_port(&view.spec_path("mesh").field("port"), spec.mesh.port, found);
     require_port(&view.spec_path("ssh").field("port"), spec.ssh.port, found);
     let firewall = spec.firewall.as_ref();
-    let open = firewall.map_or(&[][..], |firewall| &firewall.ports);
-    for (path, ports) in with_paths(view.spec_path("firewall").field("ports"), open) {
+    let open_ports = firewall.map_or(&[][..], |firewall| &firewall.ports);
+    for (path, ports) in with_paths(view.spec_path("firewall").field("ports"), open_ports) {
         require_port(&path, ports.first, found);
     }
     for (path, pool) in view.pools() {
@@ -39,11 +39,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .load_balancers
             .iter()
             .filter(|it| it.name == dns.load_balancer);
-        let first = balancers
+        let min_protocol = balancers
             .flat_map(|it| &it.listeners)
             .map(|it| it.protocol)
             .min();
-        if dns.health_check.is_some() && first == Some(Protocol::Udp) {
+        if dns.health_check.is_some() && min_protocol == Some(Protocol::Udp) {
             let message = format!("`{}` has no TCP port for a health check", dns.load_balancer);
             found.push(
                 Finding::warning("dns-check-without-tcp", &path.field("healthCheck"), message)
@@ -137,16 +137,16 @@ fn check_listener(path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
     }
 }
 
-/// The programs other than load balancers that listen on a pool's nodes, by port. `ssh_port` is the SSH port of
-/// machines that providers create.
+/// The programs other than load balancers that listen on a pool's nodes, by port. `ssh_port` applies to machines that
+/// providers create; existing hosts have their own.
 fn ports_in_use(
     kubernetes: Option<&Kubernetes>,
     pool: &NodePool,
     ssh_port: u16,
 ) -> BTreeMap<(u16, Protocol), String> {
     let mut taken = BTreeMap::new();
-    let mut take = |port: u16, who: &str| {
-        taken.insert((port, Protocol::Tcp), who.to_owned());
+    let mut take = |port: u16, owner: &str| {
+        taken.insert((port, Protocol::Tcp), owner.to_owned());
     };
     if pool.roles.contains(&Role::ControlPlane) {
         take(API_SERVER_PORT, "the API server");
@@ -182,9 +182,9 @@ fn check_port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<F
             continue;
         }
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            let who = format!("`{}/{}`", balancer.name, listener.name);
-            if let Some(other) = taken.insert((listener.port, listener.protocol), who.clone())
-                && other != who
+            let owner = format!("`{}/{}`", balancer.name, listener.name);
+            if let Some(other) = taken.insert((listener.port, listener.protocol), owner.clone())
+                && other != owner
                 && !found
                     .iter()
                     .any(|f| f.code == "port-clash" && f.path == path.field("port"))

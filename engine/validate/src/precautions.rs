@@ -113,8 +113,8 @@ fn missing_kubelet_sysctls(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn unreserved_ports(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            let is_free = listener.service && listener.reserved_for.is_none();
-            if is_free && CONTESTED_PORTS.contains(&listener.port) {
+            let is_unreserved = listener.service && listener.reserved_for.is_none();
+            if is_unreserved && CONTESTED_PORTS.contains(&listener.port) {
                 let message = format!(
                     "a Service in any namespace can claim port {}",
                     listener.port

@@ -1,4 +1,4 @@
-//! For workloads that prefer a provider, checks that the one pod that must run at another provider fits there.
+//! Checks `prefer`: one pod of such a workload must run outside the preferred provider, so it must fit elsewhere.
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, with_paths};
@@ -32,7 +32,7 @@ pub(super) fn validate(
     }
 }
 
-/// Whether another provider has capacity for a pod. If no other has workers, no rule forces a pod there.
+/// Whether a pod fits at a provider other than the preferred one. Also true if all other eligible pools may be empty.
 fn fits_elsewhere(largest: &mut LargestCluster<'_>, workload: &Workload) -> bool {
     let preferred = workload.prefer.as_ref().map(|prefer| &prefer.provider);
     let template = largest.add_workload(workload, 0);

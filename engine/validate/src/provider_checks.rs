@@ -5,7 +5,7 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Dns, ProviderKind};
 use quorate_manifest::time::Span;
 
-/// Route 53's `RequestInterval`.
+/// The values that Route 53 allows for `RequestInterval`.
 const INTERVALS: [Span; 2] = [Span::from_secs(10), Span::from_secs(30)];
 
 /// The largest `FailureThreshold` of Route 53.

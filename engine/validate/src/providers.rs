@@ -12,8 +12,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let mut pools = view.spec.node_pools.iter();
         let used = pools.any(|pool| pool.provider == provider.name);
         let kind = provider.kind;
-        let listed = kind == ProviderKind::Static || !catalog::regions(kind).is_empty();
-        if used && kind.has_machines() && !listed {
+        let in_catalog = kind == ProviderKind::Static || !catalog::regions(kind).is_empty();
+        if used && kind.has_machines() && !in_catalog {
             let message = format!("Quorate's catalog has no regions for `{}`", provider.name);
             found.push(
                 Finding::note("provider-not-in-catalogue", &path, message)
@@ -60,7 +60,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Existing hosts, control plane nodes and load balancers have their own findings about `spot`.
+/// Checks only worker pools: other rules report `spot` on existing hosts, control plane nodes and load balancers.
 fn spot_not_offered(path: &Path, pool: &NodePool, kind: ProviderKind) -> Option<Finding> {
     let only_workers = pool.roles.iter().all(|role| *role == Role::Worker);
     let lacks_spot = !kind.has_spot() && kind != ProviderKind::Static;
@@ -73,7 +73,7 @@ fn spot_not_offered(path: &Path, pool: &NodePool, kind: ProviderKind) -> Option<
 }
 
 /// The consequence if a provider has no credentials, or `None` if this kind needs none.
-fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
+fn missing_credentials_risk(kind: ProviderKind) -> Option<&'static str> {
     use ProviderKind as Kind;
     match kind {
         Kind::Hetzner
@@ -99,7 +99,7 @@ fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
 }
 
 fn check_credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
-    if let Some(why) = without_credentials(provider.kind)
+    if let Some(why) = missing_credentials_risk(provider.kind)
         && provider.credentials.is_none()
         && provider.profile.is_none()
     {
@@ -153,8 +153,8 @@ fn check_endpoint(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     }
     let servers = with_paths(path.field("nameServers"), &provider.name_servers);
     let servers = servers.map(|(path, server)| (path, Some(&server.endpoint)));
-    let all = std::iter::once((path.clone(), provider.endpoint.as_ref())).chain(servers);
-    for (path, _) in all.filter(|(_, given)| given.is_some_and(|given| has_secret(given))) {
+    let endpoints = std::iter::once((path.clone(), provider.endpoint.as_ref())).chain(servers);
+    for (path, _) in endpoints.filter(|(_, url)| url.is_some_and(|url| has_secret(url))) {
         let message = format!("the address of `{}` contains a secret", provider.name);
         found.push(
             Finding::error("endpoint-with-secret", &path.field("endpoint"), message)
@@ -173,14 +173,14 @@ fn has_secret(endpoint: &str) -> bool {
         .split_once("://")
         .map_or(endpoint, |(_, rest)| rest);
     let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-    let user = rest[..end].rsplit_once('@').map(|(user, _)| user);
-    let key = |pair: &str| {
+    let userinfo = rest[..end].rsplit_once('@').map(|(userinfo, _)| userinfo);
+    let is_secret = |pair: &str| {
         let name = pair.split('=').next().unwrap_or_default().to_lowercase();
         ["token", "password", "secret", "key", "apikey", "api_key"].contains(&name.as_str())
     };
     let query = rest.split_once('?').map_or("", |(_, query)| query);
     let query = query.split('#').next().unwrap_or_default();
-    user.is_some_and(|user| user.contains(':')) || query.split('&').any(key)
+    userinfo.is_some_and(|userinfo| userinfo.contains(':')) || query.split('&').any(is_secret)
 }
 
 #[cfg(test)]

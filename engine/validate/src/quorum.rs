@@ -1,8 +1,8 @@
 //! Validates the placement of etcd members: a quorum must remain after the loss of any one failure domain.
 //!
-//! With n members, a quorum remains if `n - most in one domain >= n / 2 + 1` (integer division). Two domains can never
-//! satisfy this, because one of them has at least half of the members. Plans are not checked here, but by the quorum
-//! guard.
+//! With n members, a quorum remains if `n - m >= n / 2 + 1` (integer division), where m is the most members in one
+//! domain. Two domains can never satisfy this, because one of them has at least half of the members. Plans are not
+//! checked here, but by the quorum guard.
 
 use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -33,7 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 struct MemberDomains(Vec<(FailureDomain, u64)>);
 
 impl MemberDomains {
-    /// A pool's members in one zone are represented as one node, because a manifest may declare billions.
+    /// Counts the members. A pool's members in one zone become one `NodeLocation`, because there may be billions.
     fn of(view: ManifestView<'_>) -> Self {
         let (mut locations, mut counts) = (Vec::new(), Vec::new());
         let pools = view.spec.node_pools.iter().enumerate();
@@ -62,8 +62,8 @@ impl MemberDomains {
     /// The number of members in each failure domain of this kind, omitting domains that several accounts share.
     fn by_domain(&self, domain: Domain) -> BTreeMap<&str, u64> {
         let all = self.0.iter();
-        let places = all.filter(|(it, _)| it.kind == domain.into() && !it.is_shared_location());
-        places.map(|(it, members)| (&*it.name, *members)).collect()
+        let domains = all.filter(|(it, _)| it.kind == domain.into() && !it.is_shared_location());
+        domains.map(|(it, members)| (&*it.name, *members)).collect()
     }
 }
 
@@ -104,7 +104,7 @@ fn check_placement(
     let path = &view.spec_path("nodePools");
     let required = view.spec.resilience.survive;
     let domain = required.unwrap_or(Domain::Provider);
-    // The manifest may require less, but users may wrongly believe that two providers give redundancy.
+    // Even if `survive` is a smaller domain, warn about two providers: users may wrongly expect redundancy.
     if !check_domain_loss(domains, path, domain, required.is_some(), voters, found)
         && domain < Domain::Provider
         && domains.by_domain(Domain::Provider).len() == 2
@@ -122,37 +122,37 @@ fn check_domain_loss(
     voters: u64,
     found: &mut Vec<Finding>,
 ) -> bool {
-    let places = domains.by_domain(domain);
-    let most = places
+    let counts = domains.by_domain(domain);
+    let most = counts
         .values()
         .copied()
         .max()
         .expect("voters are in some place");
-    let (worst, _) = places
+    let (worst, _) = counts
         .iter()
         .find(|(_, n)| **n == most)
         .expect("one place holds the most");
-    let (left, needed) = (voters - most, quorum(voters));
-    if left >= needed {
-        if left == needed && voters > 3 {
-            no_failure_tolerance(path, voters, left, worst, found);
+    let (remaining, needed) = (voters - most, quorum(voters));
+    if remaining >= needed {
+        if remaining == needed && voters > 3 {
+            no_failure_tolerance(path, voters, remaining, worst, found);
             return true;
         }
         return false;
     }
     let what = domain_name(domain);
-    let finding = if domain == Domain::Provider && places.len() == 2 {
-        let spread = join_with_and(places.iter().map(|(place, n)| format!("{n} in {place}")));
+    let finding = if domain == Domain::Provider && counts.len() == 2 {
+        let spread = join_with_and(counts.iter().map(|(place, n)| format!("{n} in {place}")));
         let message = format!(
-            "two providers are no safer than one: the loss of {worst} leaves {left} of {voters} \
+            "two providers are no safer than one: the loss of {worst} leaves {remaining} of {voters} \
              etcd members ({spread}), and a quorum is {needed}"
         );
         error_or_warning(is_error, "two-providers-give-one", path, message)
             .why("with two providers, one of them always holds at least half of the members")
-            .fix(third_provider_fix(worst, most, left))
+            .fix(third_provider_fix(worst, most, remaining))
     } else {
         let message = format!(
-            "the loss of {worst} leaves {left} of {voters} etcd members, and a quorum is {needed}"
+            "the loss of {worst} leaves {remaining} of {voters} etcd members, and a quorum is {needed}"
         );
         error_or_warning(is_error, "majority-in-one-location", path, message)
             .why(format!(
@@ -175,28 +175,29 @@ fn check_domain_loss(
 }
 
 /// Advice that leads to an odd number of members, of which each provider has a minority.
-fn third_provider_fix(worst: &str, most: u64, left: u64) -> String {
-    let kept = most.midpoint(left);
+fn third_provider_fix(worst: &str, in_worst: u64, remaining: u64) -> String {
+    let to_keep = in_worst.midpoint(remaining);
     let add = format!(
         "add a control plane pool with `count: {}` at a third provider",
-        kept + 1 - left
+        to_keep + 1 - remaining
     );
-    if most == kept {
+    if in_worst == to_keep {
         add
     } else {
-        format!("{add}, and keep only {kept} of the members in {worst}")
+        format!("{add}, and keep only {to_keep} of the members in {worst}")
     }
 }
 
 fn no_failure_tolerance(
     path: &Path,
     voters: u64,
-    left: u64,
+    remaining: u64,
     worst: &str,
     found: &mut Vec<Finding>,
 ) {
-    let message =
-        format!("the loss of {worst} leaves exactly a quorum: {left} of {voters} etcd members");
+    let message = format!(
+        "the loss of {worst} leaves exactly a quorum: {remaining} of {voters} etcd members"
+    );
     found.push(
         Finding::note("zero-slack-after-loss", path, message)
             .why("if one more member fails then, etcd accepts no writes")
@@ -215,7 +216,7 @@ fn check_shared_domains(
     found: &mut Vec<Finding>,
 ) {
     let path = view.spec_path("providers");
-    let with_members = domains.by_domain(Domain::Provider);
+    let by_provider = domains.by_domain(Domain::Provider);
     let largest_kind = view
         .spec
         .resilience
@@ -225,14 +226,14 @@ fn check_shared_domains(
         });
     for (domain, members) in &domains.0 {
         let providers = domain.areas.iter().map(|area| area.provider.as_str());
-        let hosting = providers.clone().filter(|it| with_members.contains_key(it));
+        let hosting = providers.clone().filter(|it| by_provider.contains_key(it));
         if hosting.count() < 2 || voters - members >= quorum(voters) {
             continue;
         }
         let (name, providers) = (&domain.name, join_with_and(providers));
-        let holds = format!("holds {members} of {voters} etcd members");
+        let share = format!("holds {members} of {voters} etcd members");
         if domain.kind == DomainKind::Group {
-            let message = format!("the failure group `{name}` ({providers}) {holds}");
+            let message = format!("the failure group `{name}` ({providers}) {share}");
             let is_error = view.must_survive(Domain::Provider);
             let why = "the providers of a failure group can fail at the same time, and then there is \
                        no quorum";
@@ -243,7 +244,7 @@ fn check_shared_domains(
             );
         } else if domain.kind == largest_kind {
             let word = domain.kind.word();
-            let message = format!("{providers} share the {word} {name}, which {holds}");
+            let message = format!("{providers} share the {word} {name}, which {share}");
             found.push(
                 Finding::warning("accounts-share-a-place", &path, message)
                     .why("accounts at one vendor use the same data centers, so they fail together")

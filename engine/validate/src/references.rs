@@ -78,7 +78,7 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .filter(|(_, listener)| listener.kind == LbKind::Ingress)
         .map(|(b, listener)| format!("{}/{}", b.name, listener.name))
         .collect();
-    let with_workers = provider_names(view.pools_with_role(Role::Worker));
+    let worker_providers = provider_names(view.pools_with_role(Role::Worker));
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         if let Some(traffic) = &workload.traffic
             && !ingresses.contains(&traffic.through)
@@ -107,7 +107,7 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let path = path.field("prefer").field("provider");
             check_provider(view, &path, &prefer.provider, found);
             if view.provider(&prefer.provider).is_some()
-                && !with_workers.contains(prefer.provider.as_str())
+                && !worker_providers.contains(prefer.provider.as_str())
             {
                 let message = format!("there are no worker nodes at `{}`", prefer.provider);
                 found.push(
@@ -115,7 +115,7 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                         .why("the preference can have no effect")
                         .fix(suggest_name(
                             &prefer.provider,
-                            with_workers.iter().copied(),
+                            worker_providers.iter().copied(),
                             "add worker nodes there",
                         )),
                 );

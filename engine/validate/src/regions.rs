@@ -17,19 +17,19 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let kind = view.kind(pool).filter(|kind| kind.has_machines());
         if let (Some(kind), Some(name)) = (kind, pool.region.as_deref()) {
             check_known(&path, pool, kind, name, found);
-            let mut normal = catalog::normalize_name(name);
+            let mut canonical = catalog::normalize_name(name);
             if kind == ProviderKind::Verda {
-                normal.make_ascii_uppercase();
+                canonical.make_ascii_uppercase();
             }
-            let region = (pool.provider.as_str(), kind, normal);
+            let region = (pool.provider.as_str(), kind, canonical);
             let spellings = regions.entry(region).or_default();
             spellings.entry(name).or_insert(path.field("region"));
         }
     }
-    for ((provider, kind, normal), spellings) in &regions {
-        check_spellings(provider, normal, spellings, found);
+    for ((provider, kind, canonical), spellings) in &regions {
+        check_spellings(provider, canonical, spellings, found);
         if spellings.len() == 1 {
-            check_api_spelling(provider, *kind, normal, spellings, found);
+            check_api_spelling(provider, *kind, canonical, spellings, found);
         }
     }
 }
@@ -38,29 +38,29 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn check_api_spelling(
     provider: &str,
     kind: ProviderKind,
-    normal: &str,
+    canonical: &str,
     spellings: &Spellings<'_>,
     found: &mut Vec<Finding>,
 ) {
-    // Azure has display names, too, and OVHcloud's own names are in capitals.
-    let exact = !matches!(kind, ProviderKind::Azure | ProviderKind::Ovh);
-    if !exact || catalog::region(kind, normal).is_none() {
+    // Azure also accepts display names, and OVHcloud's own names are in capitals.
+    let is_strict = !matches!(kind, ProviderKind::Azure | ProviderKind::Ovh);
+    if !is_strict || catalog::region(kind, canonical).is_none() {
         return;
     }
-    for (name, path) in spellings.iter().filter(|(name, _)| **name != normal) {
-        let message = format!("the region `{name}` of `{provider}` is called `{normal}`");
+    for (name, path) in spellings.iter().filter(|(name, _)| **name != canonical) {
+        let message = format!("the region `{name}` of `{provider}` is called `{canonical}`");
         found.push(
             Finding::warning("region-in-capitals", path, message)
                 .why("creating machines may fail")
-                .fix(format!("write `{normal}`")),
+                .fix(format!("write `{canonical}`")),
         );
     }
 }
 
-/// Names are compared literally, so `NBG1` and `nbg1` count as two regions.
+/// Warns of several spellings of one region. Names are compared literally, so `NBG1` and `nbg1` count as two.
 fn check_spellings(
     provider: &str,
-    normal: &str,
+    canonical: &str,
     spellings: &Spellings<'_>,
     found: &mut Vec<Finding>,
 ) {
@@ -68,7 +68,7 @@ fn check_spellings(
         return;
     }
     let names = join_with_and(spellings.keys().map(|name| format!("`{name}`")));
-    for (_, path) in spellings.iter().filter(|(name, _)| **name != normal) {
+    for (_, path) in spellings.iter().filter(|(name, _)| **name != canonical) {
         let message = format!("{names} count as different regions of `{provider}`");
         found.push(
             Finding::warning("region-spelled-twice", path, message)
@@ -76,7 +76,7 @@ fn check_spellings(
                     "if they are the same region, its loss affects more nodes than Quorate expects",
                 )
                 .fix(format!(
-                    "write `{normal}` everywhere if you mean one region; otherwise choose names \
+                    "write `{canonical}` everywhere if you mean one region; otherwise choose names \
                      that differ in more than case and spaces"
                 )),
         );

@@ -5,7 +5,7 @@ use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
 
-/// The only kind of object from which Quorate can read how a database replicates.
+/// The only kind of object from which Quorate can read a database's replication settings.
 pub const CLOUDNATIVE_PG: &str = "Cluster.postgresql.cnpg.io";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -45,7 +45,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         {
             let lag = replication.lag;
             let message = format!("replicas of `{name}` are {lag} behind, and the RPO is {rpo}");
-            let lower = if workload.is_object(CLOUDNATIVE_PG) {
+            let lag_fix = if workload.is_object(CLOUDNATIVE_PG) {
                 "set `postgresql.synchronous` in its object"
             } else {
                 "lower lag"
@@ -53,7 +53,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             found.push(
                 Finding::error("replication-exceeds-rpo", &path.field("lag"), message)
                     .why("acknowledged writes from this period are lost if the primary fails")
-                    .fix(format!("set resilience.rpo to `{lag}`, or {lower}")),
+                    .fix(format!("set resilience.rpo to `{lag}`, or {lag_fix}")),
             );
         }
         if let Some(rto) = resilience.rto
@@ -78,12 +78,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn unknown_operator(workload: &Workload, all: &[Workload], path: &Path) -> Option<Finding> {
+fn unknown_operator(workload: &Workload, workloads: &[Workload], path: &Path) -> Option<Finding> {
     let (name, operator) = (&workload.name, workload.operator.as_ref()?);
     let (message, fix) = if !workload.is_database() {
         let message = format!("`{name}` has an operator, but it is not a database");
         (message, "add `data.replication`, or remove `operator`")
-    } else if operator == name || all.iter().all(|it| it.name != *operator) {
+    } else if operator == name || workloads.iter().all(|it| it.name != *operator) {
         let message = format!("the operator `{operator}` of `{name}` is not another workload");
         (
             message,

@@ -1,4 +1,4 @@
-//! Test cases for the rules: each edits the shipped manifest, and lists the codes that must be reported.
+//! Test cases for the rules: each edits the example `three-clouds.yaml`, and lists the codes that must be reported.
 
 use super::{CODES, validate};
 use quorate_manifest::diagnostic::Severity;
@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{Manifest, load};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Edits of the shipped manifest, and the codes that they must cause.
+/// Edits of the example manifest, and the finding codes that they must cause.
 pub(super) struct RuleCase {
     edits: Vec<(String, Value)>,
     codes: BTreeSet<&'static str>,
@@ -206,11 +206,11 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
 
 #[test]
 fn each_code_has_a_case() {
-    let tried: BTreeSet<_> = all_cases()
+    let tested: BTreeSet<_> = all_cases()
         .iter()
         .filter_map(|case| case.primary_code)
         .collect();
     let listed: BTreeSet<_> = CODES.iter().copied().collect();
-    assert_eq!(tried, listed);
+    assert_eq!(tested, listed);
     assert_eq!(CODES.len(), listed.len(), "each code is listed once");
 }

@@ -11,7 +11,7 @@ use quorate_model::scheduling::{pod_template, spread_key};
 use quorate_placement::{self as placement, InclusionPolicy};
 use std::collections::BTreeSet;
 
-/// A higher monthly growth multiplies to more than 100 times in a year.
+/// Any higher monthly growth compounds to more than 100 times in a year.
 const GROWTH_MAX_PERCENT: u64 = 47;
 
 pub(super) fn validate(
@@ -39,7 +39,7 @@ pub(super) fn validate(
     }
 }
 
-/// Reports an object whose `DoNotSchedule` constraints leave pods pending that could otherwise be scheduled.
+/// Reports a workload given as a Kubernetes object if only its `DoNotSchedule` constraints leave pods pending.
 fn object_spread(
     view: ManifestView<'_>,
     largest: &LargestCluster<'_>,
@@ -50,7 +50,7 @@ fn object_spread(
     pod.spread
         .retain(|it| it.when_unsatisfiable == placement::WhenUnsatisfiable::DoNotSchedule);
     pod.spread.first()?;
-    let (total, why) = largest.shortfall_alone(pod.clone(), workload.replicas)?;
+    let (scheduled, why) = largest.shortfall_alone(pod.clone(), workload.replicas)?;
     for constraint in &mut pod.spread {
         constraint.node_taints_policy = InclusionPolicy::Honor;
     }
@@ -64,12 +64,12 @@ fn object_spread(
     };
     pod.spread.clear();
     let fits_otherwise = largest.shortfall_alone(pod, workload.replicas).is_none();
-    fits_otherwise.then(|| never_met(path, workload, total, &why).fix(fix))
+    fits_otherwise.then(|| never_met(path, workload, scheduled, &why).fix(fix))
 }
 
-fn never_met(path: &Path, workload: &Workload, total: usize, why: &str) -> Finding {
+fn never_met(path: &Path, workload: &Workload, scheduled: usize, why: &str) -> Finding {
     let message = format!(
-        "only {total} of {} pods of `{}` can be scheduled with this spread",
+        "only {scheduled} of {} pods of `{}` can be scheduled with this spread",
         workload.replicas, workload.name
     );
     Finding::warning("spread-never-met", path, message)
@@ -123,9 +123,9 @@ fn check_spread(
         return;
     }
     largest.delete_unused_nodes(template);
-    if let Err(total @ 1..) = largest.bind(template, workload.replicas) {
+    if let Err(scheduled @ 1..) = largest.bind(template, workload.replicas) {
         let why = largest.cluster.explain(template).to_string();
-        found.push(never_met(path, workload, total, &why).fix(format!(
+        found.push(never_met(path, workload, scheduled, &why).fix(format!(
             "set whenUnsatisfiable: ScheduleAnyway, raise maxSkew, or add worker nodes \
                      in the smallest {what}"
         )));

@@ -33,7 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     sizes::validate(view, found);
 }
 
-/// Whether a workload's volumes cannot work, or miss an objective, if only `domains` domains can store replicas.
+/// Whether a workload's volumes cannot work, or miss `survive` or the RPO, with replicas in only `domains` domains.
 fn lacks_domains(
     view: ManifestView<'_>,
     storage: &Storage,
@@ -42,12 +42,12 @@ fn lacks_domains(
 ) -> bool {
     let resilience = &view.spec.resilience;
     let needed = u64::from(storage.replicas_to_write());
-    let stops = resilience.survive.is_some() && domains <= needed;
-    let loses = resilience.rpo.is_some() && domains <= 1;
-    // A database's other pods may have their volumes elsewhere.
-    let alone = !workload.is_database() || storage.replicas > 1;
-    let is_stored = workload.is_stateful() && !view.spec.has_local_volumes(workload);
-    is_stored && (domains < needed || (alone && (stops || loses)))
+    let stops_writes = resilience.survive.is_some() && domains <= needed;
+    let loses_data = resilience.rpo.is_some() && domains <= 1;
+    // With one replica per volume, a database relies on its other pods, whose volumes may be elsewhere.
+    let is_critical = !workload.is_database() || storage.replicas > 1;
+    let uses_storage = workload.is_stateful() && !view.spec.has_local_volumes(workload);
+    uses_storage && (domains < needed || (is_critical && (stops_writes || loses_data)))
 }
 
 fn check_domains(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
@@ -101,8 +101,8 @@ fn check_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Find
     let Some(minor) = minor.filter(|_| storage.manifest.is_none()) else {
         return;
     };
-    let (nearest, fits) = release(storage.engine, minor);
-    if !fits {
+    let (nearest, is_supported) = release(storage.engine, minor);
+    if !is_supported {
         let name = match storage.engine {
             StorageEngine::Longhorn => "Longhorn",
             StorageEngine::RookCeph => "Rook",
@@ -124,10 +124,10 @@ fn check_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Find
 }
 
 fn check_round_trips(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    if let Some(far) = longest_round_trip(view.manifest, Role::Worker)
-        && far.rtt > RTT_MAX
+    if let Some(farthest) = longest_round_trip(view.manifest, Role::Worker)
+        && farthest.rtt > RTT_MAX
     {
-        let (rtt, [a, b]) = (far.rtt, &far.between);
+        let (rtt, [a, b]) = (farthest.rtt, &farthest.between);
         let message =
             format!("the round-trip time between the worker nodes of {a} and {b} is {rtt}");
         found.push(

@@ -41,8 +41,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }));
     }
     // For Longhorn, Quorate sets the legacy zone label itself.
-    let is_set = |it: &Storage| it.engine == StorageEngine::Longhorn && it.spread > Domain::Zone;
-    if !storage.is_some_and(is_set) {
+    let sets_zone = |it: &Storage| it.engine == StorageEngine::Longhorn && it.spread > Domain::Zone;
+    if !storage.is_some_and(sets_zone) {
         let timers = view.spec.kubernetes.as_ref().map(Timers::of);
         found.extend(stopped_evictions(&nodes, &timers.unwrap_or_default()));
     }
@@ -72,18 +72,18 @@ fn zone_nodes(view: ManifestView<'_>) -> Vec<ZoneNodes<'_>> {
 }
 
 /// The first conflict that Rook's `CheckTopologyConflicts` would reject, with the path of its pool.
-fn rook_conflict<'a>(all: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
+fn rook_conflict<'a>(groups: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     let mut levels = BTreeMap::<&str, &str>::new();
-    for nodes in all {
+    for nodes in groups {
         // A zone with the same name as one in another region gets a longer name.
-        let mut namesakes = all.iter().filter(|other| other.zone == nodes.zone);
+        let mut namesakes = groups.iter().filter(|other| other.zone == nodes.zone);
         if namesakes.all(|other| other.region == nodes.region) {
             levels.entry(nodes.zone).or_insert("zone");
         }
         levels.insert(nodes.region, "region");
     }
     let mut parents = BTreeMap::<&str, String>::new();
-    for nodes in all {
+    for nodes in groups {
         let mut parent = format!("zone {}/{}", nodes.region, nodes.zone);
         for level in ROOK_LEVELS {
             let key = format!("topology.rook.io/{level}");
@@ -108,9 +108,9 @@ fn rook_conflict<'a>(all: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     None
 }
 
-/// A label that merges zones makes the loss of one zone look like a partial outage, which stops evictions.
-fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> {
-    let labelled = all
+/// Reports a legacy zone label that merges zones, so that losing one looks like a partial outage and stops evictions.
+fn stopped_evictions(groups: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> {
+    let labelled = groups
         .iter()
         .filter(|it| it.pool.labels.contains_key(LEGACY_ZONE));
     let label = |nodes: &ZoneNodes<'_>| {
@@ -118,9 +118,9 @@ fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> 
         format!("{}/{}", nodes.region, own.unwrap_or(nodes.zone))
     };
     let mut seen = BTreeSet::new();
-    for first in labelled.filter(|nodes| seen.insert(label(nodes))) {
+    for group in labelled.filter(|nodes| seen.insert(label(nodes))) {
         let mut zones = BTreeMap::<&str, u64>::new();
-        for nodes in all.iter().filter(|nodes| label(nodes) == label(first)) {
+        for nodes in groups.iter().filter(|nodes| label(nodes) == label(group)) {
             *zones.entry(nodes.zone).or_default() += nodes.nodes;
         }
         let merged: u64 = zones.values().sum();
@@ -134,7 +134,7 @@ fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> 
                 "the label `{LEGACY_ZONE}` groups {merged} nodes into one zone, and {lost} of them \
                  are lost with {zone}"
             );
-            let path = first.path.field("labels");
+            let path = group.path.field("labels");
             let finding = Finding::warning("label-stops-evictions", &path, message)
                 .why(
                     "if most but not all nodes of a small zone are unreachable, Kubernetes \

@@ -1,6 +1,6 @@
 //! A manifest with the lookups that rules share: by name, by role and by failure domain.
 //!
-//! Reports no findings. An unknown name yields `None`, and `references` reports it.
+//! Reports no findings. An unknown name yields `None`, and the module `references` reports it.
 
 use quorate_manifest::diagnostic::{Finding, Path, Severity};
 use quorate_manifest::manifest::{
@@ -164,7 +164,7 @@ fn add_nodes(counts: &mut BTreeMap<String, u64>, domain: String, count: u64) {
     }
 }
 
-/// The name of a domain in manifests.
+/// The name of a kind of failure domain, as manifests spell it.
 pub(super) fn domain_name(domain: Domain) -> &'static str {
     match domain {
         Domain::Node => "node",

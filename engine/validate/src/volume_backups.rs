@@ -25,12 +25,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("use an endpoint with `https://`"),
         );
     }
-    let mut refuse = |path: &Path, message: &str, why: &str, fix: &str| {
+    let mut report = |path: &Path, message: &str, why: &str, fix: &str| {
         found.push(Finding::error(INVALID, path, message).why(why).fix(fix));
     };
     if view.spec.kubernetes.is_none() {
         let why = "without `spec.kubernetes`, there are no volumes";
-        refuse(
+        report(
             &path,
             "volume backups need Kubernetes",
             why,
@@ -41,7 +41,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let why = "nodes accept only the parameters `endpoint` and `region`";
         let fix =
             "write `s3://BUCKET/PREFIX`, optionally with `?endpoint=https://HOST&region=NAME`";
-        refuse(
+        report(
             &path.field("to"),
             "this is not a valid bucket URL",
             why,
@@ -54,7 +54,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     ] {
         if matches!(source, Credentials::Secret(_)) {
             let why = "a recovery needs it when no cluster exists";
-            refuse(
+            report(
                 &path.field(field),
                 "this cannot come from a Secret",
                 why,
@@ -62,17 +62,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
         }
     }
-    validate_schedule(backups, &path, refuse);
+    validate_schedule(backups, &path, report);
 }
 
 fn validate_schedule(
     backups: &VolumeBackups,
     path: &Path,
-    mut refuse: impl FnMut(&Path, &str, &str, &str),
+    mut report: impl FnMut(&Path, &str, &str, &str),
 ) {
     if backups.every.0 < Span::from_secs(60) {
         let why = "nodes check once a minute whether a backup is due";
-        refuse(
+        report(
             &path.field("every"),
             "the interval is too short",
             why,
@@ -81,7 +81,7 @@ fn validate_schedule(
     }
     if backups.keep == 0 {
         let why = "a restore needs at least the most recent backup";
-        refuse(
+        report(
             &path.field("keep"),
             "no recent backup is kept",
             why,
@@ -91,7 +91,7 @@ fn validate_schedule(
     for (path, entry) in with_paths(path.field("exclude"), &backups.exclude) {
         if !is_claim_pattern(entry) {
             let why = "an entry has a namespace and a name, which can end with `*`";
-            refuse(
+            report(
                 &path,
                 "this matches no PersistentVolumeClaim",
                 why,

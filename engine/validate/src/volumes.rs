@@ -1,4 +1,4 @@
-//! Validates the exceptions to the data guard: reports entries that can match nothing, or more than intended.
+//! Validates `spec.volumes`, the exceptions to the data guard: reports entries that match nothing, or too much.
 //!
 //! Does not know which claims exist. A pool that is missing from the manifest may still have machines.
 
@@ -63,7 +63,7 @@ fn parse<'a>(name: &'a str, cluster: &str) -> Result<Entry<'a>, String> {
         }
         [pool, number] if is_number(number) => return Ok(Entry::Machine(pool, number)),
         [_, _] => return Ok(Entry::Claims),
-        [first, pool, number] if is_number(number) && first == cluster => {
+        [prefix, pool, number] if is_number(number) && prefix == cluster => {
             return Ok(Entry::Machine(pool, number));
         }
         [_, _, number] if is_number(number) => {

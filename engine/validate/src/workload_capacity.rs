@@ -45,7 +45,7 @@ pub(super) fn validate(
         );
     } else if view.must_survive(Domain::Provider) {
         let providers = provider_names(view.pools_with_role(Role::Worker));
-        let mut short = providers.into_iter().filter_map(|provider| {
+        let mut shortfalls = providers.into_iter().filter_map(|provider| {
             let mut remaining = largest.clone();
             for (node, _) in largest
                 .nodes()
@@ -58,7 +58,7 @@ pub(super) fn validate(
             });
             Some((provider, why?))
         });
-        found.extend(short.next().map(|(provider, why)| {
+        found.extend(shortfalls.next().map(|(provider, why)| {
             let message =
                 format!("without {provider} the remaining worker nodes cannot run all workloads");
             Finding::warning("capacity-short-after-loss", &path, message)
@@ -68,7 +68,7 @@ pub(super) fn validate(
     }
 }
 
-/// Pods that exclude each other need more nodes, whatever they request.
+/// Reports pods whose anti-affinity or host ports need more nodes than exist, regardless of their requests.
 fn too_few_nodes(
     view: ManifestView<'_>,
     largest: &LargestCluster<'_>,
@@ -87,15 +87,16 @@ fn too_few_nodes(
     pod.spread.clear();
     pod.pod_affinity.required.clear();
     pod.requests = ResourceList::default();
-    let (total, why) = largest.shortfall_alone(pod, workload.replicas)?;
+    let (scheduled, why) = largest.shortfall_alone(pod, workload.replicas)?;
     let (name, replicas) = (&workload.name, workload.replicas);
-    let message =
-        format!("only {total} of {replicas} pods of `{name}` can be scheduled with their {rule}");
+    let message = format!(
+        "only {scheduled} of {replicas} pods of `{name}` can be scheduled with their {rule}"
+    );
     Some(
         Finding::warning("workloads-exceed-capacity", path, message)
             .why(format!("the other pods stay pending: {why}"))
             .fix(format!(
-                "lower replicas to {total}, or add worker nodes where no such pod runs"
+                "lower replicas to {scheduled}, or add worker nodes where no such pod runs"
             )),
     )
 }
@@ -116,20 +117,20 @@ fn pods_after_loss(
     }
 }
 
-/// Binds as many pods of each workload as `pods` returns, and explains why the first unschedulable pod is pending.
+/// Binds `count` pods of each workload, and explains why the first unschedulable pod is pending.
 fn first_pending(
     mut largest: LargestCluster<'_>,
     workloads: &[(&Workload, TemplateId)],
-    pods: impl Fn((&Workload, TemplateId)) -> u32,
+    count: impl Fn((&Workload, TemplateId)) -> u32,
 ) -> Option<String> {
     let mut workloads = workloads.iter();
-    let (workload, template) = workloads.find(|it| largest.bind(it.1, pods(**it)).is_err())?;
+    let (workload, template) = workloads.find(|it| largest.bind(it.1, count(**it)).is_err())?;
     let why = largest.cluster.explain(*template);
     Some(format!("pods of `{}` stay pending: {why}", workload.name))
 }
 
-/// Reports an error only if a pod is larger than every machine, because the system's reservation is an estimate, and
-/// nodes can get labels and resources that the manifest does not list.
+/// The finding for a pod that fits on no node. It is an error only if the pod is larger than every machine, because the
+/// system's reservation is an estimate, and nodes can get labels and resources that the manifest does not list.
 fn fits_nowhere(
     view: ManifestView<'_>,
     largest: &LargestCluster<'_>,

@@ -84,7 +84,7 @@ fn check_volumes(
         .node_pools
         .iter()
         .filter(|pool| !pool.takes_pods());
-    let reached = tainted.find(|pool| {
+    let eligible = tainted.find(|pool| {
         let site = NodeSite {
             machine: &pool.name,
             region: "",
@@ -94,7 +94,7 @@ fn check_volumes(
         let node = cluster.add_node(pool_node(view.manifest, pool, &site));
         cluster.is_eligible(template, node)
     });
-    found.extend(reached.map(|pool| {
+    found.extend(eligible.map(|pool| {
         let message = format!(
             "`{}` has data and may run in the tainted pool `{}`",
             workload.name, pool.name

@@ -45,7 +45,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let timers = Timers::of(kubernetes);
             let grace = Duration(timers.grace);
             let toleration = Duration(workload.own_toleration().unwrap_or(timers.toleration));
-            let more = if view.spec.evicts_early() && workload.is_evicted_early() {
+            let extra_wait = if view.spec.evicts_early() && workload.is_evicted_early() {
                 String::new()
             } else {
                 format!(" and {toleration} more")
@@ -53,7 +53,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             found.push(
                 Finding::warning("workload-single-pod", &path, message)
                     .why(format!(
-                        "when its node is lost, Kubernetes waits {grace} for the node{more} \
+                        "when its node is lost, Kubernetes waits {grace} for the node{extra_wait} \
                          before it starts the pod elsewhere"
                     ))
                     .fix("set replicas to 2 or more"),
@@ -88,12 +88,12 @@ fn check_traffic(path: &Path, workload: &Workload, all: &[Workload], found: &mut
         return;
     };
     let path = path.field("traffic").field("perPod");
-    let each = traffic.per_pod.map_or(1, |each| each.0);
-    super::pools::require_positive(&path, "the request rate per pod is 0", each, found);
+    let per_pod = traffic.per_pod.map_or(1, |per_pod| per_pod.0);
+    super::pools::require_positive(&path, "the request rate per pod is 0", per_pod, found);
     let Some(capacity) = traffic.capacity(workload.replicas) else {
         return;
     };
-    if each > 0 && workload.replicas > 0 && capacity < traffic.rate {
+    if per_pod > 0 && workload.replicas > 0 && capacity < traffic.rate {
         let message = format!(
             "`{}` receives requests at {}, but with {} it can serve only {capacity}",
             workload.name,
@@ -118,10 +118,10 @@ fn check_worker_domains(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let what = domain_name(domain);
         let is_error = view.spec.resilience.survive.is_some();
         let message = format!("all worker nodes are in one {what}");
-        let spreads = |pool: &&NodePool| {
+        let can_spread = |pool: &&NodePool| {
             view.domain_count_with([*pool].into_iter(), domain, |it| it.node_range().1.min(2)) > 1
         };
-        let fix = match view.pools_with_role(Role::Worker).find(spreads) {
+        let fix = match view.pools_with_role(Role::Worker).find(can_spread) {
             Some(pool) => format!("raise autoscale.min of `{}` to 2 or more", pool.name),
             None => format!("add a worker pool in another {what}"),
         };

@@ -8,25 +8,25 @@ use quorate_rules::ZoneHealth;
 use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
-/// Models how the cluster reacts without an orchestrator: no Node is deleted, and no pool grows. Losses may name the
-/// first `nodes` nodes, even deleted ones. `workload_of` returns the index of a template's workload, and `running_pods`
-/// returns the pods of the workload at an index.
+/// Models how the cluster reacts without an orchestrator: no Node is deleted, and no pool grows. Failures may include
+/// the first `node_count` nodes, even deleted ones. `workload_of` returns the index of a pod template's workload, and
+/// `running_pods` returns the pods of the workload at an index.
 pub fn evaluator(
     manifest: &Manifest,
     cluster: &placement::Cluster,
-    nodes: usize,
+    node_count: usize,
     workload_of: impl Fn(TemplateId) -> Option<usize>,
     running_pods: impl Fn(usize) -> Vec<Pod>,
 ) -> Evaluator {
     let (spec, settings) = (&manifest.spec, KubeSettings::of(manifest));
-    let (mut numbers, mut zones) = (BTreeMap::new(), Vec::new());
+    let (mut zone_ids, mut zones) = (BTreeMap::new(), Vec::new());
     // Zones are identified by their labels, whatever their provider.
-    let zone_of = (0..nodes).map(NodeId).map(|node| {
+    let zone_of = (0..node_count).map(NodeId).map(|node| {
         (cluster.state(node) != NodeState::Deleted).then(|| {
             let location =
                 [label::REGION, label::ZONE].map(|key| cluster.node(node).labels.get(key));
-            let zone = *numbers.entry(location).or_insert(zones.len());
-            zones.resize(numbers.len(), ZoneHealth::default());
+            let zone = *zone_ids.entry(location).or_insert(zones.len());
+            zones.resize(zone_ids.len(), ZoneHealth::default());
             zones[zone].nodes += 1;
             zone
         })
@@ -46,8 +46,8 @@ pub fn evaluator(
             evicted_early: is_evicted_early.then_some(timers.detection_time()),
             replacement: replacement(spec, workload),
             volume: volume_move(spec, workload, &settings),
-            grace: settings.stop,
-            start: settings.start + workload.ready_delay(),
+            grace: settings.pod_stop,
+            start: settings.pod_start + workload.ready_delay(),
             ..Behavior::default()
         }
     });
@@ -105,14 +105,14 @@ fn blocking_webhooks(
             templates.or_default().insert(TemplateId(at), true);
         }
     }
-    let gates = admitted.into_iter().map(|((name, backends), templates)| {
-        let serving = (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
+    let webhooks = admitted.into_iter().map(|((name, backends), templates)| {
+        let servers = (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
         BlockingWebhook {
             title: format!("webhook {name}"),
-            pods: Some(serving.flat_map(&running_pods).collect()),
+            pods: Some(servers.flat_map(&running_pods).collect()),
             templates,
             ..BlockingWebhook::default()
         }
     });
-    gates.collect()
+    webhooks.collect()
 }

@@ -1,4 +1,4 @@
-//! The outcome of a run. All reports are made from these values.
+//! The outcome of a run, from which all reports are made. A population is a group of clients in a scenario.
 
 mod diagnosis;
 
@@ -21,7 +21,7 @@ pub enum Verdict {
     Pass,
     /// No client could write, as designed.
     UnavailableByDesign,
-    /// It was not measured or not injected, for a stated reason.
+    /// The expectation was not measured, or the fault not injected, for a stated reason.
     Skipped,
     /// A service level objective was missed, or an event happened too often.
     FailSlo,
@@ -37,7 +37,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Whether a campaign can pass with this verdict.
+    /// Whether a campaign (all runs of one command) can pass with this verdict.
     #[must_use]
     pub fn is_acceptable(self) -> bool {
         matches!(self, Self::Pass | Self::UnavailableByDesign | Self::Skipped)
@@ -82,12 +82,12 @@ pub struct RunOutcome {
     /// Requests of each population, from the first phase to the last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<ClientRequests>,
-    /// Every parameter that was drawn at random for this run, in order.
+    /// The names and values of the run's parameters, such as its random draws, in order.
     pub parameters: Vec<(String, String)>,
-    /// The states of `sometimes` assertions that the run reached.
+    /// The rare states that the run reached. A `sometimes` assertion requires that some run reaches its state.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<Sometimes>,
-    /// Why the run missed an expectation, and how it compares with the failure table.
+    /// Why the run missed an expectation, and how it compares with the failure table (the static prediction).
     #[serde(flatten)]
     pub diagnosis: RunDiagnosis,
     /// The human-readable timeline.
@@ -267,7 +267,7 @@ pub struct RunSeries {
     pub quorum: Vec<(Time, u32, u32)>,
     /// Each population's successes and failures, by bucket.
     pub success: Vec<SuccessSeries>,
-    /// The cost of each fault, in the order of `faults`.
+    /// The effects of each fault, in the order of `faults`.
     pub costs: Vec<FaultCost>,
     /// The cluster in each second, if the scenario was [recorded](crate::run::PreparedScenario::recorded).
     pub recording: Option<Box<RunRecording>>,
@@ -278,10 +278,10 @@ impl RunSeries {
     /// quorum. A negative value is the number of missing voters. `None` without etcd.
     #[must_use]
     pub fn least_failure_tolerance(&self) -> Option<i64> {
-        let healthy = self.quorum.iter();
-        let left =
-            healthy.map(|(_, voters, healthy)| i64::from(*healthy) - i64::from(quorum(*voters)));
-        left.min()
+        let history = self.quorum.iter();
+        let tolerances =
+            history.map(|(_, voters, history)| i64::from(*history) - i64::from(quorum(*voters)));
+        tolerances.min()
     }
 }
 
@@ -317,7 +317,7 @@ pub struct ClientImpact {
     pub first_success: Option<Span>,
     /// From the fault to the end of the last request that failed during the fault; zero if none failed.
     pub recovery: Span,
-    /// From the fault's end to the last request that failed after it, because a returning machine can also make
+    /// From the fault's end to the last request that failed after that, because a returning machine can also make
     /// requests fail. `None` if the fault did not end.
     pub recovery_after_end: Option<Span>,
     /// Requests that failed during the fault.

@@ -26,7 +26,7 @@ use serde::Serialize;
 
 /// The time until a killed process runs again.
 const RESTART: Span = Span::from_ms(500);
-/// Longer intervals and drains only repeat the same read, so they are shortened to this.
+/// The cap on the migration's `interval` and `drain_timeout`. A longer watch would only repeat the same read.
 const LONGEST_WATCH: Span = Span::from_secs(2);
 
 /// The record of a rehearsal.
@@ -161,9 +161,9 @@ fn all_runs(
     let steps = simulate(None).steps;
     let mut faults = vec![None];
     for fault in Fault::ALL {
-        let fitting =
+        let applicable =
             (0..steps.len()).filter(|at| fault.applies_to(steps[*at].0, has_data, has_traffic));
-        faults.extend(fitting.map(|at| Some((at, fault))));
+        faults.extend(applicable.map(|at| Some((at, fault))));
     }
     faults.into_iter().map(move |fault| {
         let model = simulate(fault);
@@ -210,7 +210,7 @@ fn run_to_goal(
     }
     model.check_service();
     // Repair only after an injected failure, because a repair would otherwise hide a defect of the procedure.
-    if result.is_err() && model.planned.is_some() {
+    if result.is_err() && model.planned_fault.is_some() {
         model.repair();
         result = procedure(model, settings, goal);
     }

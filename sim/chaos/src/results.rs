@@ -68,9 +68,9 @@ pub struct ScenarioRuns {
     /// A one-sentence description of the scenario.
     pub title: String,
     /// Fingerprint of the cluster's manifest.
-    pub manifest: u64,
+    pub fingerprint: u64,
     /// The directory of measured data, if one was given.
-    pub data: Option<String>,
+    pub data_dir: Option<String>,
     /// The requirements on the cluster, if the scenario is a failure of a manifest's standard suite.
     pub demand: Option<FailureDemand>,
     /// The runs, in order of seed. Their notes and series may have been dropped.
@@ -128,13 +128,13 @@ impl ScenarioRuns {
         if !self.is_search {
             return worst.into_iter().collect();
         }
-        let first: Vec<u64> = FailureKind::all(&self.runs)
+        let first_seeds: Vec<u64> = FailureKind::all(&self.runs)
             .into_iter()
             .map(|(_, seed)| seed)
             .collect();
         let is_shown = |run: &&RunOutcome| {
-            // The worst run belongs to none of these kinds if it is nondeterministic.
-            first.contains(&run.seed) || worst.is_some_and(|worst| worst.seed == run.seed)
+            // A nondeterministic run has no failure kind, so the worst run may be missing from `first_seeds`.
+            first_seeds.contains(&run.seed) || worst.is_some_and(|worst| worst.seed == run.seed)
         };
         self.runs.iter().filter(is_shown).collect()
     }
@@ -142,7 +142,7 @@ impl ScenarioRuns {
     /// The command that replays a run.
     #[must_use]
     pub fn replay(&self, seed: u64) -> String {
-        // A run of a search, or in a world other than the model, records that in its parameters.
+        // The parameter `swarm` marks a run of a search, and `rung` a run in a world other than the default model.
         let run = self.runs.iter().find(|run| run.seed == seed);
         let parameters = run.map_or(&[][..], |run| &run.parameters);
         let parameter = |expected: &str| parameters.iter().find(|(name, _)| name == expected);
@@ -157,7 +157,7 @@ impl ScenarioRuns {
         if self.demand.is_some() {
             command.push_str(&format!(" --failure {}", shell_word(&self.scenario)));
         }
-        if let Some(dir) = &self.data {
+        if let Some(dir) = &self.data_dir {
             command.push_str(&format!(" --data {}", shell_word(dir)));
         }
         command
@@ -181,8 +181,8 @@ pub fn seeds_to_show(runs: &[RunOutcome]) -> Vec<u64> {
 #[must_use]
 pub fn shell_word(text: &str) -> String {
     let text = plain(text);
-    let bare = |c: char| c.is_ascii_alphanumeric() || "/._-+:@%,=".contains(c);
-    if !text.is_empty() && text.chars().all(bare) {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "/._-+:@%,=".contains(c);
+    if !text.is_empty() && text.chars().all(is_safe) {
         text
     } else {
         format!("'{}'", text.replace('\'', r"'\''"))
@@ -190,7 +190,7 @@ pub fn shell_word(text: &str) -> String {
 }
 
 /// The scenarios that have their own file. Those of a standard suite share a table instead.
-fn own_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
+fn file_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
     let all = campaign.suites.iter();
     all.filter(|suite| suite.demand.is_none())
 }

@@ -1,8 +1,8 @@
 //! One run: a scenario and a seed, from an empty world to a verdict.
 //!
-//! Every world runs scenarios by the same `timeline`, produces the same `evidence`, and gets its verdicts from the same
-//! `conclude`. The `model` is the simulated world. It is pure, so the same scenario and seed give the same
-//! [`RunOutcome`] on any machine.
+//! Every world, simulated or real, follows the same `timeline`, collects the same measurements (`evidence`), and gets
+//! its verdicts from `conclude`. `model` runs the simulated world. It is pure, so the same scenario and seed give the
+//! same [`RunOutcome`] on any machine.
 
 mod assumptions;
 mod cause;
@@ -46,7 +46,7 @@ use std::sync::Arc;
 pub struct PreparedScenario {
     scenario: Scenario,
     manifest: Arc<Manifest>,
-    /// Manifests that changes refer to, by path.
+    /// The manifests that the scenario's changes apply, by path.
     changed_manifests: BTreeMap<String, Arc<Manifest>>,
     /// The codes of the findings from validating the manifest.
     finding_codes: Vec<&'static str>,
@@ -63,7 +63,7 @@ impl PreparedScenario {
     /// If a manifest that the scenario names is missing.
     #[must_use]
     pub fn new(scenario: Scenario, manifests: &BTreeMap<String, Manifest>) -> Self {
-        let get = |path: &String| {
+        let manifest_at = |path: &String| {
             let found = manifests
                 .get(path)
                 .unwrap_or_else(|| panic!("{path} was loaded"));
@@ -71,8 +71,10 @@ impl PreparedScenario {
         };
         let changes = scenario.phases.iter().flat_map(|phase| &phase.changes);
         let paths = changes.filter_map(|change| change.apply.as_ref());
-        let others = paths.map(|path| (path.clone(), get(path))).collect();
-        let manifest = get(&scenario.manifest);
+        let others = paths
+            .map(|path| (path.clone(), manifest_at(path)))
+            .collect();
+        let manifest = manifest_at(&scenario.manifest);
         let codes = quorate_validate::validate(&manifest)
             .into_iter()
             .map(|finding| finding.code)

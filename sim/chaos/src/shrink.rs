@@ -46,7 +46,7 @@ impl FailingRun {
     pub fn new(scenario: &Scenario, manifests: BTreeMap<String, Manifest>, seed: u64) -> Self {
         let mut scenario = scenario.clone();
         (scenario.first_seed, scenario.seeds) = (seed, 1);
-        // Pin the random draws, so that removing a fault does not change which machines other faults hit.
+        // Pin each fault's random stream, so that removing a fault does not change which machines the others hit.
         for (at, phase) in scenario.phases.iter_mut().enumerate() {
             for (number, fault) in phase.faults.iter_mut().enumerate() {
                 fault.drawn_as = Some(fault.draw_position(at, number));
@@ -64,8 +64,8 @@ impl FailingRun {
 
     /// Whether the scenario and its manifests pass validation.
     fn is_valid(&self) -> bool {
-        let found = validate(&self.scenario, self.manifest());
-        found.iter().all(|one| one.severity != Severity::Error)
+        let findings = validate(&self.scenario, self.manifest());
+        findings.iter().all(|one| one.severity != Severity::Error)
             && self.manifests.values().all(can_be_simulated)
     }
 }
@@ -107,8 +107,8 @@ struct Shrinker<'a, 'f> {
 
 impl Shrinker<'_, '_> {
     /// Adopts the first candidate that still fails as the best run, and returns its index.
-    fn adopt_first(&mut self, smaller: Vec<FailingRun>) -> Option<usize> {
-        let valid = smaller.into_iter().enumerate();
+    fn adopt_first(&mut self, candidates: Vec<FailingRun>) -> Option<usize> {
+        let valid = candidates.into_iter().enumerate();
         let valid = valid.filter(|(_, run)| *run != self.best && run.is_valid());
         let (indexes, mut runs): (Vec<usize>, Vec<FailingRun>) = valid.take(self.runs_left).unzip();
         if runs.is_empty() {

@@ -1,7 +1,7 @@
 //! The standard suite: the failures that every cluster encounters, as scenarios derived from its manifest.
 //!
 //! The suite is a pure function of the manifest: clients come from its workloads and entry points, and `resilience`
-//! limits what they may notice. A user could have written each scenario. Only the choice of seeds depends on verdicts.
+//! limits the impact on them. A user could have written each scenario. Only the choice of seeds depends on verdicts.
 
 mod cause;
 mod clients;
@@ -42,10 +42,10 @@ use serde_json::{Map, Value};
 use std::sync::Arc;
 
 /// The default number of runs of a whole suite, if each failure needs all its seeds.
-const RUNS: usize = 1_300;
+const RUN_BUDGET: usize = 1_300;
 
 /// The minimum and maximum number of seeds per failure.
-const SEEDS: (usize, usize) = (10, 100);
+const SEED_RANGE: (usize, usize) = (10, 100);
 
 /// A failure of the suite.
 #[derive(Debug, Clone, PartialEq)]
@@ -112,14 +112,14 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         replacements::failures(&manifest.spec),
     ]
     .concat();
-    let seeds = (RUNS / failures.len().max(1)).clamp(SEEDS.0, SEEDS.1);
+    let seeds = (RUN_BUDGET / failures.len().max(1)).clamp(SEED_RANGE.0, SEED_RANGE.1);
     let mut parts = ScenarioParts {
-        manifest: path,
+        manifest_path: path,
         cluster: &manifest.spec,
         clients: clients::clients_with_load(manifest),
         objectives,
         seeds,
-        repair: scenario::REPAIR_LIMIT + storage::catch_up_time(&manifest.spec),
+        repair_limit: scenario::REPAIR_LIMIT + storage::catch_up_time(&manifest.spec),
     };
     let mut all: Vec<_> = failures.iter().map(|it| parts.scenario_of(it)).collect();
     // The clients of resolvers that ignore the TTL keep using a load balancer that still accepts connections.

@@ -13,6 +13,7 @@
 //! local volumes are copied. The ninth repeats the first three in a company account, with existing subnets and private
 //! workers.
 //!
+//! Here, a *world* is a numbered variation of the manifest's cluster, and its number is the seed of its runs.
 //! Everything is a function of the manifest and a [`SwarmSeed`]. This module knows no `SimWorld`, thread or file.
 
 mod block;
@@ -77,16 +78,16 @@ const VOLUME_WORLDS: u64 = 7_000_000_000;
 /// Worlds with existing subnets are numbered above this value. The remainder selects their faults and changes.
 const SUBNET_WORLDS: u64 = 8_000_000_000;
 
-/// The cluster that a block of runs shares, before any faults. The same number always gives the same world.
+/// A cluster that several runs share, before any faults. The same number always gives the same world.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
     number: u64,
     /// The path by which scenarios refer to the manifest.
-    path: String,
+    manifest_path: String,
     topology: Topology,
     clients: Vec<Value>,
     /// The largest kind of failure domain whose loss the cluster survives.
-    survives: Option<Domain>,
+    survived_domain: Option<Domain>,
     /// Whether the cluster exists when the first phase starts.
     is_built: bool,
     /// The manifests that runs in this world may apply, by name.
@@ -154,10 +155,10 @@ impl SwarmWorld {
         let topology = Topology::resolve(&varied, &inputs).or_else(|_| unvaried())?;
         let mut rng = Seed(number).stream("world", "swarm-start");
         let has_cluster = manifest.spec.kubernetes.is_some();
-        let changes = is_changing(number);
-        let is_built = rng.below(EMPTY_WORLD_ONE_IN) > 0 || !has_cluster || changes;
+        let has_operation = is_changing(number);
+        let is_built = rng.below(EMPTY_WORLD_ONE_IN) > 0 || !has_cluster || has_operation;
         let mut next_manifests = BTreeMap::new();
-        if changes {
+        if has_operation {
             next_manifests = operations::next_manifests(&topology.manifest, number);
         }
         if base_number(number) > MOMENT_WORLDS && !has_operator(number) {
@@ -166,7 +167,7 @@ impl SwarmWorld {
         if targets_procedures(number) {
             next_manifests.extend(procedures::next_manifests(&topology.manifest));
         }
-        if changes && has_existing_subnets(number) {
+        if has_operation && has_existing_subnets(number) {
             next_manifests.extend(existing_subnets::with_other_addresses(&topology.manifest));
         }
         next_manifests.retain(|_, next_manifests| {
@@ -174,13 +175,13 @@ impl SwarmWorld {
         });
         Ok(Self {
             number,
-            path: path.to_owned(),
+            manifest_path: path.to_owned(),
             clients: if is_built {
                 clients(&topology.manifest)
             } else {
                 Vec::new()
             },
-            survives: rest::survived_domain(&topology.manifest),
+            survived_domain: rest::survived_domain(&topology.manifest),
             next_manifests,
             topology,
             is_built,
@@ -197,7 +198,7 @@ impl SwarmWorld {
     #[must_use]
     pub fn manifests(&self) -> BTreeMap<String, Manifest> {
         let mut all = self.next_manifests.clone();
-        all.insert(self.path.clone(), self.manifest().clone());
+        all.insert(self.manifest_path.clone(), self.manifest().clone());
         all
     }
 

@@ -1,4 +1,4 @@
-//! Selects the losses to evaluate for a dump, and aggregates their results.
+//! Selects the losses (sets of nodes that fail together) to evaluate for a dump, and aggregates their results.
 
 use crate::assessor::{Detail, LossAssessor};
 use crate::control_plane::{rate_limits, timers};
@@ -32,17 +32,17 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let needs = &assessor.subjects.needs;
     unknowns.extend_from_slice(&needs.unknowns);
     for kind in LossKind::ALL {
-        let all = domains(&model, kind);
-        unknowns.extend(missing_domain(kind, &all, options));
-        for domain in all
+        let same_kind = domains(&model, kind);
+        unknowns.extend(missing_domain(kind, &same_kind, options));
+        for domain in same_kind
             .iter()
             .filter(|it| only.is_empty() || only.contains(&it.name()))
         {
-            let required = is_required(&model, domain, &all, options);
+            let required = is_required(&model, domain, &same_kind, options);
             let mut result = match kind {
                 LossKind::Upgrade => upgrades.evaluate(&mut cluster, domain),
                 // The loss of the only region, zone or pool is not informative.
-                _ if !required && all.len() == 1 && kind != LossKind::Spot => continue,
+                _ if !required && same_kind.len() == 1 && kind != LossKind::Spot => continue,
                 _ => assessor.assess(&mut cluster, domain),
             };
             needs.graph.propagate(&mut result, options.rto);
@@ -94,11 +94,11 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
 fn is_required(
     model: &Model<'_>,
     domain: &LossDomain<'_>,
-    all: &[LossDomain<'_>],
+    same_kind: &[LossDomain<'_>],
     options: &LossOptions,
 ) -> bool {
-    // If there are real zones, the nodes of a fault domain are evaluated with each of those zones.
-    if domain.is_fault_domain && all.iter().any(LossDomain::is_zone) {
+    // If there are real zones, the nodes of an Azure fault domain are evaluated with each of those zones.
+    if domain.is_fault_domain && same_kind.iter().any(LossDomain::is_zone) {
         return false;
     }
     // Several providers can use one name for a region or zone. Losing all of these is more than losing a provider.
@@ -109,7 +109,7 @@ fn is_required(
         .filter(|it| !is_shared || **it != LossKind::Provider);
     match domain.kind {
         kind if !options.survive.is_empty() => requested.any(|it| it.includes(kind)),
-        LossKind::Zone => all.iter().filter(|it| !it.nodes.is_empty()).count() > 1,
+        LossKind::Zone => same_kind.iter().filter(|it| !it.nodes.is_empty()).count() > 1,
         kind => kind == LossKind::Node,
     }
 }
@@ -117,12 +117,12 @@ fn is_required(
 /// Reports a required kind of domain that cannot be evaluated, because no node label identifies one.
 fn missing_domain(
     kind: LossKind,
-    all: &[LossDomain<'_>],
+    domains: &[LossDomain<'_>],
     options: &LossOptions,
 ) -> Option<NotUnderstood> {
     let is_requested = kind == LossKind::Node || options.survive.contains(&kind);
     if !is_requested
-        || all
+        || domains
             .iter()
             .any(|it| !it.is_fault_domain && !it.nodes.is_empty())
     {
@@ -142,7 +142,7 @@ fn missing_domain(
 
 fn layout(model: &Model<'_>) -> Vec<NodeLayout> {
     let title = |pod: &usize| model.workloads[model.pods[*pod].workload].title.clone();
-    let places = model
+    let layouts = model
         .nodes
         .iter()
         .zip(&model.pods_on)
@@ -154,5 +154,5 @@ fn layout(model: &Model<'_>) -> Vec<NodeLayout> {
             pods: pods.len(),
             workloads: pods.iter().map(title).collect(),
         });
-    places.collect()
+    layouts.collect()
 }

@@ -1,7 +1,7 @@
 //! Runs the evaluator for one loss of a dump's nodes: with each seed that can matter, and with the lost Nodes both
-//! deleted and kept.
+//! deleted and kept. A [`Hit`] is the resulting outage of one *subject*, such as a workload or a Service.
 
-use crate::behavior::{behaviors, obstacle, ordinals, standings};
+use crate::behavior::{behaviors, obstacle, ordinals, protections};
 use crate::cloud::{controller_pods, growing_pools, is_in_cloud};
 use crate::control_plane::ControlPlane;
 use crate::domain::LossDomain;
@@ -20,15 +20,15 @@ use quorate_placement::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use quorate_rules::{Timers, ZoneHealth};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A loss of more pods than this is evaluated once, with the decisive pods last in the scheduler's queue. With so many
-/// pods, a few random orders would cost more and rarely find that worst case.
+/// A loss of more pods than this is evaluated once, with the pods that decide the verdict last in the scheduler's
+/// queue. With so many pods, a few random orders would cost more and rarely find that worst case.
 const MANY_PODS: usize = 2_000;
 
 /// How much of a loss's result is needed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Detail {
     Full,
-    /// Only the hits, without their `otherwise`.
+    /// Only the hits, without the result for the other [`LostNodes`] case.
     Hits,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct LossAssessor<'m, 'a> {
     pub(crate) evaluator: Evaluator,
     pub(crate) control_plane: ControlPlane,
     detail: Detail,
-    hooks: Vec<Hook<'a>>,
+    webhooks: Vec<Hook<'a>>,
     /// The pods of the cloud controller manager, if it runs in the cluster.
     cloud_controller: Option<Vec<Pod>>,
 }
@@ -53,17 +53,17 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         rate_limits: RateLimits,
         detail: Detail,
     ) -> Self {
-        let (mut numbers, mut zones) = (BTreeMap::new(), Vec::new());
+        let (mut indices, mut zones) = (BTreeMap::new(), Vec::new());
         let zone_of = model.nodes.iter().map(|node| {
-            let zone = *numbers
+            let zone = *indices
                 .entry((node.region(), node.zone()))
                 .or_insert(zones.len());
-            zones.resize(numbers.len(), ZoneHealth::default());
+            zones.resize(indices.len(), ZoneHealth::default());
             zones[zone].nodes += 1;
             zones[zone].not_ready += usize::from(!node.is_ready);
             Some(zone)
         });
-        let hooks = hooks(model);
+        let webhooks = hooks(model);
         let (drivers, attachers): (Vec<_>, Vec<_>) = attachers(model).into_iter().unzip();
         let subjects = Subjects::new(model, options);
         let graph = &subjects.needs.graph;
@@ -87,13 +87,13 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
             behaviors: behaviors(model, &timers, &drivers),
             attachers: attachers.collect(),
             registries: graph.registries(model),
-            webhooks: hooks
+            webhooks: webhooks
                 .iter()
-                .filter_map(|it| it.gate(model, graph))
+                .filter_map(|it| it.blocking_webhook(model, graph))
                 .collect(),
             pools: pools.collect(),
             ordinals: ordinals(model),
-            standings: standings(model),
+            protections: protections(model),
             blocked: Vec::new(),
         };
         add_blocked(model, cluster, &mut evaluator);
@@ -104,7 +104,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
             evaluator,
             control_plane: ControlPlane::of(model),
             detail,
-            hooks,
+            webhooks,
             cloud_controller: controller_pods(model, "cloud-controller-manager"),
         }
     }
@@ -150,22 +150,22 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
             .copied()
             .collect();
         pods.sort_unstable();
-        let control = [
+        let control_hits = [
             self.control_plane.hit(model, domain),
-            lost_lease(model, &self.hooks, domain),
+            lost_lease(model, &self.webhooks, domain),
         ];
-        let is_frozen = control
+        let is_frozen = control_hits
             .iter()
             .flatten()
             .any(|it| it.verdict == LossVerdict::DoesNotSurvive);
-        let is_leaderless = self.control_plane.servers.iter().any(|id| domain.has(*id));
+        let loses_server = self.control_plane.servers.iter().any(|id| domain.has(*id));
         let obstacles = pods
             .iter()
             .filter_map(|id| Some((model.scheduled(*id), obstacle(model, domain, *id)?)));
         let mut loss = Loss {
             nodes: &domain.nodes,
             not_ready_after: timers.detection_time()
-                + timers.leader_failover_time().times(is_leaderless.into())
+                + timers.leader_failover_time().times(loses_server.into())
                 + self.evaluator.marking_time(domain.nodes.len(), pods.len()),
             is_frozen,
             domain: &name,
@@ -189,11 +189,11 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
                 decisive.is_none_or(|it| self.always_fit(cluster, domain, &it, &pods));
             self.worst_run(cluster, domain, &mut loss, has_one_result)
         };
-        result.add_hits(control.into_iter().flatten());
+        result.add_hits(control_hits.into_iter().flatten());
         result
     }
 
-    /// Returns the lost pods whose placement can decide a verdict, or `None` if nothing can be hit.
+    /// Returns the lost pods whose placement can decide a verdict, or `None` if the loss cannot cause an outage.
     fn decisive_pods(&self, lost: &[usize], loss: &Loss<'_>) -> Option<Vec<usize>> {
         let at_risk = self.subjects.at_risk(lost, loss.not_ready_after);
         let is_lost = |pod: &usize| lost.binary_search(pod).is_ok();
@@ -261,9 +261,9 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         loss: &mut Loss<'_>,
         has_one_result: bool,
     ) -> LossResult {
-        let mut other = (LostNodes::Deleted, self.deletions(cluster, domain, loss));
+        let mut other_case = (LostNodes::Deleted, self.deletions(cluster, domain, loss));
         if self.options.lost_nodes != Some(LostNodes::Kept) {
-            loss.deleted = std::mem::replace(&mut other, (LostNodes::Kept, BTreeMap::new())).1;
+            loss.deleted = std::mem::replace(&mut other_case, (LostNodes::Kept, BTreeMap::new())).1;
         }
         let (mut worst, preempts) = self.run(cluster, domain, loss);
         // The seed also chooses among the victims of preemption.
@@ -282,9 +282,9 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
             }
             worst.add_hits(run.hits);
         }
-        if self.detail == Detail::Full && other.1 != loss.deleted && !worst.hits.is_empty() {
-            (loss.deleted, loss.seed) = (other.1, worst.seed);
-            record_other_case(&mut worst, &self.run(cluster, domain, loss).0, other.0);
+        if self.detail == Detail::Full && other_case.1 != loss.deleted && !worst.hits.is_empty() {
+            (loss.deleted, loss.seed) = (other_case.1, worst.seed);
+            record_other_case(&mut worst, &self.run(cluster, domain, loss).0, other_case.0);
         }
         worst
     }
@@ -294,18 +294,18 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         &self,
         cluster: &mut Cluster,
         domain: &LossDomain<'_>,
-        kept: &Loss<'_>,
+        loss: &Loss<'_>,
     ) -> BTreeMap<usize, Span> {
         let deletes_all = self.options.lost_nodes == Some(LostNodes::Deleted);
         let mut nodes = domain.nodes.clone();
-        nodes.retain(|it| !kept.is_frozen && (deletes_all || is_in_cloud(self.model.nodes[*it])));
+        nodes.retain(|it| !loss.is_frozen && (deletes_all || is_in_cloud(self.model.nodes[*it])));
         let is_lost = |pod: &Pod| domain.has(self.model.pods[pod.id].node);
         let start = match &self.cloud_controller {
             Some(pods) if !deletes_all && !nodes.is_empty() && pods.iter().all(is_lost) => {
-                let outcome = cluster.trial_with_new_nodes(|it| self.evaluator.evaluate(it, kept));
+                let outcome = cluster.trial_with_new_nodes(|it| self.evaluator.evaluate(it, loss));
                 outcome.recovery(pods, 1).and_then(|it| it.time())
             }
-            _ => Some(kept.not_ready_after),
+            _ => Some(loss.not_ready_after),
         };
         let at = start.map(|it| it + self.evaluator.timers.monitor);
         nodes
@@ -336,7 +336,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         loss: &Loss<'_>,
         outcome: &LossOutcome,
     ) -> LossResult {
-        let lost_hooks = self.hooks.iter().filter(|it| it.is_lost(outcome));
+        let lost_hooks = self.webhooks.iter().filter(|it| it.is_lost(outcome));
         let mut result = LossResult {
             waiting: self.subjects.waiting(outcome),
             lost_webhooks: lost_hooks.map(|it| it.title.clone()).collect(),

@@ -66,7 +66,7 @@ struct Entry {
     comments: Vec<String>,
 }
 
-/// What a run has evaluated. An entry outside this scope is neither stale nor removed.
+/// What a run has evaluated. An entry outside this scope is neither reported as stale (unmatched) nor removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GateScope {
     /// Whether all failures were evaluated, for all workloads.
@@ -153,8 +153,8 @@ impl Baseline {
         }
     }
 
-    /// Returns the baseline for a run whose subjects have these stable names. An entry under the original name is
-    /// renamed to the stable name, unless it is stale.
+    /// Returns the baseline for a run in which some subjects' names vary. `stable_subjects` maps them to stable names.
+    /// An entry under the original name is renamed to the stable name, unless it matches no finding.
     #[must_use]
     pub fn with_stable_subjects(
         mut self,
@@ -165,7 +165,7 @@ impl Baseline {
         let findings = self.worst_of(findings);
         let keys: BTreeSet<_> = findings.iter().map(GateFinding::key).collect();
         let entries = self.entries.iter().map(|entry| {
-            let finding = self.stable(&entry.finding);
+            let finding = self.stabilize(&entry.finding);
             if keys.contains(&finding.key()) {
                 Entry {
                     finding,
@@ -185,7 +185,7 @@ impl Baseline {
         }
     }
 
-    fn stable(&self, finding: &GateFinding) -> GateFinding {
+    fn stabilize(&self, finding: &GateFinding) -> GateFinding {
         let subject = self.stable_subjects.get(&finding.subject);
         GateFinding {
             subject: subject.unwrap_or(&finding.subject).clone(),
@@ -196,10 +196,10 @@ impl Baseline {
 
     /// Returns the findings with stable subjects, sorted by key, without those that a worse finding covers.
     fn worst_of(&self, findings: &[GateFinding]) -> Vec<GateFinding> {
-        let mut all = Vec::from_iter(findings.iter().map(|it| self.stable(it)));
-        all.sort_by(|one, other| (one.key(), other.recovery).cmp(&(other.key(), one.recovery)));
-        all.dedup_by(|next, kept| kept.covers(next));
-        all
+        let mut worst = Vec::from_iter(findings.iter().map(|it| self.stabilize(it)));
+        worst.sort_by(|one, other| (one.key(), other.recovery).cmp(&(other.key(), one.recovery)));
+        worst.dedup_by(|next, kept| kept.covers(next));
+        worst
     }
 
     /// Returns the entries that have the same subject and failure as `finding`.
@@ -214,21 +214,21 @@ impl Baseline {
     pub fn updated(&self, findings: &[GateFinding], scope: GateScope, reason: &str) -> Self {
         let findings = self.worst_of(findings);
         let entries = findings.iter().map(|finding| {
-            let known = self.entries_of(finding);
-            let covering = known.iter().find(|it| it.finding.covers(finding));
+            let existing = self.entries_of(finding);
+            let covering = existing.iter().find(|it| it.finding.covers(finding));
             let recovery = match covering.map(|it| it.finding.recovery) {
                 // Keep a limit that still covers the finding, because it may have been chosen by hand.
                 Some(limit) if limit != Recovery::Never || !scope.is_complete => limit,
                 _ => finding.recovery.with_margin(),
             };
-            let old = covering.or(known.last());
-            let kept = old.map(|it| it.reason.as_str()).filter(|it| !it.is_empty());
+            let old = covering.or(existing.last());
+            let old_reason = old.map(|it| it.reason.as_str()).filter(|it| !it.is_empty());
             Entry {
                 finding: GateFinding {
                     recovery,
                     ..finding.clone()
                 },
-                reason: kept.unwrap_or(reason.trim()).to_owned(),
+                reason: old_reason.unwrap_or(reason.trim()).to_owned(),
                 comments: old.map(|it| it.comments.clone()).unwrap_or_default(),
             }
         });

@@ -18,7 +18,7 @@ pub(crate) const FARGATE_START: Span = Span::from_secs(90);
 pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) -> Vec<Behavior> {
     let blind_spot = model.blind_spot();
     let flag = model.objects.flag("disable-force-detach-on-timeout");
-    let attached = match flag {
+    let disk_move = match flag {
         None | Some("false") => VolumeMove::ForceDetach,
         Some(_) => VolumeMove::Stuck,
     };
@@ -36,7 +36,7 @@ pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) ->
             toleration: timers.toleration_time(&spec.template.tolerations),
             evicted_early: None,
             replacement: replacement(pod),
-            volume: disk.cloned().map_or(VolumeMove::Immediate, attached),
+            volume: disk.cloned().map_or(VolumeMove::Immediate, disk_move),
             attachers: attachers.collect(),
             grace: spec.grace,
             min_ready: pod.controller.map_or(Span::ZERO, |it| it.min_ready),
@@ -121,7 +121,7 @@ pub(crate) fn ordinals(model: &Model<'_>) -> BTreeMap<Pod, (usize, u32)> {
         .collect()
 }
 
-pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Protection> {
+pub(crate) fn protections(model: &Model<'_>) -> BTreeMap<Pod, Protection> {
     let mut budgets = vec![None; model.pods.len()];
     for (number, (name, budget)) in model.objects.budgets.iter().enumerate() {
         let (pods, needed) = demand(model, name, budget);
@@ -137,7 +137,7 @@ pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Protection> {
     all.collect()
 }
 
-/// Returns the outcome of a lost pod if the other pods of its workload, or its platform, may prevent its recovery.
+/// Returns the best possible outcome of a lost pod, if its sibling pods or its platform may prevent its recovery.
 pub(crate) fn obstacle(
     model: &Model<'_>,
     domain: &LossDomain<'_>,
@@ -157,10 +157,11 @@ pub(crate) fn obstacle(
         let why = "the Job fails because it reaches its `backoffLimit`";
         return Some(PodOutcome::Never(CauseKind::NotReplaced, why.to_owned()));
     }
-    if let Some(own) = ordinal(pod) {
+    if let Some(own_ordinal) = ordinal(pod) {
         let first = pod.controller.map_or(0, |it| it.first_ordinal);
-        let ready = siblings().filter(|it| it.serves && ordinal(it).is_some_and(|it| it < own));
-        if ready.count() < own.saturating_sub(first) as usize {
+        let ready =
+            siblings().filter(|it| it.serves && ordinal(it).is_some_and(|it| it < own_ordinal));
+        if ready.count() < own_ordinal.saturating_sub(first) as usize {
             let why = "its StatefulSet first waits for an earlier pod, which is not ready";
             return Some(PodOutcome::Likely(Span::ZERO, why.to_owned()));
         }

@@ -92,7 +92,7 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
     let mut pools = Vec::new();
     for ((name, group), nodes) in groups {
         let first = model.nodes[nodes[0]];
-        let scaled = || GrowingPool {
+        let autoscaled = || GrowingPool {
             autoscaler: autoscaler.clone(),
             needs_healthy_cluster: true,
             ..node_group(model, &nodes)
@@ -110,13 +110,16 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
         } else if first.placement.name.starts_with("gk3-") {
             // GKE Autopilot uses this prefix for node names, and creates node pools in every zone as needed.
             let shapes = shapes::in_every_zone(model, &nodes);
-            pools.push(GrowingPool { shapes, ..scaled() });
+            pools.push(GrowingPool {
+                shapes,
+                ..autoscaled()
+            });
         } else if let Some(group) = group {
             let max_nodes = Some(sizes[group]);
             pools.push(with_uncertainty(
                 GrowingPool {
                     max_nodes,
-                    ..scaled()
+                    ..autoscaled()
                 },
                 total_limit(model, &sizes),
             ));
@@ -126,7 +129,7 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
             }
             if autoscaler.is_some() {
                 let uncertainty = "it needs a new node, and the dump does not show the maximum size of the node group";
-                pools.push(with_uncertainty(scaled(), Some(uncertainty)));
+                pools.push(with_uncertainty(autoscaled(), Some(uncertainty)));
             }
         }
     }
@@ -139,7 +142,7 @@ fn node_group(model: &Model<'_>, nodes: &[usize]) -> GrowingPool {
             .iter()
             .map(|id| (*id, shapes::capacity(model.nodes[*id])))
             .collect(),
-        shapes: shapes::present(model, nodes),
+        shapes: shapes::existing(model, nodes),
         provisioning: GROUP_START,
         ..GrowingPool::default()
     }

@@ -8,13 +8,13 @@ use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 use quorate_rules::Timers;
 
-/// The subject of hits on the control plane.
+/// The name under which a [`Hit`] (an outage) reports the control plane.
 pub(crate) const CONTROL_PLANE: &str = "the control plane";
 
-/// The subject of hits that stop only the control plane's controllers.
+/// The name for hits that stop only the control plane's controllers.
 pub(crate) const CONTROLLER_MANAGER: &str = "the controller manager";
 
-/// Whether no pod is replaced while this subject is down.
+/// Whether a hit's subject is one of the two names above, so that no pod is replaced while it is down.
 pub(crate) fn is_control_plane(subject: &str) -> bool {
     [CONTROL_PLANE, CONTROLLER_MANAGER].contains(&subject)
 }
@@ -31,14 +31,14 @@ pub(crate) struct ControlPlane {
 
 impl ControlPlane {
     pub(crate) fn of(model: &Model<'_>) -> Self {
-        let all = || 0..model.nodes.len();
+        let node_ids = || 0..model.nodes.len();
         let member = |node: usize| {
             let mut pods = model.pods_on[node].iter().map(|id| &model.pods[*id]);
             let pod = pods.find(|pod| {
                 let labels = &pod.object.spec.template.labels;
-                let has =
+                let has_label =
                     |(key, value): &(&str, &str)| labels.get(*key).is_some_and(|it| it == value);
-                pod.name.namespace == "kube-system" && ETCD_LABELS.iter().any(has)
+                pod.name.namespace == "kube-system" && ETCD_LABELS.iter().any(has_label)
             });
             let by_role = model.nodes[node]
                 .has_role("etcd")
@@ -46,23 +46,23 @@ impl ControlPlane {
             Some((node, pod.map(|pod| pod.serves).or(by_role)?))
         };
         Self {
-            servers: all()
+            servers: node_ids()
                 .filter(|id| model.nodes[*id].is_control_plane())
                 .collect(),
-            members: all().filter_map(member).collect(),
+            members: node_ids().filter_map(member).collect(),
         }
     }
 
     /// Returns the hit on the control plane after a loss, if any. Unless its cause is unknown, no pod is replaced.
     pub(crate) fn hit(&self, model: &Model<'_>, lost: &LossDomain<'_>) -> Option<Hit> {
-        let mut own = self
+        let mut nodes = self
             .servers
             .iter()
             .chain(self.members.iter().map(|it| &it.0));
-        let line = model.nodes[*own.find(|id| lost.has(**id))?].line;
-        let is_left = |id: &&usize| !lost.has(**id) && model.nodes[**id].is_ready;
+        let line = model.nodes[*nodes.find(|id| lost.has(**id))?].line;
+        let survives = |id: &&usize| !lost.has(**id) && model.nodes[**id].is_ready;
         let (servers, members) = (
-            self.servers.iter().filter(is_left).count(),
+            self.servers.iter().filter(survives).count(),
             self.members.len(),
         );
         let voters = self

@@ -55,7 +55,7 @@ pub struct Dependency {
 pub struct ChainStep {
     /// How the previous step depends on this one.
     pub relation: Relation,
-    /// The subject that is needed.
+    /// The workload or other object that is needed.
     pub subject: String,
     /// The Service through which the subject is reached.
     pub service: Option<String>,
@@ -78,18 +78,18 @@ pub struct Dependents {
 
 impl Dependents {
     /// Returns the entry for a cause, and adds it if it is missing.
-    pub(crate) fn entry<'a>(all: &'a mut Vec<Self>, cause: &str) -> &'a mut Self {
-        let at = all
+    pub(crate) fn entry<'a>(entries: &'a mut Vec<Self>, cause: &str) -> &'a mut Self {
+        let at = entries
             .iter()
             .position(|it| it.cause == cause)
-            .unwrap_or(all.len());
-        if at == all.len() {
-            all.push(Self {
+            .unwrap_or(entries.len());
+        if at == entries.len() {
+            entries.push(Self {
                 cause: cause.to_owned(),
                 ..Self::default()
             });
         }
-        &mut all[at]
+        &mut entries[at]
     }
 
     pub(crate) fn add(&mut self, subject: &str, is_certain: bool) {
@@ -119,8 +119,12 @@ impl Relation {
     }
 }
 
-/// Renders a chain as `web needs postgres, whose volume is on a1`. `what` is the predicate for its last subject.
-pub(crate) fn chain_clause(chain: &[ChainStep], what: &str, volume_node: Option<&str>) -> String {
+/// Renders a chain as `web needs postgres, whose volume is on a1`. `predicate` describes its last step.
+pub(crate) fn chain_clause(
+    chain: &[ChainStep],
+    predicate: &str,
+    volume_node: Option<&str>,
+) -> String {
     let names = chain.iter().map(|step| {
         let name = step.subject.rsplit('/').next().unwrap_or_default();
         match step.relation {
@@ -135,9 +139,9 @@ pub(crate) fn chain_clause(chain: &[ChainStep], what: &str, volume_node: Option<
         .expect("an entry point has no pods of its own");
     let rest = rest.join(", which needs ");
     match (rest.is_empty(), volume_node) {
-        (true, None) => format!("{first} {what}"),
+        (true, None) => format!("{first} {predicate}"),
         (true, Some(node)) => format!("{first} has its volume on {node}"),
-        (false, None) => format!("{first} needs {rest}, which {what}"),
+        (false, None) => format!("{first} needs {rest}, which {predicate}"),
         (false, Some(node)) => format!("{first} needs {rest}, whose volume is on {node}"),
     }
 }

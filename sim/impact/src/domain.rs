@@ -133,20 +133,20 @@ pub(crate) fn spans_providers<'a>(nodes: impl Iterator<Item = &'a Node>) -> bool
     providers.any(|other| Some(other) != first)
 }
 
-/// Returns the domains of a kind. A zone may have no node, but only a file store.
+/// Returns the domains of a kind. A zone may contain only a zonal file store, and no node.
 pub(crate) fn domains<'a>(model: &Model<'a>, kind: LossKind) -> Vec<LossDomain<'a>> {
-    let mut found = BTreeMap::<&str, Vec<usize>>::new();
+    let mut by_label = BTreeMap::<&str, Vec<usize>>::new();
     for (id, node) in model.nodes.iter().enumerate() {
         if let Some(label) = kind.label_of(node).filter(|_| node.is_ready) {
-            found.entry(label).or_default().push(id);
+            by_label.entry(label).or_default().push(id);
         }
     }
     let is_zone = kind == LossKind::Zone;
     let volumes = model.objects.volumes.values().filter(|_| is_zone);
     for zone in volumes.filter_map(|it| it.zone.as_deref()) {
-        found.entry(zone).or_default();
+        by_label.entry(zone).or_default();
     }
-    let all = found.into_iter().map(|(label, nodes)| LossDomain {
+    let all = by_label.into_iter().map(|(label, nodes)| LossDomain {
         kind,
         label,
         is_fault_domain: is_zone && nodes.iter().any(|it| model.nodes[*it].is_in_fault_domain()),

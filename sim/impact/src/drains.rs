@@ -73,13 +73,13 @@ pub(crate) fn is_evicted(model: &Model<'_>, pod: usize) -> bool {
 fn is_released(model: &Model<'_>, budget: &PodDisruptionBudget, id: usize) -> bool {
     let (pod, spec) = (&model.pods[id], model.spec(id));
     let workload = &model.workloads[pod.workload];
-    let mut rows =
+    let mut programs =
         software::recognize(workload.kind.as_ref(), spec).filter(|it| it.releases_budget);
-    rows.any(|row| {
+    programs.any(|program| {
         let mut keys = budget.selector.iter().flat_map(|it| it.match_labels.keys());
         let selects_role = keys.any(|it| it == "role" || software::is_role_label(it));
         let mut siblings = workload.pods.iter().map(|it| &model.pods[*it]);
         let has_standby = siblings.any(|it| it.serves && it.node != pod.node);
-        row.ephemeral || selects_role && row.is_leader(spec) && has_standby
+        program.ephemeral || selects_role && program.is_leader(spec) && has_standby
     })
 }

@@ -1,7 +1,7 @@
 //! Evaluates the effect of a loss on pods: eviction, replacement, scheduling, new nodes and webhooks.
 //!
-//! The analysis of a dump and the failure table of a design both call [`Evaluator::evaluate`]. Must
-//! not know Kubernetes' objects or manifests.
+//! The analysis of a dump and the planning report for a manifest both call [`Evaluator::evaluate`]. Must not know
+//! Kubernetes' objects or manifests.
 
 mod awaited;
 mod blocked;
@@ -34,9 +34,9 @@ impl Evaluator {
         let mut pods = self.evict(cluster, loss, &mut outcome);
         if self.loses_a_webhook(&outcome) {
             // A pod that a webhook refuses permanently is never created, so it uses no capacity.
-            let tried = cluster
+            let trial = cluster
                 .trial_with_new_nodes(|it| self.replace(it, loss, pods.clone(), outcome.clone()));
-            for (pod, pod_outcome) in tried.pod_outcomes {
+            for (pod, pod_outcome) in trial.pod_outcomes {
                 if matches!(pod_outcome, PodOutcome::Never(CauseKind::Webhook, _))
                     && outcome.new_pods.remove(&pod).is_some()
                 {

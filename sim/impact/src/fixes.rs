@@ -1,4 +1,5 @@
-//! Finds a patch for each workload that does not survive, and keeps only the patches that pass a trial.
+//! Finds a patch for each *subject* (a workload, Service or budget) that does not survive a loss, and keeps only the
+//! patches that pass a trial: a new evaluation of the patched dump.
 //!
 //! Patches are tried in batches on top of those that have already passed, so all of them work together.
 
@@ -40,7 +41,7 @@ const NODE_TRIALS: usize = 3;
 /// A change that makes a workload survive all required failures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Fix {
-    /// The subject of the hits that the fix addresses.
+    /// The subject whose outages the fix addresses, such as `Deployment shop/web`.
     pub subject: String,
     /// What the patches do, or why there are none, in whole sentences.
     pub summary: String,
@@ -50,7 +51,7 @@ pub struct Fix {
     pub back_after_seconds: Option<u64>,
 }
 
-/// A subject, and the candidates that have not failed yet.
+/// A subject, and its candidate patches that have not failed a trial yet.
 struct PendingFix {
     fix: Fix,
     candidates: VecDeque<Candidate>,
@@ -63,8 +64,8 @@ struct PendingFix {
 /// which others depend. `assessment` must be that of these objects with these options.
 #[must_use]
 pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) -> Vec<Fix> {
-    let limit = (POD_BUDGET / assessment.pods.max(1)).clamp(MIN_TRIALS, MAX_TRIALS);
-    let failing = subjects::hits_to_fix(assessment, limit >= AMPLE_TRIALS);
+    let max_trials = (POD_BUDGET / assessment.pods.max(1)).clamp(MIN_TRIALS, MAX_TRIALS);
+    let failing = subjects::hits_to_fix(assessment, max_trials >= AMPLE_TRIALS);
     if failing.is_empty() {
         return Vec::new();
     }
@@ -85,13 +86,13 @@ pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) 
         }
     });
     let mut pending: Vec<PendingFix> = pending.collect();
-    let tries_node = limit >= AMPLE_TRIALS && pending.iter().any(|it| it.needs_capacity);
+    let tries_node = max_trials >= AMPLE_TRIALS && pending.iter().any(|it| it.needs_capacity);
     if tries_node || pending.iter().any(|it| !it.candidates.is_empty()) {
         let mut trials = FixTrials::new(objects, options, assessment);
         if tries_node {
             add_node(&mut pending, &mut trials, objects);
         }
-        search(&mut pending, trials, limit);
+        search(&mut pending, trials, max_trials);
     }
     pending.retain(|it| !it.is_shared || !it.fix.patches.is_empty());
     for untried in pending.iter_mut().filter(|it| !it.candidates.is_empty()) {
@@ -129,17 +130,17 @@ fn add_node(pending: &mut [PendingFix], trials: &mut FixTrials<'_>, objects: &Ob
     }
 }
 
-fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut limit: usize) {
+fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut trials_left: usize) {
     let all = Vec::from_iter(0..pending.len());
-    let is_small = pending.iter().map(|it| it.candidates.len()).sum::<usize>() <= limit;
-    let size = if is_small { 1 } else { all.len() };
+    let is_affordable = pending.iter().map(|it| it.candidates.len()).sum::<usize>() <= trials_left;
+    let size = if is_affordable { 1 } else { all.len() };
     let mut batches: VecDeque<Vec<usize>> = all.chunks(size).map(<[usize]>::to_vec).collect();
-    while let Some(mut batch) = batches.pop_front().filter(|_| limit > 0) {
+    while let Some(mut batch) = batches.pop_front().filter(|_| trials_left > 0) {
         batch.retain(|it| !pending[*it].candidates.is_empty());
         if batch.is_empty() {
             continue;
         }
-        limit -= 1;
+        trials_left -= 1;
         let patches = batch
             .iter()
             .flat_map(|it| pending[*it].candidates[0].patches.clone());
@@ -148,13 +149,14 @@ fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut limit: usiz
             .iter()
             .partition(|it| pending[**it].downtime(&trial).is_some());
         if failed.is_empty() && trial.is_harmless {
-            let alone = (batch.len() == 1).then(|| pending[batch[0]].candidates[0].clone());
+            let sole_candidate =
+                (batch.len() == 1).then(|| pending[batch[0]].candidates[0].clone());
             for (at, one) in pending.iter_mut().enumerate() {
                 // A patch can also fix other subjects, as that of a webhook does.
                 let candidate = if batch.contains(&at) {
                     one.candidates.pop_front()
                 } else {
-                    alone.clone()
+                    sole_candidate.clone()
                 };
                 if let Some(seconds) = one.downtime(&trial) {
                     one.resolve(candidate, seconds, trial.adds_nodes);
@@ -165,7 +167,7 @@ fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut limit: usiz
             batches.push_front(batch.split_off(batch.len() / 2));
             batches.push_front(batch);
         } else {
-            let (rejected, again) = if failed.is_empty() {
+            let (rejected, retried) = if failed.is_empty() {
                 (helped, failed)
             } else {
                 (failed, helped)
@@ -174,7 +176,7 @@ fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut limit: usiz
                 pending[*at].candidates.pop_front();
             }
             batches.push_front(rejected);
-            batches.push_front(again);
+            batches.push_front(retried);
         }
     }
 }

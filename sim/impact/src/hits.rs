@@ -1,4 +1,4 @@
-//! Turns the outcomes of pods into hits: the effects of a loss on workloads.
+//! Turns the outcomes of pods into hits. A *hit* is the outage of a *subject*: a workload, Service or budget.
 
 use crate::control_plane::is_control_plane;
 use crate::domain::LossDomain;
@@ -12,15 +12,15 @@ use quorate_manifest::time::Span;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The needs against which a loss is evaluated.
+/// The subjects' needs: how many of which pods each requires. A loss is evaluated against them.
 pub(crate) struct Subjects<'m, 'a> {
     model: &'m Model<'a>,
     pub(crate) needs: Needs,
     rto: Span,
     /// The lowest priority among the pods of all needs. A pod with a higher priority may preempt them.
     pub(crate) lowest_priority: i32,
-    /// The needs with a volume stored on the cluster's nodes, each with the driver and its lowest replica count.
-    on_nodes: Vec<(usize, &'a (String, usize))>,
+    /// The needs with a volume stored on the cluster's nodes: the index, the CSI driver and its lowest replica count.
+    node_storage: Vec<(usize, &'a (String, usize))>,
 }
 
 impl<'m, 'a> Subjects<'m, 'a> {
@@ -31,7 +31,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
             .flat_map(|it| &it.1.pods)
             .map(|pod| model.spec(*pod).template.priority);
         let lowest_priority = priorities.min().unwrap_or(i32::MAX);
-        let on_nodes = evaluated()
+        let node_storage = evaluated()
             .filter_map(|(id, need)| Some((id, fewest_replicas(model, &need.pods)?)))
             .collect();
         Self {
@@ -39,11 +39,11 @@ impl<'m, 'a> Subjects<'m, 'a> {
             needs,
             rto: options.rto,
             lowest_priority,
-            on_nodes,
+            node_storage,
         }
     }
 
-    fn touched(&self, pods: impl Iterator<Item = usize>) -> impl Iterator<Item = &Need> {
+    fn affected_needs(&self, pods: impl Iterator<Item = usize>) -> impl Iterator<Item = &Need> {
         let ids = pods
             .flat_map(|pod| &self.needs.of_pod[pod])
             .chain(&self.needs.always_unmet);
@@ -51,11 +51,11 @@ impl<'m, 'a> Subjects<'m, 'a> {
         ids.into_iter().map(|id| &self.needs.all[id])
     }
 
-    /// Returns the needs that are hit if none of the `lost` pods recovers. `lost` must be in ascending order.
+    /// Returns the needs that are unmet if none of the `lost` pods recovers. `lost` must be in ascending order.
     pub(crate) fn at_risk(&self, lost: &[usize], not_ready_after: Span) -> Vec<&Need> {
         let never = PodOutcome::Never(CauseKind::Unschedulable, String::new());
         let outcome_of = |pod: usize| lost.binary_search(&pod).ok().map(|_| &never);
-        let touched = self.touched(lost.iter().copied());
+        let touched = self.affected_needs(lost.iter().copied());
         touched
             .filter(|need| {
                 not_ready_after > self.rto_of(need)
@@ -66,7 +66,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
 
     pub(crate) fn hits(&self, outcome: &LossOutcome, not_ready_after: Span) -> Vec<Hit> {
         let outcome_of = |pod: usize| outcome.pod_outcomes.get(&self.model.scheduled(pod));
-        let touched = self.touched(outcome.pod_outcomes.keys().map(|pod| pod.id));
+        let touched = self.affected_needs(outcome.pod_outcomes.keys().map(|pod| pod.id));
         let mut hits = Vec::new();
         for need in touched {
             if let Some(outage) = need.outage(&outcome_of, not_ready_after) {
@@ -86,16 +86,18 @@ impl<'m, 'a> Subjects<'m, 'a> {
     }
 
     /// Whether this many lost nodes may hold all replicas of a volume.
-    pub(crate) fn may_lose_data(&self, nodes: usize) -> bool {
-        !self.storage_hits(nodes, &LossOutcome::default()).is_empty()
+    pub(crate) fn may_lose_data(&self, lost_count: usize) -> bool {
+        !self
+            .storage_hits(lost_count, &LossOutcome::default())
+            .is_empty()
     }
 
     /// Returns hits for the needs that may have all replicas of a volume on this many lost nodes.
-    pub(crate) fn storage_hits(&self, nodes: usize, outcome: &LossOutcome) -> Vec<Hit> {
+    pub(crate) fn storage_hits(&self, lost_count: usize, outcome: &LossOutcome) -> Vec<Hit> {
         let hits = self
-            .on_nodes
+            .node_storage
             .iter()
-            .filter(|it| it.1.1 <= nodes)
+            .filter(|it| it.1.1 <= lost_count)
             .map(|(need, (driver, _))| {
                 let why = format!("the dump does not show on which nodes {driver} keeps its data");
                 self.hit(
@@ -241,16 +243,16 @@ pub(crate) fn record_other_case(
     other: &LossResult,
     lost_nodes: LostNodes,
 ) {
-    let essence = |hit: &Hit| (hit.verdict, hit.back_after_seconds);
+    let summary = |hit: &Hit| (hit.verdict, hit.back_after_seconds);
     let others: BTreeMap<_, _> = other
         .hits
         .iter()
-        .map(|it| (&it.subject, essence(it)))
+        .map(|it| (&it.subject, summary(it)))
         .collect();
     for hit in &mut result.hits {
         let found = others.get(&hit.subject).copied();
         let (verdict, back_after_seconds) = found.unwrap_or((LossVerdict::Survives, Some(0)));
-        if (verdict, back_after_seconds) != essence(hit) {
+        if (verdict, back_after_seconds) != summary(hit) {
             hit.otherwise = Some(OtherResult {
                 lost_nodes,
                 verdict,

@@ -32,8 +32,8 @@ pub(crate) struct Model<'a> {
     pub(crate) first_pods: Vec<usize>,
     pub(crate) workloads: Vec<ModelWorkload<'a>>,
     pub(crate) volume_limits: VolumeLimits<'a>,
-    /// Pods by namespace and label.
-    labelled: BTreeMap<(&'a str, &'a str, &'a str), Vec<usize>>,
+    /// The indices of pods, by namespace, label key and label value.
+    pods_by_label: BTreeMap<(&'a str, &'a str, &'a str), Vec<usize>>,
 }
 
 pub(crate) struct ModelPod<'a> {
@@ -74,7 +74,7 @@ impl<'a> Model<'a> {
             first_pods: Vec::new(),
             workloads: Vec::new(),
             volume_limits: VolumeLimits::new(objects),
-            labelled: BTreeMap::new(),
+            pods_by_label: BTreeMap::new(),
         };
         let mut cluster = Cluster::default();
         cluster.score_at_most(SCORED_NODES);
@@ -115,12 +115,12 @@ impl<'a> Model<'a> {
             let Some(node) = pod.node.as_ref().and_then(|it| nodes.get(it)).copied() else {
                 continue;
             };
-            let shared = (
+            let template_key = (
                 Arc::as_ptr(&pod.spec),
                 workload,
                 self.nodes[node].is_fargate(),
             );
-            let template = *templates.entry(shared).or_insert_with(|| {
+            let template = *templates.entry(template_key).or_insert_with(|| {
                 let mut spec = objects.resolve(&pod.spec);
                 spec.template.owner_selector = controller.and_then(|it| it.selector.clone());
                 if self.workloads[workload].kind == Some(OwnerKind::DaemonSet) {
@@ -136,7 +136,7 @@ impl<'a> Model<'a> {
             let id = self.pods.len();
             for (key, value) in &pod.spec.template.labels {
                 let label = (&*name.namespace, &**key, &**value);
-                self.labelled.entry(label).or_default().push(id);
+                self.pods_by_label.entry(label).or_default().push(id);
             }
             self.workloads[workload].pods.push(id);
             self.pods_on[node].push(id);
@@ -174,8 +174,9 @@ impl<'a> Model<'a> {
     /// Returns the pods of a namespace that match a selector, except those that are being deleted.
     pub(crate) fn select(&self, namespace: &str, selector: &LabelSelector) -> Vec<usize> {
         let labels = selector.match_labels.iter();
-        let with = labels.map(|(key, value)| self.labelled.get(&(namespace, &**key, &**value)));
-        let rarest = with
+        let per_label =
+            labels.map(|(key, value)| self.pods_by_label.get(&(namespace, &**key, &**value)));
+        let rarest = per_label
             .map(|it| it.map_or(&[][..], |it| it))
             .min_by_key(|it| it.len());
         let mut found = rarest.map(<[usize]>::to_vec).unwrap_or_else(|| {
@@ -201,8 +202,8 @@ impl<'a> Model<'a> {
             .collect()
     }
 
-    /// Whether the dump was made with the complete dump command. Every cluster has APIServices, and hardly any other
-    /// command requests them together with webhooks.
+    /// Whether the dump was made with the documented command that requests all kinds. Every cluster has APIServices,
+    /// and hardly any other command requests them together with webhooks.
     pub(crate) fn is_complete(&self) -> bool {
         let has = |kind| self.objects.kinds.contains(&kind);
         let webhooks = [
@@ -220,11 +221,11 @@ impl<'a> Model<'a> {
         let Some(first) = self.objects.pods.keys().next() else {
             return true;
         };
-        let is_alike = |name: &Name| name.namespace == first.namespace;
+        let in_namespace = |name: &Name| name.namespace == first.namespace;
         let is_new = first.namespace == "kube-system"
             && self.is_complete()
-            && !self.objects.services.keys().all(is_alike);
-        self.objects.pods.keys().all(is_alike) && !is_new
+            && !self.objects.services.keys().all(in_namespace);
+        self.objects.pods.keys().all(in_namespace) && !is_new
     }
 
     /// Returns why the dump cannot show whether any new pod starts, regardless of the pod's own rules.
@@ -305,14 +306,15 @@ impl<'a> ModelWorkload<'a> {
 
 /// Returns the median of the startup times that the pods show.
 fn median_start<'a>(pods: impl Iterator<Item = &'a Pod> + Clone) -> Span {
-    let seen = pods.clone().filter_map(|pod| pod.startup_time);
-    let mut seen: Vec<Span> = seen.filter(|it| *it <= LONGEST_START).collect();
-    seen.sort_unstable();
+    let times = pods.clone().filter_map(|pod| pod.startup_time);
+    let mut times: Vec<Span> = times.filter(|it| *it <= LONGEST_START).collect();
+    times.sort_unstable();
     let delay = pods
         .map(|pod| pod.spec.probe_delay)
         .max()
         .unwrap_or(Span::ZERO);
-    seen.get(seen.len() / 2)
+    times
+        .get(times.len() / 2)
         .copied()
         .unwrap_or(DEFAULT_START + delay)
 }

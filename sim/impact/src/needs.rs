@@ -1,4 +1,4 @@
-//! Needs: how many of which pods each workload, cluster of known software, Service and budget requires.
+//! Needs: how many of which pods each workload, replicated system (such as a database), Service and budget requires.
 
 mod data;
 mod dependencies;
@@ -51,7 +51,7 @@ pub(crate) struct Needs {
     pub(crate) cautions: Vec<String>,
     /// The unmatched patterns that are requirements, which can fail a check.
     pub(crate) unknowns: Vec<NotUnderstood>,
-    /// The name of each workload in a baseline, by its title, if the two differ.
+    /// Maps the title of a workload to its stable name in a baseline file, if the two differ.
     pub(crate) stable_subjects: BTreeMap<String, String>,
     /// The assumptions about the workloads.
     pub(crate) notes: Vec<String>,
@@ -99,9 +99,9 @@ impl Needs {
             needs.add(need);
         }
         needs.down_already.dedup();
-        let (graph, more) = dependencies::build(model, &groups, options, &ignored, &needs.all);
+        let (graph, added) = dependencies::build(model, &groups, options, &ignored, &needs.all);
         needs.graph = graph;
-        for need in more {
+        for need in added {
             needs.add(need);
         }
         needs
@@ -123,7 +123,7 @@ fn notes(model: &Model<'_>, groups: &Groups, options: &LossOptions) -> Vec<Strin
     let assumed = evaluated().filter_map(|it| Some((it.software?.name, it.software?.assumes?)));
     let assumed = BTreeSet::from_iter(assumed).into_iter();
     let mut notes: Vec<String> = assumed
-        .map(|(name, what)| format!("For {name}, Quorate assumes that {what}."))
+        .map(|(name, assumption)| format!("For {name}, Quorate assumes that {assumption}."))
         .collect();
     if evaluated().any(|it| it.is_cluster()) {
         notes.push("Clients of replicated software do not depend on a Service that selects only standbys or one particular member.".to_owned());

@@ -23,7 +23,7 @@ pub(crate) fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a str>, limit: 
 }
 
 pub(crate) fn unknowns(model: &Model<'_>) -> Vec<NotUnderstood> {
-    let read = model.objects.unknown().into_iter().map(|it| NotUnderstood {
+    let from_parser = model.objects.unknown().into_iter().map(|it| NotUnderstood {
         why: it.to_string(),
         subject: it.subject,
         line: it.line,
@@ -50,7 +50,7 @@ pub(crate) fn unknowns(model: &Model<'_>) -> Vec<NotUnderstood> {
         line: 0,
         changes_verdict: false,
     });
-    read.chain(partial).chain(elsewhere).collect()
+    from_parser.chain(partial).chain(elsewhere).collect()
 }
 
 pub(crate) fn cautions(
@@ -58,7 +58,7 @@ pub(crate) fn cautions(
     down_already: &[String],
     losses: &[LossResult],
 ) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut warnings = Vec::new();
     let (objects, command) = (model.objects, Kind::dump_command());
     let missing = Kind::ALL
         .iter()
@@ -67,22 +67,22 @@ pub(crate) fn cautions(
     // If the complete dump command was used, a kind is missing only because the cluster has no such object.
     if !missing.is_empty() && !model.is_complete() {
         let missing = missing.join(", ");
-        all.push(format!(
+        warnings.push(format!(
             "The dump has no {missing}. If the cluster has some, use: {command}"
         ));
     }
     if !down_already.is_empty() {
         let names = some_of(down_already.iter().map(String::as_str), 5);
-        all.push(format!(
+        warnings.push(format!(
             "Skipped because they already have no ready pod: {names}."
         ));
     }
     if objects.serves(Kind::HTTPRoute) && !objects.kinds.contains(&Kind::HTTPRoute) {
-        all.push("The cluster has the Gateway API, but the dump has no HTTPRoutes. To judge their hosts, also pass the output of `kubectl get gateways.gateway.networking.k8s.io,httproutes -A -o json`.".to_owned());
+        warnings.push("The cluster has the Gateway API, but the dump has no HTTPRoutes. To judge their hosts, also pass the output of `kubectl get gateways.gateway.networking.k8s.io,httproutes -A -o json`.".to_owned());
     }
-    all.extend(about_zones(model));
-    all.extend(about_providers(model));
-    all.extend(about_unready_nodes(model));
+    warnings.extend(about_zones(model));
+    warnings.extend(about_providers(model));
+    warnings.extend(about_unready_nodes(model));
     let pools = model
         .nodes
         .iter()
@@ -92,12 +92,12 @@ pub(crate) fn cautions(
         .filter(|it| !objects.node_pools.contains_key(*it))
         .collect();
     if !pools.is_empty() && losses.iter().any(|it| it.added_nodes > 0) {
-        all.push(format!(
+        warnings.push(format!(
             "It is unknown whether Karpenter may add nodes, because the dump lacks these NodePools: {}. Save the dump and the output of `kubectl get nodepools.karpenter.sh -o json` in one directory, and pass that directory.",
             some_of(pools.into_iter(), 3)
         ));
     }
-    all
+    warnings
 }
 
 fn about_zones(model: &Model<'_>) -> Option<String> {
@@ -156,15 +156,15 @@ pub(crate) fn assumptions(
     options: &LossOptions,
     is_managed: bool,
 ) -> Vec<String> {
-    let (noticed, toleration) = (
+    let (detection, toleration) = (
         evaluator.timers.detection_time(),
         evaluator.timers.toleration,
     );
-    let mut all = about_cloud(model, evaluator, options);
-    all.extend([
+    let mut notes = about_cloud(model, evaluator, options);
+    notes.extend([
         format!(
             "Kubernetes uses its default timeouts and API rate limits, unless the dump shows other \
-             flags. It detects a lost node after {noticed}; until then, Services still send \
+             flags. It detects a lost node after {detection}; until then, Services still send \
              requests to its pods."
         ),
         format!(
@@ -178,18 +178,18 @@ pub(crate) fn assumptions(
         "Load, and CronJobs between their runs, are not evaluated. A workload needs no Service that only a Secret or its image names."
             .to_owned(),
     ]);
-    all.extend(about_optional_kinds(model));
-    all.extend(about_shared_volumes(model));
-    all.extend(is_managed.then(|| {
+    notes.extend(about_optional_kinds(model));
+    notes.extend(about_shared_volumes(model));
+    notes.extend(is_managed.then(|| {
         "The dump shows no control plane nodes, so the control plane is assumed to survive every failure.".to_owned()
     }));
-    all
+    notes
 }
 
 fn about_optional_kinds(model: &Model<'_>) -> Vec<String> {
     let objects = model.objects;
     let has_drivers = objects.volumes.values().any(|it| it.driver.is_some());
-    let all = [
+    let kinds = [
         (
             Kind::Ingress,
             true,
@@ -206,7 +206,7 @@ fn about_optional_kinds(model: &Model<'_>) -> Vec<String> {
             "CSINodes, so each node is assumed to attach any number of volumes",
         ),
     ];
-    let missing = all
+    let missing = kinds
         .into_iter()
         .filter(|it| it.1 && !objects.kinds.contains(&it.0));
     missing
@@ -215,7 +215,7 @@ fn about_optional_kinds(model: &Model<'_>) -> Vec<String> {
 }
 
 fn about_cloud(model: &Model<'_>, evaluator: &Evaluator, options: &LossOptions) -> Vec<String> {
-    let any = |is_such: fn(&Node) -> bool| model.nodes.iter().any(|it| is_such(it));
+    let any = |is_match: fn(&Node) -> bool| model.nodes.iter().any(|it| is_match(it));
     let nodes = if options
         .lost_nodes
         .map_or(any(is_in_cloud), |it| it == LostNodes::Deleted)

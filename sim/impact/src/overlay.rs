@@ -71,11 +71,11 @@ pub fn overlay(dump: &mut Objects, mut change: Objects) -> Overlaid {
         dump.controllers.contains_key(key)
             || running.contains(&(Some(key.0.clone()), key.1.clone()))
     };
-    let new = changed.keys().filter(|it| !exists(it)).count();
+    let new_count = changed.keys().filter(|it| !exists(it)).count();
     let mut sentences = vec![format!(
         "The overlay adds {} and updates {}.",
-        count_text(new, "workload"),
-        changed.len() - new
+        count_text(new_count, "workload"),
+        changed.len() - new_count
     )];
     keep_live_fields(dump, &mut change);
     // A dump without Namespaces says nothing about their labels.
@@ -202,8 +202,8 @@ pub(crate) fn autoscaler_of<'a>(
         .map(|it| it.0)
 }
 
-fn replicas(objects: &Objects, key: &ControllerKey, new: &Controller, pods: usize) -> u32 {
-    let counted = u32::try_from(pods)
+fn replicas(objects: &Objects, key: &ControllerKey, new: &Controller, pod_count: usize) -> u32 {
+    let counted = u32::try_from(pod_count)
         .ok()
         .filter(|it| *it > 0 && key.0 != OwnerKind::DaemonSet);
     let current = objects

@@ -1,4 +1,4 @@
-//! The pending pods of a dump that a loss can unblock, because it changes their topology spread.
+//! The pending pods of a dump that losing nodes can unblock, because that changes their topology spread.
 
 use crate::evaluator::{Behavior, BlockedPod, Evaluator};
 use crate::model::{Model, owners};
@@ -7,16 +7,16 @@ use quorate_placement::{self as placement, Cluster, LabelSelector, WhenUnsatisfi
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Adds the blocked pods and their templates, numbered after those of the model.
+/// Adds the pods that fit on no node to `evaluator`, and their templates to `cluster`. Their ids follow the model's.
 pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &mut Evaluator) {
-    let mut known = BTreeMap::new();
+    let mut by_template = BTreeMap::new();
     let pods = model
         .objects
         .pods
         .iter()
         .filter(|it| may_wait_for_spread(it.1));
     for ((name, object), id) in pods.zip(model.pods.len()..) {
-        let first = known
+        let cached = by_template
             .entry((Arc::as_ptr(&object.spec), &object.owner))
             .or_insert_with(|| {
                 let mut spec = model.objects.resolve(&object.spec);
@@ -41,7 +41,7 @@ pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &
                     .is_none()
                     .then_some(BlockedPod { pod, siblings })
             });
-        if let Some(mut blocked) = first.clone() {
+        if let Some(mut blocked) = cached.clone() {
             blocked.pod.id = id;
             evaluator.blocked.push(blocked);
         }
@@ -68,7 +68,7 @@ fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
         .budgets
         .iter()
         .map(|it| (it.0, &it.1.selector));
-    let others: Vec<_> = services
+    let unmatched_selectors: Vec<_> = services
         .chain(budgets)
         .filter(|it| it.0.namespace == name.namespace)
         .filter_map(|it| it.1.as_ref())
@@ -82,7 +82,7 @@ fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
                 sibling.owner_kind(),
                 Some(OwnerKind::ReplicaSet | OwnerKind::StatefulSet)
             )
-            && !others
+            && !unmatched_selectors
                 .iter()
                 .any(|it| it.matches(&sibling.object.spec.template.labels))
     });

@@ -42,7 +42,7 @@ pub struct PortableDatabase {
 pub struct PortableWorkloads {
     /// The objects for `workloadsFrom`.
     pub objects: Vec<Value>,
-    /// The kinds of nodes that the workloads need. The first one has no labels, taints or GPUs.
+    /// The kinds of nodes that the workloads need. The first group has no labels, taints or GPUs.
     pub groups: Vec<NodeGroup>,
     /// The index of each workload's group.
     pub members: BTreeMap<ObjectKey, usize>,
@@ -87,14 +87,14 @@ impl PortableWorkloads {
         if objects.nodes.values().any(is_in_cloud) {
             for workload in &mut moving {
                 if let Some(change) = replicas::survive_node_loss(workload) {
-                    portable.change(change, &workload.name);
+                    portable.record_change(change, &workload.name);
                 }
             }
         }
         let keys = portable.add_workloads(objects, &items, &moving);
         let related = related::related_objects(objects, &items, &moving, &staying);
         portable.objects.extend(related);
-        for (note, name) in related::remarks(objects, &moving) {
+        for (note, name) in related::notes(objects, &moving) {
             portable.note(note, name);
         }
         let mut unknown = objects.unknown();
@@ -109,7 +109,7 @@ impl PortableWorkloads {
         Ok(portable)
     }
 
-    /// The number of workloads whose requests do not show what they need.
+    /// The number of workloads that have no CPU request or no memory request.
     #[must_use]
     pub fn without_requests(&self) -> usize {
         self.notes.get(WITHOUT_REQUESTS).map_or(0, BTreeSet::len)
@@ -120,18 +120,18 @@ impl PortableWorkloads {
         &mut self,
         objects: &Objects,
         items: &DumpItems<'_>,
-        all: &[MovingWorkload<'_>],
+        workloads: &[MovingWorkload<'_>],
     ) -> Vec<ObjectKey> {
         let mut keys = Vec::new();
-        let nodes = groups::OldNodes::of(objects, all);
-        self.groups.push(nodes.general());
-        for workload in all {
+        let nodes = groups::OldNodes::of(objects, workloads);
+        self.groups.push(nodes.default_group());
+        for workload in workloads {
             let (name, kind) = (&workload.name, workload.new_kind());
             let mut spec = object::workload_spec(objects, items, workload);
             if selectors::untie(workload, &mut spec["template"]["spec"]) {
-                self.change("Stop selecting node labels of the old platform", name);
+                self.record_change("Stop selecting node labels of the old platform", name);
             }
-            let mut group = nodes.general();
+            let mut group = nodes.default_group();
             if kind != "DaemonSet" {
                 group = nodes.group_of(workload);
                 if nodes.needs_architecture(workload) {
@@ -147,9 +147,9 @@ impl PortableWorkloads {
                 );
             }
             self.note_assumptions(workload, &group);
-            let known = self.groups.iter().position(|it| *it == group);
-            let index = known.unwrap_or(self.groups.len());
-            self.groups.extend(known.is_none().then_some(group));
+            let existing = self.groups.iter().position(|it| *it == group);
+            let index = existing.unwrap_or(self.groups.len());
+            self.groups.extend(existing.is_none().then_some(group));
             // Objects of different kinds can have the same name, and may now have the same kind.
             let mut key = [kind.to_owned(), name.namespace.clone(), name.name.clone()];
             while self.members.contains_key(&key) {
@@ -183,14 +183,18 @@ impl PortableWorkloads {
     }
 
     /// Records the databases, and returns the operators that are missing.
-    fn add_databases(&mut self, all: &[MovingWorkload<'_>], keys: &[ObjectKey]) -> Vec<Unknown> {
+    fn add_databases(
+        &mut self,
+        workloads: &[MovingWorkload<'_>],
+        keys: &[ObjectKey],
+    ) -> Vec<Unknown> {
         let mut missing = Vec::new();
-        for (workload, key) in all.iter().zip(keys) {
-            let Some(software) = replicas::database(workload) else {
+        for (workload, key) in workloads.iter().zip(keys) {
+            let Some(software) = replicas::database_software(workload) else {
                 self.has_other_volumes |= workload.has_claims();
                 continue;
             };
-            let operator = replicas::operator(workload, software, all).unwrap_or_else(|it| {
+            let operator = replicas::operator(workload, software, workloads).unwrap_or_else(|it| {
                 missing.push(it);
                 None
             });
@@ -203,7 +207,7 @@ impl PortableWorkloads {
         missing
     }
 
-    fn change(&mut self, change: &'static str, name: &Name) {
+    fn record_change(&mut self, change: &'static str, name: &Name) {
         self.changes
             .entry(change)
             .or_default()

@@ -32,7 +32,7 @@ pub struct ImpactReport<'a> {
     pub assessment: &'a Assessment,
     /// The name of the dump or of the cluster.
     pub source: &'a str,
-    /// All entry points, the worst first.
+    /// All entry points (host names and LoadBalancer Services), the worst first.
     pub hosts: Vec<HostReport<'a>>,
     /// The workloads that a failure affects, the worst first.
     pub workloads: Vec<WorkloadReport<'a>>,
@@ -147,11 +147,11 @@ impl<'a> ImpactReport<'a> {
         let unknown = unknowns
             .any(|it| self.check.fails_on(it))
             .then_some(LossVerdict::Unknown);
-        let whole = (!self.check.baseline.is_used()).then_some(self.assessment.verdict);
+        let overall = (!self.check.baseline.is_used()).then_some(self.assessment.verdict);
         let workloads = self.failing().map(|it| it.worst().verdict);
         workloads
             .chain(unknown)
-            .chain(whole)
+            .chain(overall)
             .max()
             .unwrap_or(LossVerdict::Survives)
     }

@@ -1,4 +1,5 @@
-//! The results of an assessment, as they appear in JSON.
+//! The results of an assessment, as they appear in JSON. A *loss* is the failure of a set of nodes. A *subject* is what
+//! must stay up, such as a workload or the control plane, and a *hit* is the outage of one subject.
 
 use crate::dependency::{ChainStep, Dependency, Dependents};
 use crate::domain::LossKind;
@@ -27,14 +28,14 @@ pub struct Assessment {
     pub blocked_drains: Vec<BlockedDrain>,
     /// Warnings about what is missing from the input, and about what is already down.
     pub cautions: Vec<String>,
-    /// The cautions about patterns that match nothing.
+    /// The cautions about the user's patterns that match nothing.
     #[serde(skip)]
     pub unmatched: Vec<String>,
     /// The assumptions about what the input cannot show.
     pub assumptions: Vec<String>,
     /// The input that is not understood, including every reason for an unknown verdict that is not a hit.
     pub unknowns: Vec<NotUnderstood>,
-    /// The baseline subjects of the workloads whose names change, or that are members of a group.
+    /// For each workload whose name changes or that is in a group, the stable name under which a baseline lists it.
     #[serde(skip)]
     pub stable_subjects: BTreeMap<String, String>,
     /// The nodes, sorted by name.
@@ -45,13 +46,13 @@ pub struct Assessment {
 /// Something in the input, or missing from it, that cannot be evaluated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NotUnderstood {
-    /// A key that stays the same from one dump to the next.
+    /// A key for this entry that stays the same from one dump to the next.
     pub subject: String,
     /// The reason, as one sentence without a period.
     pub why: String,
     /// The line in the input, or 0.
     pub line: usize,
-    /// Whether this makes the verdict unknown at best.
+    /// Whether this turns a verdict of `Survives` into `Unknown`.
     pub changes_verdict: bool,
 }
 
@@ -87,7 +88,7 @@ pub enum LossVerdict {
     DoesNotSurvive,
 }
 
-/// The result of one loss, with the worst of its seeds.
+/// The result of one loss, for the seed with the worst outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LossResult {
     /// The name for `--failure`, such as `zone-eu-west-1a`.
@@ -137,7 +138,7 @@ pub struct HostOutage {
     pub is_partial: bool,
     /// The latest recovery time, or `None` if the host does not recover or no time is known.
     pub back_after_seconds: Option<u64>,
-    /// The chain in one clause.
+    /// The dependency chain, described in one clause.
     pub because: String,
     /// The host's dependencies, down to the subject that has lost its pods.
     pub chain: Vec<ChainStep>,
@@ -180,7 +181,7 @@ pub struct Hit {
     /// Whether the subject keeps enough pods, and only requests to lost pods fail until those are marked not ready.
     #[serde(skip)]
     pub(crate) is_partial: bool,
-    /// Whether the hit matters only through the subject's dependents.
+    /// Whether the outage is reported only through the subject's dependents.
     #[serde(skip)]
     pub(crate) is_hidden: bool,
 }
@@ -227,7 +228,7 @@ pub struct WaitingPods {
     pub workload: String,
     /// The number of pending pods.
     pub pods: usize,
-    /// The number of all pods of the workload that had a node.
+    /// The total number of the workload's pods that had a node.
     pub of: usize,
     /// The scheduler's reason.
     pub why: String,
@@ -259,7 +260,7 @@ impl NotUnderstood {
 }
 
 impl LossResult {
-    /// Returns the hit because of which the loss is not survived or its verdict is unknown.
+    /// Returns the worst hit, unless the loss is survived.
     #[must_use]
     pub fn cause(&self) -> Option<&Hit> {
         self.hits

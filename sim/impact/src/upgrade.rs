@@ -27,21 +27,24 @@ struct DrainBudget<'a> {
     pods: Vec<usize>,
     /// How many pods may be down at once, at least 1. A budget that allows none is already reported as a blocked drain.
     allowed: usize,
-    /// The budget allows no eviction, so only an operator can release its pods, once others are ready to take over.
+    /// Whether the budget allows no eviction. Only an operator can then release its pods, once others can take over.
     is_exhausted: bool,
 }
 
 pub(crate) struct Upgrades<'j, 'm, 'a> {
-    judge: &'j LossAssessor<'m, 'a>,
-    blocked: &'j [BlockedDrain],
+    assessor: &'j LossAssessor<'m, 'a>,
+    blocked_drains: &'j [BlockedDrain],
     budgets: Vec<DrainBudget<'a>>,
     /// Maps each pod to the index of its budget.
     budget_of: BTreeMap<usize, usize>,
 }
 
 impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
-    pub(crate) fn new(judge: &'j LossAssessor<'m, 'a>, blocked: &'j [BlockedDrain]) -> Self {
-        let model = judge.model;
+    pub(crate) fn new(
+        assessor: &'j LossAssessor<'m, 'a>,
+        blocked_drains: &'j [BlockedDrain],
+    ) -> Self {
+        let model = assessor.model;
         let budgets = model.objects.budgets.iter().map(|(name, budget)| {
             let (pods, needed) = demand(model, name, budget);
             let pods = model.serving(&pods);
@@ -60,16 +63,16 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             .enumerate()
             .flat_map(|(at, it)| it.pods.iter().map(move |pod| (*pod, at)));
         Self {
-            judge,
-            blocked,
+            assessor,
+            blocked_drains,
             budget_of: pods.collect(),
             budgets,
         }
     }
 
     pub(crate) fn evaluate(&self, cluster: &mut Cluster, pool: &LossDomain<'_>) -> LossResult {
-        let (model, subjects) = (self.judge.model, &self.judge.subjects);
-        let mut result = LossResult::without_hits(pool, *self.judge.options.seeds.start());
+        let (model, subjects) = (self.assessor.model, &self.assessor.subjects);
+        let mut result = LossResult::without_hits(pool, *self.assessor.options.seeds.start());
         let (mut hits, mut persistent, mut stranded) =
             (Vec::new(), LossOutcome::default(), BTreeSet::new());
         let mut evicted = BTreeMap::new();
@@ -104,7 +107,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     /// Groups a node's pods into batches that their budgets allow to be evicted together. Omits pods that are certain
     /// to move to the new node and that nothing depends on in the meantime.
     fn batches(&self, node: usize) -> Vec<Vec<usize>> {
-        let (judge, model) = (self.judge, self.judge.model);
+        let (assessor, model) = (self.assessor, self.assessor.model);
         let (mut batches, mut evicted) = (BTreeMap::<usize, Vec<usize>>::new(), BTreeMap::new());
         for id in &model.pods_on[node] {
             if is_evicted(model, *id) {
@@ -116,11 +119,11 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
                 batches.entry(batch).or_default().push(*id);
             }
         }
-        let mut gates = judge.evaluator.webhooks.iter();
-        let is_gate_down = gates.any(|it| it.pods.as_ref().is_none_or(Vec::is_empty));
+        let mut webhooks = assessor.evaluator.webhooks.iter();
+        let is_webhook_down = webhooks.any(|it| it.pods.as_ref().is_none_or(Vec::is_empty));
         for pods in batches.values_mut() {
-            if !is_gate_down && judge.lost_awaited_pods(pods).next().is_none() {
-                let at_risk = judge.subjects.at_risk(pods, Span::ZERO);
+            if !is_webhook_down && assessor.lost_awaited_pods(pods).next().is_none() {
+                let at_risk = assessor.subjects.at_risk(pods, Span::ZERO);
                 pods.retain(|id| {
                     !self.surely_moves(*id) || at_risk.iter().any(|it| it.pods.contains(id))
                 });
@@ -130,9 +133,9 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     }
 
     fn surely_moves(&self, id: usize) -> bool {
-        let model = self.judge.model;
+        let model = self.assessor.model;
         let (behavior, pod) = (
-            &self.judge.evaluator.behaviors[model.pods[id].template.0],
+            &self.assessor.evaluator.behaviors[model.pods[id].template.0],
             &model.spec(id).template,
         );
         behavior.replacement == Replacement::OnEviction
@@ -151,14 +154,14 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         node: usize,
         pods: &[usize],
     ) -> LossOutcome {
-        let model = self.judge.model;
-        let new = shape_like(model, node).add_to(cluster, 0);
+        let model = self.assessor.model;
+        let new_node = shape_like(model, node).add_to(cluster, 0);
         let others = model.pods_on[node].iter().filter(|it| !pods.contains(it));
         let spared: Vec<Pod> = others.map(|it| model.scheduled(*it)).collect();
         // The node's other pods end up on the new node, where pod affinity can match them.
         for pod in &spared {
-            if cluster.pods_on(new).iter().all(|it| it.pod != *pod) {
-                cluster.bind(*pod, new);
+            if cluster.pods_on(new_node).iter().all(|it| it.pod != *pod) {
+                cluster.bind(*pod, new_node);
             }
         }
         let obstacles = pods
@@ -167,7 +170,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         // A pod that is not eligible for the new node may be tied to the old nodes, all of which are replaced.
         let tied = pods.iter().map(|id| model.scheduled(*id)).filter(|pod| {
             let mut staying = cluster.nodes().filter(|it| !pool.has(it.0));
-            !cluster.is_eligible(pod.template, new)
+            !cluster.is_eligible(pod.template, new_node)
                 && !staying.any(|it| cluster.is_eligible(pod.template, it))
         });
         let why = "it can run only on nodes that the upgrade replaces";
@@ -182,18 +185,21 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             is_drain: true,
             spared: &spared,
             doomed: obstacles.chain(tied).collect(),
-            seed: *self.judge.options.seeds.start(),
+            seed: *self.assessor.options.seeds.start(),
             ..Loss::default()
         };
-        self.judge.evaluator.evaluate(cluster, &loss)
+        self.assessor.evaluator.evaluate(cluster, &loss)
     }
 
     /// The budgets that allow no eviction, now or after some of their pods have stayed down.
     fn blocking_budgets(&self, pool: &LossDomain<'_>, persistent: &LossOutcome) -> Vec<Hit> {
-        let model = self.judge.model;
-        let blocked: BTreeMap<&str, &BlockedDrain> =
-            self.blocked.iter().map(|it| (&*it.budget, it)).collect();
-        let names: BTreeSet<&String> = pool
+        let model = self.assessor.model;
+        let blocked: BTreeMap<&str, &BlockedDrain> = self
+            .blocked_drains
+            .iter()
+            .map(|it| (&*it.budget, it))
+            .collect();
+        let node_names: BTreeSet<&String> = pool
             .nodes
             .iter()
             .map(|it| &model.nodes[*it].placement.name)
@@ -210,7 +216,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
                 .iter()
                 .filter(|it| pool.has(model.pods[**it].node));
             let why = match blocked.get(&*budget.name.to_string()) {
-                Some(it) if it.nodes.iter().any(|node| names.contains(node)) => &it.why,
+                Some(it) if it.nodes.iter().any(|node| node_names.contains(node)) => &it.why,
                 _ if drained.clone().count() > budget.allowed
                     && drained.filter(is_down).count() >= budget.allowed =>
                 {

@@ -26,11 +26,11 @@ impl<'a> VolumeLimits<'a> {
         }
     }
 
-    /// Returns `node` with the volume limits of the node named `like`.
-    pub(crate) fn node(&self, mut node: Node, like: &str) -> Node {
-        let own = self.objects.volume_limits.get(like);
+    /// Returns `node` with the volume limits of the node named `source`.
+    pub(crate) fn node(&self, mut node: Node, source: &str) -> Node {
+        let limits = self.objects.volume_limits.get(source);
         for driver in &self.drivers {
-            let limit = own
+            let limit = limits
                 .and_then(|it| it.get(*driver))
                 .map_or(UNLIMITED, |it| UNLIMITED.min(*it));
             node.allocatable.0.insert(resource(driver), limit);

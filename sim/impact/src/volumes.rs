@@ -55,10 +55,11 @@ pub(crate) fn mark_stranded_claims(
                 continue;
             };
             let is_reachable = *reachable.entry(affinity).or_insert_with(|| {
-                let left = cluster
+                let remaining = cluster
                     .nodes()
                     .filter(|it| cluster.state(*it) == NodeState::Present);
-                left.map(|it| cluster.node(it))
+                remaining
+                    .map(|it| cluster.node(it))
                     .any(|node| affinity.matches(&node.name, &node.labels))
             });
             if is_reachable {
@@ -95,7 +96,7 @@ pub(crate) fn attachers<'a>(model: &Model<'a>) -> BTreeMap<&'a str, Vec<Pod>> {
         .values()
         .filter_map(|it| it.driver.as_deref());
     let drivers: BTreeSet<&str> = drivers.collect();
-    let mut found = BTreeMap::<&str, Vec<Pod>>::new();
+    let mut by_driver = BTreeMap::<&str, Vec<Pod>>::new();
     for workload in &model.workloads {
         let first = workload.pods.first().map(|it| model.spec(*it));
         let spec = first.or(workload.object.map(|it| &*it.pod));
@@ -114,14 +115,14 @@ pub(crate) fn attachers<'a>(model: &Model<'a>) -> BTreeMap<&'a str, Vec<Pod>> {
                 .any(|it| it.contains(name))
             {
                 let pods = model.serving(&workload.pods).into_iter();
-                found
+                by_driver
                     .entry(driver)
                     .or_default()
                     .extend(pods.map(|it| model.scheduled(it)));
             }
         }
     }
-    found
+    by_driver
 }
 
 /// `ebs` for `ebs.csi.aws.com`, `rbd` for `rook-ceph.rbd.csi.ceph.com`, `hetzner` for `csi.hetzner.cloud`.

@@ -71,7 +71,11 @@ impl Hook<'_> {
     }
 
     /// Returns the pods and nodes that the webhook blocks while it is down, if any.
-    pub(crate) fn gate(&self, model: &Model<'_>, graph: &Graph) -> Option<BlockingWebhook> {
+    pub(crate) fn blocking_webhook(
+        &self,
+        model: &Model<'_>,
+        graph: &Graph,
+    ) -> Option<BlockingWebhook> {
         let scope = Some(&self.webhook?.scope).filter(|it| it.fails_closed)?;
         let mut supports =
             graph.supports_of(model, self.pods.as_deref().unwrap_or_default(), false);

@@ -19,11 +19,11 @@ pub struct ClusterObjects {
     /// The ConfigMaps, by name.
     pub maps: BTreeMap<String, StoredConfigMap>,
     /// The release of the cluster's add-ons, which an upgrade changes last.
-    pub addons: String,
+    pub addons_release: String,
     /// The certificates and keys that control plane nodes share, by path.
-    pub(crate) shared: BTreeMap<String, String>,
+    pub(crate) shared_pki: BTreeMap<String, String>,
     /// The ConfigMap data that the kube-proxy pods last read.
-    kube_proxy: BTreeMap<String, String>,
+    kube_proxy_data: BTreeMap<String, String>,
 }
 
 impl ClusterObjects {
@@ -51,10 +51,10 @@ impl ClusterObjects {
     #[must_use]
     pub fn is_kube_proxy_outdated(&self) -> bool {
         let map = self.maps.get("kube-proxy");
-        map.is_some_and(|it| it.data != self.kube_proxy)
+        map.is_some_and(|it| it.data != self.kube_proxy_data)
     }
 
-    /// Returns `None` if the object is missing. Changes to objects other than ConfigMaps have no effect here.
+    /// Applies a request. Returns `None` if its object is missing. Changes to anything but ConfigMaps are ignored.
     pub(crate) fn write(&mut self, request: &ClusterRequest) -> Option<()> {
         match request {
             ClusterRequest::Patch(object, patch) if object.resource == "configmaps" => {
@@ -64,7 +64,7 @@ impl ClusterObjects {
             }
             ClusterRequest::Delete(object) => drop(self.maps.remove(&object.name)?),
             ClusterRequest::RestartKubeProxy => {
-                self.kube_proxy = self.maps.get("kube-proxy")?.data.clone();
+                self.kube_proxy_data = self.maps.get("kube-proxy")?.data.clone();
             }
             _ => {}
         }
@@ -72,11 +72,11 @@ impl ClusterObjects {
     }
 }
 
-fn merge(into: &mut BTreeMap<String, String>, patch: &Value) {
+fn merge(target: &mut BTreeMap<String, String>, patch: &Value) {
     for (key, value) in patch.as_object().into_iter().flatten() {
         match value.as_str() {
-            Some(text) => into.insert(key.clone(), text.to_owned()),
-            None => into.remove(key),
+            Some(text) => target.insert(key.clone(), text.to_owned()),
+            None => target.remove(key),
         };
     }
 }

@@ -22,7 +22,7 @@ pub trait NodeEnv {
     fn etcd_runs(&self) -> bool;
     /// Whether a static pod that has started is ready.
     fn is_ready(&self, component: Component) -> bool;
-    /// Whether a process rejects these settings.
+    /// Whether a process would fail to start with this configuration or pod manifest.
     fn refuses(&self, settings: &str) -> bool;
     /// Whether a write to the API would succeed over this route.
     fn reaches_api(&self, route: ApiRoute) -> bool;
@@ -32,10 +32,10 @@ pub trait NodeEnv {
     fn are_members_healthy(&self) -> bool;
     /// Whether the cluster considers the node Ready, or `None` if it is not registered.
     fn node_is_ready(&self) -> Option<bool>;
-    /// A word that identifies a certificate authority that is created now.
+    /// A one-word name for a certificate authority that is created now.
     fn new_ca_name(&self) -> String;
     /// Reports an effect to the rest of the world.
-    fn changed(&mut self, effect: NodeEffect);
+    fn emit(&mut self, effect: NodeEffect);
 }
 
 /// A node's membership in etcd.

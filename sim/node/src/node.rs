@@ -23,7 +23,7 @@ use quorate_model::resource::ProxyBackend;
 use quorate_node::{FileChange, NodeFiles, NodeResponse, NodeResult, NodeStep, paths};
 use std::collections::BTreeMap;
 
-/// This file exists while programs run with files that updates have replaced.
+/// This file exists when the machine needs a reboot, because updates have replaced files of running programs.
 const REBOOT_REQUIRED: &str = "/run/reboot-required";
 
 /// A machine that Quorate has prepared. Its whole state is plain data.
@@ -32,7 +32,7 @@ pub struct SimNode {
     pub(crate) name: String,
     files: NodeFiles,
     /// The number of changes to `files`.
-    changes: u64,
+    change_count: u64,
     processes: NodeProcesses,
     /// The steps and failsafes that are running.
     jobs: Vec<Job>,
@@ -67,7 +67,7 @@ impl SimNode {
         let mut node = Self {
             name,
             files: NodeFiles::default(),
-            changes: 0,
+            change_count: 0,
             processes: NodeProcesses::default(),
             jobs: Vec::new(),
             failsafes: BTreeMap::new(),
@@ -108,7 +108,7 @@ impl SimNode {
     /// The number of file changes so far, by which a caller can tell that the files have changed.
     #[must_use]
     pub fn changes(&self) -> u64 {
-        self.changes
+        self.change_count
     }
 
     /// The content of a file; empty if it is missing. Follows a link.
@@ -123,9 +123,9 @@ impl SimNode {
         self.apply(&FileChange::write(path, text));
     }
 
-    /// Changes files. The kubelet notices a static pod after the next [`Self::advance`].
+    /// Changes files. The kubelet notices a changed static pod manifest after the next [`Self::advance`].
     pub fn apply(&mut self, change: &FileChange) {
-        self.changes += 1;
+        self.change_count += 1;
         self.files.apply(change);
         let path = match change {
             FileChange::Write { path, .. }
@@ -158,9 +158,9 @@ impl SimNode {
     #[must_use]
     pub fn next_change(&self, now: Time) -> Option<PendingChange> {
         let job = self.jobs.iter().find(|job| job.due <= now)?;
-        let is_next = self.processes.due().is_none_or(|at| at > now);
+        let job_is_next = self.processes.due().is_none_or(|at| at > now);
         let is_detached = job.is_detached;
-        (is_next && job.phases.front()?.is_change()).then_some(PendingChange { is_detached })
+        (job_is_next && job.phases.front()?.is_change()).then_some(PendingChange { is_detached })
     }
 
     /// Does the next piece of work that is due. If that finishes a step, returns the step's id and result.
@@ -197,11 +197,12 @@ impl SimNode {
     }
 
     fn start_due_failsafe(&mut self, now: Time) {
-        let Some((_, due)) = self.failsafes.extract_if(.., |_, it| it.due <= now).next() else {
+        let Some((_, failsafe)) = self.failsafes.extract_if(.., |_, it| it.due <= now).next()
+        else {
             return;
         };
-        let mut phases = vec![Phase::Failsafe(due.condition)];
-        for step in due.steps {
+        let mut phases = vec![Phase::Failsafe(failsafe.condition)];
+        for step in failsafe.steps {
             self.plan(step, &mut phases);
         }
         self.jobs.push(Job::new(None, now, phases));
@@ -230,7 +231,7 @@ impl SimNode {
 
     fn set_aside(&mut self, env: &mut dyn NodeEnv, is_aside: bool) {
         if std::mem::replace(&mut self.is_aside, is_aside) != is_aside {
-            env.changed(NodeEffect::Aside(is_aside));
+            env.emit(NodeEffect::Aside(is_aside));
         }
     }
 

@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-/// How often an operator tries a step of a restore, and how long they wait in between.
+/// How often a human operator tries a step of a restore, and how long they wait between attempts.
 const ATTEMPTS: u32 = 4;
 const ATTEMPT_PAUSE: Span = Span::from_secs(30);
 
@@ -200,8 +200,8 @@ impl Channel {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sends a request, and waits for its response. `read` extracts the value from the response.
-    fn request<T>(&self, request: Request, read: fn(Response) -> Option<T>) -> Pending<'_, T>
+    /// Sends a request, and waits for its response. `extract` takes the value out of the response.
+    fn request<T>(&self, request: Request, extract: fn(Response) -> Option<T>) -> Pending<'_, T>
     where
         T: 'static,
     {
@@ -214,7 +214,7 @@ impl Channel {
                     .map_or(Poll::Pending, Poll::Ready)
             };
             let response = std::future::poll_fn(poll).await?;
-            Ok(read(response).expect("a response fits its request"))
+            Ok(extract(response).expect("a response fits its request"))
         })
     }
 }
@@ -234,8 +234,8 @@ impl SimCluster {
                 drop(Box::pin(stop).await);
             }
             Work::Restore(id, steps) => {
-                for (step, mesh) in steps {
-                    self.restore(id, step, *mesh).await?;
+                for (step, address) in steps {
+                    self.restore(id, step, *address).await?;
                 }
             }
         }
@@ -243,11 +243,11 @@ impl SimCluster {
     }
 
     /// After an interruption, an operator reruns the command, which continues with the same step.
-    async fn restore(&self, id: &str, step: &RestoreStep, mesh: Ipv4Addr) -> NodeResult {
+    async fn restore(&self, id: &str, step: &RestoreStep, address: Ipv4Addr) -> NodeResult {
         let mut attempts = 1;
         loop {
             let node = self.node(&step.machine, step.timeout())?;
-            match Box::pin(step.execute(node, id, mesh)).await {
+            match Box::pin(step.execute(node, id, address)).await {
                 Err(error) if error.class != ErrorClass::Invalid && attempts < ATTEMPTS => {
                     attempts += 1;
                     self.step(ClusterStep::Pause(ATTEMPT_PAUSE)).await?;

@@ -34,8 +34,8 @@ pub(crate) struct Picture {
 }
 
 /// Returns the CSS class for the colour of the series with this index.
-pub(crate) fn shade(at: usize) -> String {
-    format!("shade{}", at % SHADES)
+pub(crate) fn shade(index: usize) -> String {
+    format!("shade{}", index % SHADES)
 }
 
 /// Renders a chart. Returns `None` if there is nothing to draw, or if the drawing is a map.

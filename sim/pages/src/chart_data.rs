@@ -23,7 +23,7 @@ impl PageChart {
             ChartDrawing::Bars { unit, parts, bars } => self.bars(unit, parts, bars),
             ChartDrawing::Lines { x, y, lines, .. } => self.lines(x, y, lines),
             ChartDrawing::Points { x, y, points } => self.points(x, y, points),
-            ChartDrawing::Map(places) => self.places(places),
+            ChartDrawing::Map(places) => self.domains(places),
             ChartDrawing::Timeline(timeline) => self.timeline(timeline),
         }
     }
@@ -37,8 +37,8 @@ impl PageChart {
         }
         match &self.drawing {
             ChartDrawing::Lines { .. } => {
-                let kept = (0..MAX_ROWS).map(|at| at * (total - 1) / (MAX_ROWS - 1));
-                table.rows = kept.map(|at| table.rows[at].clone()).collect();
+                let sampled = (0..MAX_ROWS).map(|at| at * (total - 1) / (MAX_ROWS - 1));
+                table.rows = sampled.map(|at| table.rows[at].clone()).collect();
                 table.caption = format!("{} ({MAX_ROWS} of {total} points)", table.caption);
             }
             ChartDrawing::Timeline(_) => {
@@ -52,8 +52,8 @@ impl PageChart {
 
     fn bars(&self, unit: &str, parts: &[String], bars: &[(String, Vec<f64>)]) -> PageTable {
         let mut columns = vec![TableColumn::words("Name")];
-        let headed = |part: &String| TableColumn::figures(format!("{part} ({unit})"));
-        columns.extend(parts.iter().map(headed));
+        let column = |part: &String| TableColumn::figures(format!("{part} ({unit})"));
+        columns.extend(parts.iter().map(column));
         let has_sum = parts.len() > 1;
         columns.extend(has_sum.then(|| TableColumn::figures(format!("All ({unit})"))));
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
@@ -79,14 +79,14 @@ impl PageChart {
         xs.sort_by(f64::total_cmp);
         xs.dedup();
         let mut columns = vec![TableColumn::figures(x)];
-        let headed = |line: &NamedLine| TableColumn::figures(format!("{} ({y})", line.0));
-        columns.extend(lines.iter().map(headed));
+        let column = |line: &NamedLine| TableColumn::figures(format!("{} ({y})", line.0));
+        columns.extend(lines.iter().map(column));
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
         for at in xs {
             let mut row = vec![figure(at)];
             for (_, points) in lines {
-                let here = points.iter().find(|point| point.0.total_cmp(&at).is_eq());
-                row.push(here.map_or_else(|| TableCell::text(""), |point| figure(point.1)));
+                let point_at_x = points.iter().find(|point| point.0.total_cmp(&at).is_eq());
+                row.push(point_at_x.map_or_else(|| TableCell::text(""), |point| figure(point.1)));
             }
             table.push(row);
         }
@@ -101,9 +101,14 @@ impl PageChart {
             TableColumn::words("Stands out").shown_as("Highlighted"),
         ];
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
-        for (name, x, y, out) in points {
-            let out = TableCell::text(if *out { "yes" } else { "" });
-            table.push(vec![TableCell::text(name), figure(*x), figure(*y), out]);
+        for (name, x, y, highlighted) in points {
+            let highlighted = TableCell::text(if *highlighted { "yes" } else { "" });
+            table.push(vec![
+                TableCell::text(name),
+                figure(*x),
+                figure(*y),
+                highlighted,
+            ]);
         }
         table
     }
@@ -126,15 +131,15 @@ impl PageChart {
         table
     }
 
-    fn places(&self, places: &[MapDomain]) -> PageTable {
+    fn domains(&self, domains: &[MapDomain]) -> PageTable {
         let columns = [
             TableColumn::words("Place").shown_as("Failure domain"),
             TableColumn::words("What it is").shown_as("Type"),
             TableColumn::words("What stands there").shown_as("Roles"),
         ];
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns.to_vec());
-        for place in places {
-            push_place(&mut table, "", place);
+        for domain in domains {
+            push_domain(&mut table, "", domain);
         }
         table
     }
@@ -161,18 +166,18 @@ fn changes(row: &ChartRow, end: f64) -> Vec<(String, f64, f64)> {
     }
 }
 
-fn push_place(table: &mut PageTable, parent_path: &str, place: &MapDomain) {
+fn push_domain(table: &mut PageTable, parent_path: &str, domain: &MapDomain) {
     let path = match parent_path {
-        "" => place.name.clone(),
-        parent_path => format!("{parent_path} › {}", place.name),
+        "" => domain.name.clone(),
+        parent_path => format!("{parent_path} › {}", domain.name),
     };
     table.push(vec![
         TableCell::text(&path),
-        TableCell::text(&place.kind),
-        TableCell::text(place.marks.join(", ")),
+        TableCell::text(&domain.kind),
+        TableCell::text(domain.marks.join(", ")),
     ]);
-    for inner in &place.children {
-        push_place(table, &path, inner);
+    for child in &domain.children {
+        push_domain(table, &path, child);
     }
 }
 

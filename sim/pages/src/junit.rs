@@ -59,10 +59,10 @@ pub enum JunitLayout {
 /// Writes the suites as one document that ends with a line break.
 #[must_use]
 pub fn junit_xml(suites: &[JunitSuite], layout: JunitLayout) -> String {
-    let all = counts(suites.iter().flat_map(|suite| &suite.cases));
+    let totals = counts(suites.iter().flat_map(|suite| &suite.cases));
     let mut lines = vec![
         r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned(),
-        format!(r#"<testsuites name="quorate chaos" {all}>"#),
+        format!(r#"<testsuites name="quorate chaos" {totals}>"#),
     ];
     for suite in suites {
         let (name, counts) = (escaped(&suite.name), counts(suite.cases.iter()));

@@ -25,8 +25,8 @@ pub fn markdown(page: &Page) -> String {
     }
     out.push_str("\n## Inputs\n\n");
     let _ = writeln!(out, "- quorate {}", escape(&page.version));
-    for (name, what) in &page.inputs {
-        let _ = writeln!(out, "- {}: {}", escape(name), escape(what));
+    for (name, value) in &page.inputs {
+        let _ = writeln!(out, "- {}: {}", escape(name), escape(value));
     }
     out
 }
@@ -34,9 +34,9 @@ pub fn markdown(page: &Page) -> String {
 /// Renders a pull request comment: the headline on one line, and then the blocks, with details collapsed. The output
 /// ends with a line break.
 #[must_use]
-pub fn markdown_comment(headline: &str, all: &[PageBlock]) -> String {
+pub fn markdown_comment(headline: &str, content: &[PageBlock]) -> String {
     let mut out = format!("**{}**\n", escape(headline));
-    for block in all {
+    for block in content {
         if let PageBlock::Details(name, inner) = block {
             // The name is HTML, where only entities can escape. It must also not trigger a mention.
             let name = maud::html! { (plain(name)) }.into_string();
@@ -58,8 +58,8 @@ fn section(out: &mut String, section: &PageSection) {
     blocks(out, &section.blocks);
 }
 
-fn blocks(out: &mut String, all: &[PageBlock]) {
-    for block in all {
+fn blocks(out: &mut String, content: &[PageBlock]) {
+    for block in content {
         match block {
             PageBlock::Heading(text) => {
                 let _ = writeln!(out, "\n### {}", escape(text));
@@ -106,22 +106,27 @@ fn chart(out: &mut String, chart: &PageChart) {
         ChartDrawing::Map(places) => {
             let _ = writeln!(out, "\n**{}**\n", escape(&chart.caption));
             for one in places {
-                place(out, 0, one);
+                write_domain(out, 0, one);
             }
         }
         _ => table(out, &chart.short_table()),
     }
 }
 
-fn place(out: &mut String, depth: usize, one: &MapDomain) {
+fn write_domain(out: &mut String, depth: usize, domain: &MapDomain) {
     let indent = "  ".repeat(depth);
-    let _ = write!(out, "{indent}- {} {}", escape(&one.kind), escape(&one.name));
-    if !one.marks.is_empty() {
-        let _ = write!(out, ": {}", escape(&one.marks.join(", ")));
+    let _ = write!(
+        out,
+        "{indent}- {} {}",
+        escape(&domain.kind),
+        escape(&domain.name)
+    );
+    if !domain.marks.is_empty() {
+        let _ = write!(out, ": {}", escape(&domain.marks.join(", ")));
     }
     out.push('\n');
-    for inner in &one.children {
-        place(out, depth + 1, inner);
+    for child in &domain.children {
+        write_domain(out, depth + 1, child);
     }
 }
 
@@ -131,8 +136,8 @@ fn table(out: &mut String, table: &PageTable) {
     }
     out.push('\n');
     let row = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
-    let heads = table.columns.iter().map(|column| escape(&column.title));
-    out.push_str(&row(heads.collect()));
+    let titles = table.columns.iter().map(|column| escape(&column.title));
+    out.push_str(&row(titles.collect()));
     let rule = |column: &TableColumn| if column.numeric { "---:" } else { "---" }.to_owned();
     out.push_str(&row(table.columns.iter().map(rule).collect()));
     for cells in &table.rows {
@@ -151,7 +156,7 @@ fn escape(text: &str) -> String {
     let text = text.trim();
     let mut out = String::new();
     let letters: Vec<char> = text.chars().collect();
-    let number = letters.iter().take_while(|c| c.is_ascii_digit()).count();
+    let leading_digits = letters.iter().take_while(|c| c.is_ascii_digit()).count();
     let mut code_end = 0;
     for (at, c) in letters.iter().copied().enumerate() {
         if at >= code_end && (at == 0 || matches!(letters[at - 1], ' ' | '(')) {
@@ -167,7 +172,9 @@ fn escape(text: &str) -> String {
             '_' => at == 0 || !is_alphanumeric_at(at - 1) || !is_alphanumeric_at(at + 1),
             '#' | '+' | '-' | '=' | '/' => at == 0,
             '.' | ')' => {
-                number > 0 && at == number && letters.get(at + 1).is_none_or(|c| *c == ' ')
+                leading_digits > 0
+                    && at == leading_digits
+                    && letters.get(at + 1).is_none_or(|c| *c == ' ')
             }
             _ => false,
         };

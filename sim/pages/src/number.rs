@@ -2,7 +2,7 @@
 
 /// Formats four significant digits, but keeps all integer digits: `0.9987`, `12.5`, `1,234`, `2.5×10⁻⁷`.
 pub(crate) fn number(value: f64) -> String {
-    let size = value.abs();
+    let magnitude = value.abs();
     if !value.is_finite() {
         return if value.is_nan() {
             "?"
@@ -13,20 +13,20 @@ pub(crate) fn number(value: f64) -> String {
         }
         .to_owned();
     }
-    if size == 0.0 {
+    if magnitude == 0.0 {
         return "0".to_owned();
     }
-    if !(1e-4..1e12).contains(&size) {
+    if !(1e-4..1e12).contains(&magnitude) {
         return scientific(value);
     }
-    let digits = libm::floor(libm::log10(size)) as i32;
-    let decimals = usize::try_from(3 - digits).unwrap_or_default();
-    let text = format!("{size:.decimals$}");
-    let (whole, part) = text.split_once('.').unwrap_or((text.as_str(), ""));
-    let part = part.trim_end_matches('0');
+    let exponent = libm::floor(libm::log10(magnitude)) as i32;
+    let decimals = usize::try_from(3 - exponent).unwrap_or_default();
+    let text = format!("{magnitude:.decimals$}");
+    let (whole, fraction) = text.split_once('.').unwrap_or((text.as_str(), ""));
+    let fraction = fraction.trim_end_matches('0');
     let sign = if value < 0.0 { "−" } else { "" };
-    let point = if part.is_empty() { "" } else { "." };
-    format!("{sign}{}{point}{part}", group_thousands(whole))
+    let point = if fraction.is_empty() { "" } else { "." };
+    format!("{sign}{}{point}{fraction}", group_thousands(whole))
 }
 
 /// Formats the length of a bar, such as minutes or euros. A negligible amount becomes `< 0.001`.
@@ -70,10 +70,10 @@ fn superscript(c: char) -> char {
         '3' => '³',
         '−' => '⁻',
         digit => {
-            let above = digit
+            let offset = digit
                 .to_digit(10)
                 .expect("an exponent has digits and a sign");
-            char::from_u32(u32::from('⁰') + above).expect("superscripts follow each other")
+            char::from_u32(u32::from('⁰') + offset).expect("superscripts follow each other")
         }
     }
 }

@@ -10,9 +10,9 @@ use std::ops::Range;
 pub struct PageOpening {
     /// The headline figures.
     pub answers: Vec<PageAnswer>,
-    /// Objectives, each with the tone of its result.
+    /// Objectives, each with the tone (good, warning or bad) of its result.
     pub objectives: Vec<TableCell>,
-    /// The worst outages, each as a sentence and the chain that causes it.
+    /// The worst outages, each as a sentence and the dependency chain that causes it.
     pub chains: Vec<(String, Vec<ChainLink>)>,
     /// The limitations of the headline figures.
     pub cautions: Vec<String>,
@@ -24,7 +24,7 @@ pub struct PageOpening {
     pub runs: Vec<PictureRun>,
     /// A sentence that says where the runs come from.
     pub about_runs: String,
-    /// The runs are calculated and have no requests. Their strips show when a workload is available.
+    /// Whether the runs are calculated, not simulated. Their timelines then show availability, not requests.
     pub is_calculated: bool,
 }
 

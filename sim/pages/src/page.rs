@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 pub struct Page {
     /// The kind of report, such as `Planning report` or `Chaos campaign`.
     pub kind: String,
-    /// The subject: the cluster's name, or the result in a few words.
+    /// The page's title: the cluster's name, or the result in a few words.
     pub title: String,
     /// One line below the title.
     pub subtitle: String,
@@ -158,26 +158,26 @@ impl Page {
 
 /// Returns the blocks, with each `Details` replaced by its content.
 fn flatten_details(blocks: &[PageBlock]) -> Vec<&PageBlock> {
-    let mut found = Vec::new();
+    let mut flat = Vec::new();
     for block in blocks {
         match block {
-            PageBlock::Details(_, inner) => found.extend(flatten_details(inner)),
-            other => found.push(other),
+            PageBlock::Details(_, inner) => flat.extend(flatten_details(inner)),
+            other => flat.push(other),
         }
     }
-    found
+    flat
 }
 
 /// Ids must be well-formed and unique, because they become links and file names.
-fn assert_unique_ids<'a>(what: &str, ids: impl Iterator<Item = &'a str>) {
+fn assert_unique_ids<'a>(kind: &str, ids: impl Iterator<Item = &'a str>) {
     let mut seen = BTreeSet::new();
     for id in ids {
         let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         assert!(
             !id.is_empty() && id.chars().all(is_allowed),
-            "the short name {id:?} of a {what} has lower case, digits and hyphens only"
+            "the short name {id:?} of a {kind} has lower case, digits and hyphens only"
         );
-        assert!(seen.insert(id), "the {what} name {id} is unique");
+        assert!(seen.insert(id), "the {kind} name {id} is unique");
     }
 }
 

@@ -54,10 +54,10 @@ fn sheet(table: &PageTable) -> String {
         .terminator(::csv::Terminator::CRLF)
         .from_writer(Vec::new());
     let mut notes = Vec::new();
-    for (name, text) in NOTES {
+    for (name, note_of) in NOTES {
         for at in 0..table.columns.len() {
-            if table.rows.iter().any(|row| !text(&row[at]).is_empty()) {
-                notes.push((at, name, text));
+            if table.rows.iter().any(|row| !note_of(&row[at]).is_empty()) {
+                notes.push((at, name, note_of));
             }
         }
     }
@@ -65,18 +65,18 @@ fn sheet(table: &PageTable) -> String {
         .columns
         .iter()
         .map(|column| escape_formula(heading(column)));
-    let more = notes.iter().map(|(at, name, _)| {
+    let note_fields = notes.iter().map(|(at, name, _)| {
         let title = heading(&table.columns[*at]);
         escape_formula(&format!("{title}: {name}"))
     });
-    let head: Vec<String> = titles.chain(more).collect();
+    let header: Vec<String> = titles.chain(note_fields).collect();
     let rows = table.rows.iter().map(|row| {
-        let more = notes
+        let note_fields = notes
             .iter()
-            .map(|(at, _, text)| escape_formula(text(&row[*at])));
-        row.iter().map(raw).chain(more).collect()
+            .map(|(at, _, note_of)| escape_formula(note_of(&row[*at])));
+        row.iter().map(csv_field).chain(note_fields).collect()
     });
-    for record in std::iter::once(head).chain(rows) {
+    for record in std::iter::once(header).chain(rows) {
         writer
             .write_record(record)
             .expect("rows are whole, and memory takes them");
@@ -89,7 +89,7 @@ fn heading(column: &TableColumn) -> &str {
     column.csv_title.as_ref().unwrap_or(&column.title)
 }
 
-fn raw(cell: &TableCell) -> String {
+fn csv_field(cell: &TableCell) -> String {
     match cell.value.filter(|value| value.is_finite()) {
         // Adding zero turns a negative zero into zero.
         Some(value) => (value + 0.0).to_string(),
@@ -101,9 +101,9 @@ fn raw(cell: &TableCell) -> String {
 
 fn escape_formula(text: &str) -> String {
     let starts_formula = |c: char| "=+-@＝＋－＠\t\r\n".contains(c);
-    let formula = text.trim_start_matches(' ').starts_with(starts_formula);
-    let guard = if formula { "'" } else { "" };
-    format!("{guard}{}", plain(text))
+    let is_formula = text.trim_start_matches(' ').starts_with(starts_formula);
+    let prefix = if is_formula { "'" } else { "" };
+    format!("{prefix}{}", plain(text))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use crate::page::PageBlock;
 /// What a command prints without `--full`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Summary {
-    /// The answer, in one sentence.
+    /// The overall result, in one sentence.
     pub verdict: String,
     /// The content after the verdict, most important first. A terminal shows an empty line between groups.
     pub groups: Vec<Vec<PageBlock>>,

@@ -32,8 +32,10 @@ pub fn summary(summary: &Summary, width: Width) -> String {
         out.push('\n');
         for block in group {
             match block {
-                PageBlock::Text(text) => item(&mut out, text, width),
-                PageBlock::Caution(text) => item(&mut out, &format!("! {text}"), width),
+                PageBlock::Text(text) => hanging_paragraph(&mut out, text, width),
+                PageBlock::Caution(text) => {
+                    hanging_paragraph(&mut out, &format!("! {text}"), width)
+                }
                 PageBlock::Table(one) => out.push_str(&table(one, width)),
                 other => blocks(&mut out, std::slice::from_ref(other), width),
             }
@@ -43,7 +45,7 @@ pub fn summary(summary: &Summary, width: Width) -> String {
 }
 
 /// Writes a paragraph with a hanging indent.
-fn item(out: &mut String, text: &str, width: Width) {
+fn hanging_paragraph(out: &mut String, text: &str, width: Width) {
     let mut lines = String::new();
     paragraph(&mut lines, INDENT, text, width);
     out.push_str(lines.trim_start());
@@ -65,7 +67,7 @@ pub fn full_report(verdict: &str, page: &Page, width: Width) -> String {
     let inputs: Vec<String> = page
         .inputs
         .iter()
-        .map(|(name, what)| format!("{name} {what}"))
+        .map(|(name, value)| format!("{name} {value}"))
         .collect();
     out.push('\n');
     let inputs = format!("quorate {} · {}", page.version, inputs.join(" · "));
@@ -89,8 +91,8 @@ pub fn section(section: &PageSection, width: Width) -> String {
     out
 }
 
-fn blocks(out: &mut String, all: &[PageBlock], width: Width) {
-    for block in all {
+fn blocks(out: &mut String, content: &[PageBlock], width: Width) {
+    for block in content {
         out.push('\n');
         match block {
             PageBlock::Heading(text) | PageBlock::Text(text) => paragraph(out, INDENT, text, width),

@@ -1,10 +1,10 @@
 //! Advice: the cheapest change of the manifest that meets its objectives, and the price of more
 //! availability.
 //!
-//! This is a beam search. `moves` lists the possible changes to a manifest, each as a JSON Patch (RFC 6902). Every
-//! design is evaluated with the same failure table, availability and price as the report. The search keeps only the
-//! best few designs at each depth, so its result is the best that was found, not the best possible. Each proposal has
-//! been validated, planned, checked, and simulated with the whole standard suite.
+//! This is a beam search over designs (variants of the manifest). `moves` lists the possible changes, each as a JSON
+//! Patch (RFC 6902). Every design gets the same failure table, availability and price as in the report. The search
+//! keeps only the best few designs at each depth, so its result is the best that was found, not the best possible. Each
+//! proposal has been validated, planned, checked, and simulated with the whole standard suite.
 
 mod candidates;
 mod changed_part;
@@ -33,7 +33,7 @@ use std::sync::Arc;
 /// How far the search goes.
 #[derive(Debug, Clone, Copy)]
 pub struct SearchLimits {
-    /// The maximum number of changes in a proposal, unless each further change brings it closer to missed objectives.
+    /// The maximum number of changes in a proposal, unless each further change brings the missed objectives closer.
     pub depth: usize,
     /// The number of designs that are expanded at each depth.
     pub width: usize,
@@ -110,9 +110,9 @@ impl DesignFigures {
     #[must_use]
     pub fn extra_cost_text(&self, currency: Currency) -> String {
         match (self.extra_cost, &self.missing_in_more) {
-            (Some(more), None) => format!("{more:+.2} {currency} a month"),
-            (Some(more), Some(names)) => {
-                format!("{more:+.2} {currency} a month, not counting what it saves on {names}")
+            (Some(extra), None) => format!("{extra:+.2} {currency} a month"),
+            (Some(extra), Some(names)) => {
+                format!("{extra:+.2} {currency} a month, not counting what it saves on {names}")
             }
             (None, Some(names)) => format!("price unknown for {names}"),
             (None, None) => "price unknown".to_owned(),

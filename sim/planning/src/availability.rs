@@ -1,10 +1,10 @@
 //! The availability of a design, its uncertainty, and the assumptions that affect it most.
 //!
 //! Every failure domain is an event with a failure rate and a distribution of outage lengths (`rates`, from assumptions
-//! and published `incidents`). Every subject, such as the API or a workload, is a formula over these events
-//! (`subjects`, and `workload_losses` from the failure table), which `reliability` solves. This module varies the
-//! assumptions over their ranges, one at a time and all together. Domains fail independently, so a shared cause has to
-//! be a domain of its own.
+//! and published `incidents`). A *subject* is what can be down, such as the API or a workload. Each is a formula over
+//! these events (`subjects`, and `workload_losses` from the failure table), which `reliability` solves. This module
+//! varies the assumptions over their ranges, one at a time and all together. Domains fail independently, so a shared
+//! cause has to be a domain of its own.
 
 mod assumed_values;
 mod claim;
@@ -44,16 +44,16 @@ use subjects::DesignFormulas;
 pub struct AvailabilityOptions {
     /// The seed for all random sampling.
     pub seed: u64,
-    /// Sets of assumptions to draw; fewer if diagrams are large.
+    /// The number of random samples of all assumptions; fewer are drawn if the decision diagrams are large.
     pub samples: u32,
     /// Outages to simulate for each subject; fewer if its formula is large.
     pub outages: u32,
     /// Also evaluate both ends of every assumption's range.
     pub sensitivity: bool,
-    /// Limits of exact solutions.
+    /// The limits within which formulas are solved exactly.
     pub limits: SolverLimits,
     /// For each workload, in manifest order, the domains whose loss alone takes it down, as returned by
-    /// [`workload_losses()`]. Without them, only the nodes on which pods can run are counted.
+    /// [`workload_losses()`]. Where this is `None`, only the nodes on which pods can run are counted.
     pub workload_losses: Vec<Option<Vec<FailureEventId>>>,
     /// Formulas that replace the default for when a workload is down, by workload name. Event n is the n-th domain of
     /// the design.
@@ -92,9 +92,9 @@ pub fn availability(
     let rates: Vec<f64> = classes.all.iter().map(|c| c.per_year(&assumed)).collect();
     let events = rates::events(design, &classes, &rates, &assumed);
     let order = event_order(design);
-    let fails = |domain: usize| classes.by_domain[domain].is_some();
-    let parts = DesignFormulas::new(design, fails, &options.workload_losses);
-    let queries = subjects::subjects(&parts, &options.workloads, &options.volumes);
+    let can_fail = |domain: usize| classes.by_domain[domain].is_some();
+    let model = DesignFormulas::new(design, can_fail, &options.workload_losses);
+    let queries = subjects::subjects(&model, &options.workloads, &options.volumes);
     let formulas: Vec<&FailureFormula> = queries.iter().map(|queries| &queries.down).collect();
     let study = AvailabilityStudy {
         design,
@@ -145,7 +145,7 @@ pub fn failure_events(design: &Design, data: &PlanningData) -> Vec<FailureEvent>
 
 /// All domains, each before the domains inside it: shared causes first, then region by region.
 fn event_order(design: &Design) -> Vec<FailureEventId> {
-    let path = |at: usize| {
+    let sort_key = |at: usize| {
         let domain = &design.domains[at];
         let node = domain.nodes.first().map(|node| &design.nodes()[*node]);
         let parts = node.filter(|_| domain.kind.is_location()).map(|node| {
@@ -156,7 +156,7 @@ fn event_order(design: &Design) -> Vec<FailureEventId> {
         });
         (parts, domain.kind, at)
     };
-    let mut all: Vec<usize> = (0..design.domains.len()).collect();
-    all.sort_by_cached_key(|at| path(*at));
-    all.into_iter().map(FailureEventId).collect()
+    let mut order: Vec<usize> = (0..design.domains.len()).collect();
+    order.sort_by_cached_key(|at| sort_key(*at));
+    order.into_iter().map(FailureEventId).collect()
 }

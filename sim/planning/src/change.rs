@@ -120,7 +120,7 @@ impl ChangeForecast {
 
     /// Describes in a sentence what went wrong in the simulated runs, if anything.
     #[must_use]
-    pub fn trouble(&self) -> Option<String> {
+    pub fn simulation_problem(&self) -> Option<String> {
         let SimulatedChange {
             runs,
             done,
@@ -172,7 +172,7 @@ pub fn forecast_change(
     let month = |design: &Design| normal_month(design, data, currency);
     let (old_month, new_month) = (month(&before), month(&after));
     let both = old_month.combined_with(&new_month, data, currency);
-    let more = both.more_than(&old_month);
+    let extra_cost = both.max_extra_cost(&old_month);
     let unpriced = (old_month.unknown.len(), new_month.unknown.len());
     // Do not simulate a refused change, because the simulated world does not know the refusal rules.
     let seeds = if problems.is_empty() { seeds } else { 0 };
@@ -195,9 +195,9 @@ pub fn forecast_change(
         expected_minutes: hours * 60.0,
         least_failure_tolerance: risk.least_failure_tolerance,
         zero_tolerance_minutes: risk.zero_tolerance_minutes,
-        quorum_risk: risk.risk,
+        quorum_risk: risk.quorum_risk,
         double_running: (both.total - old_month.total).max(0.0) * hours / MONTH_HOURS,
-        double_running_known: plan.steps.is_empty() || more.is_some(),
+        double_running_known: plan.steps.is_empty() || extra_cost.is_some(),
         monthly: (old_month.total, new_month.total),
         monthly_unpriced: unpriced,
         missing_prices: missing_in_either([&old_month, &new_month]),

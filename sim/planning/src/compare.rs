@@ -1,4 +1,4 @@
-//! Compares designs with the same data and the same random events.
+//! Compares designs (resolved manifests) with the same data and the same random events.
 //!
 //! Random streams are named after what they decide, so parts that both designs share get the same events, and any
 //! difference comes from the designs.
@@ -55,8 +55,8 @@ pub(crate) fn differences(
     let mut figures = figures(a, b);
     let missing = a.price.normal.missing_in_difference(&b.price.normal);
     // Two prices with unknown parts may differ even if their known parts are equal.
-    let unknown = |figure: &ComparedFigure| missing.is_some() && figure.incomplete != [false; 2];
-    figures.retain(|figure| figure.texts[0] != figure.texts[1] || unknown(figure));
+    let may_differ = |figure: &ComparedFigure| missing.is_some() && figure.incomplete != [false; 2];
+    figures.retain(|figure| figure.texts[0] != figure.texts[1] || may_differ(figure));
     let mut losses = losses_table(a, b, names);
     losses.rows.retain(|row| row[1] != row[2]);
     let tables = [figures_table(&figures, names), losses].into_iter();
@@ -109,7 +109,7 @@ impl ComparedFigure {
 fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
     let both = [a, b];
     let count = |value: f64| format!("{value:.0}");
-    let fatal = |report: &PlanningReport| {
+    let fatal_losses = |report: &PlanningReport| {
         let rows = report.failures.domains.iter();
         Some(
             rows.filter(|row| row.impact.level() == ImpactLevel::Down)
@@ -125,7 +125,7 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
                 .count() as f64,
         )
     };
-    let slowest = |report: &PlanningReport| {
+    let worst_recovery = |report: &PlanningReport| {
         let writes = report
             .failures
             .domains
@@ -142,13 +142,13 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
         ComparedFigure::new(
             TableCell::text("losses that take something down")
                 .shown_as("failures that cause an outage"),
-            both.map(fatal),
+            both.map(fatal_losses),
             count,
         ),
         ComparedFigure::new(
             TableCell::text("first API write after the worst loss, 99 %")
                 .shown_as("API recovery time after the worst failure (p99)"),
-            both.map(slowest),
+            both.map(worst_recovery),
             duration_text,
         )
         .in_unit("s"),
@@ -176,9 +176,9 @@ fn downtimes(both: [&PlanningReport; 2]) -> Vec<ComparedFigure> {
                 .find(|subject| subject.title() == title)
                 .map(|s| s.minutes_per_year)
         });
-        let what = TableCell::text(format!("{title}: minutes down a year"));
-        let what = what.shown_as(format!("{title}: mean downtime, min per year"));
-        let figure = ComparedFigure::new(what, down, |minutes| format!("{minutes:.2}"));
+        let label = TableCell::text(format!("{title}: minutes down a year"));
+        let label = label.shown_as(format!("{title}: mean downtime, min per year"));
+        let figure = ComparedFigure::new(label, down, |minutes| format!("{minutes:.2}"));
         figures.push(figure.in_unit("min"));
     }
     figures
@@ -187,12 +187,12 @@ fn downtimes(both: [&PlanningReport; 2]) -> Vec<ComparedFigure> {
 /// The monthly price. If the designs differ in unpriced items, neither is marked as better and no difference is shown.
 fn monthly(both: [&PlanningReport; 2]) -> ComparedFigure {
     let [a, b] = both.map(|report| &report.price.normal);
-    let comparable = a.more_than(b).is_some() && b.more_than(a).is_some();
+    let comparable = a.max_extra_cost(b).is_some() && b.max_extra_cost(a).is_some();
     let currency = both[0].price.currency;
     let values = [a, b].map(|month| comparable.then_some(month.total));
-    let what = TableCell::text(format!("a month, {currency}"));
-    let what = what.shown_as(format!("monthly cost, {currency}"));
-    let price = ComparedFigure::new(what, values, |_| String::new());
+    let label = TableCell::text(format!("a month, {currency}"));
+    let label = label.shown_as(format!("monthly cost, {currency}"));
+    let price = ComparedFigure::new(label, values, |_| String::new());
     ComparedFigure {
         texts: [a, b].map(|month| format!("{:.2}", month.total)),
         incomplete: [a, b].map(|month| !month.unknown.is_empty()),

@@ -20,7 +20,7 @@ mod time_zones;
 mod values;
 mod vendor;
 
-pub(crate) use age::word;
+pub(crate) use age::variant_name;
 pub use age::{AgedRow, STALE_DAYS, UsedRow};
 pub use currency::Currency;
 pub use encoding::decode;
@@ -305,13 +305,13 @@ impl PlanningData {
         disk_type: Option<&str>,
         region: Option<&str>,
     ) -> Option<&OtherPrice> {
-        let name = |text: Option<&str>| text.map(normalize_name);
-        let (disk_type, region) = (name(disk_type), name(region));
+        let normalized = |text: Option<&str>| text.map(normalize_name);
+        let (disk_type, region) = (normalized(disk_type), normalized(region));
         let rows = self.others.iter().filter(|row| {
             row.provider == kind
                 && row.item == item
-                && (row.region.is_none() || name(row.region.as_deref()) == region)
-                && name(row.disk_type.as_deref()) == disk_type
+                && (row.region.is_none() || normalized(row.region.as_deref()) == region)
+                && normalized(row.disk_type.as_deref()) == disk_type
         });
         rows.max_by_key(|row| row.region.is_some())
     }

@@ -55,8 +55,8 @@ impl Design {
         let mut design = Self::of_topology(Topology::resolve(manifest, &settled)?);
         if !settled.sizes.is_empty() {
             let smallest = Topology::resolve(manifest, &TopologyInputs::default())?;
-            let first: BTreeSet<_> = smallest.nodes.iter().map(|node| &node.id).collect();
-            let is_added = |at: &usize| !first.contains(&design.nodes()[*at].id);
+            let min_nodes: BTreeSet<_> = smallest.nodes.iter().map(|node| &node.id).collect();
+            let is_added = |at: &usize| !min_nodes.contains(&design.nodes()[*at].id);
             design.added_nodes = (0..design.nodes().len()).filter(is_added).collect();
         }
         Ok(design)
@@ -138,7 +138,7 @@ pub struct LostParts {
     pub nodes: BTreeSet<usize>,
     /// Providers whose DNS service is lost.
     pub dns: BTreeSet<String>,
-    /// Processes of `quorate run`, and buckets.
+    /// The lost `quorate run` processes and buckets.
     #[serde(skip)]
     pub services: LostServices,
 }

@@ -103,7 +103,7 @@ impl Latency {
 /// Calculates the latencies and throughputs of a design.
 #[must_use]
 pub fn distance(design: &Design, data: &PlanningData) -> DistanceCosts {
-    let places = regions::regions_in_use(design);
+    let in_use = regions::regions_in_use(design);
     let keys = [
         "etcd.fsync",
         "api.service",
@@ -114,14 +114,14 @@ pub fn distance(design: &Design, data: &PlanningData) -> DistanceCosts {
     let placement = PodPlacement::scheduled(design, &LostParts::default());
     let storage = storage::write_latencies(design, data);
     DistanceCosts {
-        regions: places.iter().map(regions::ProviderRegion::name).collect(),
-        round_trips: regions::round_trip_matrix(design, &places),
+        regions: in_use.iter().map(regions::ProviderRegion::name).collect(),
+        round_trips: regions::round_trip_matrix(design, &in_use),
         etcd: etcd::etcd_latency(design, data),
         api: etcd::api_latencies(design, data),
         requests: requests::request_latencies(design, &placement),
         databases: databases::database_latencies(design, &placement, data, &storage),
         storage,
-        mesh: mesh::mesh_flows(design, data, &places),
+        mesh: mesh::mesh_flows(design, data, &in_use),
         used: keys.iter().map(|key| data.assumption(key).used()).collect(),
     }
 }

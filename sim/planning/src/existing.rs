@@ -71,8 +71,8 @@ impl ExistingCluster {
             let survived = losses()
                 .filter(|it| it.verdict == LossVerdict::Survives)
                 .count();
-            let all = count_text(losses().count(), &format!("{} failure", kind.word()));
-            losses().next().map(|_| format!("{survived} of {all}"))
+            let total = count_text(losses().count(), &format!("{} failure", kind.word()));
+            losses().next().map(|_| format!("{survived} of {total}"))
         });
         [
             TableCell::text(match self.cluster.verdict {

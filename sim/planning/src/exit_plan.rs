@@ -1,4 +1,4 @@
-//! The exit plan for a move to a new cluster: what to copy, what it costs, and what was rehearsed.
+//! The exit plan for a move to a new cluster: what to copy, what it costs, and what was rehearsed in simulation.
 
 mod commands;
 mod estimate;
@@ -49,8 +49,13 @@ pub struct ExitPlan {
 impl ExitPlan {
     /// Plans and rehearses the move.
     #[must_use]
-    pub fn of(old: Inventory, new: &Manifest, both: &Comparison<'_>, options: MoveOptions) -> Self {
-        let estimate = MoveEstimate::of(&old, both, options);
+    pub fn of(
+        old: Inventory,
+        new: &Manifest,
+        clusters: &Comparison<'_>,
+        options: MoveOptions,
+    ) -> Self {
+        let estimate = MoveEstimate::of(&old, clusters, options);
         let rehearsal = rehearse(new);
         let (mut covered, mut unmatched) = (Vec::new(), Vec::new());
         for name in rehearsal.iter().flat_map(|it| &it.workloads) {

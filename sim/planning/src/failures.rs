@@ -205,14 +205,14 @@ impl ClusterImpact {
             .map(|entry| entry.level);
         let workloads = self.workloads.iter().map(|impact| impact.level);
         let volumes = self.volumes.iter().map(|volume| volume.level);
-        let all = etcd
+        let levels = etcd
             .into_iter()
             .chain(self.cluster_dns)
             .chain(entries)
             .chain(workloads)
             .chain(volumes)
             .chain(self.ceph_monitors.map(RemainingMonitors::level));
-        all.max().unwrap_or(ImpactLevel::Unaffected)
+        levels.max().unwrap_or(ImpactLevel::Unaffected)
     }
 }
 
@@ -220,12 +220,15 @@ impl NamedDomain {
     /// Whether this entry also stands for the given domain.
     #[must_use]
     pub fn covers(&self, kind: DomainKind, name: &str) -> bool {
-        let same = self
+        let has_same_nodes = self
             .same
             .iter()
-            .any(|(other, its)| *other == kind && its == name);
-        let alike = || self.alike.binary_search_by(|its| its.as_str().cmp(name));
-        same || (self.kind == kind && alike().is_ok())
+            .any(|(other_kind, other_name)| *other_kind == kind && other_name == name);
+        let find_alike = || {
+            self.alike
+                .binary_search_by(|other_name| other_name.as_str().cmp(name))
+        };
+        has_same_nodes || (self.kind == kind && find_alike().is_ok())
     }
 }
 

@@ -18,7 +18,7 @@ use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The shortfall of a missed objective for which no figure can be calculated.
+/// The shortfall (by how much an objective is missed) to use if no figure can be calculated.
 const UNQUANTIFIED_SHORTFALL: f64 = 10.0;
 
 /// An objective, and whether the design meets it.
@@ -43,12 +43,12 @@ pub struct ObjectiveResult {
 #[must_use]
 pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<ObjectiveResult> {
     let resilience = &design.manifest.spec.resilience;
-    let up_to = resilience.survive.unwrap_or(Domain::Node);
-    let must_survive = |kind| kind >= DomainKind::from(up_to);
+    let largest = resilience.survive.unwrap_or(Domain::Node);
+    let must_survive = |kind| kind >= DomainKind::from(largest);
     let rows = failures.rows_of(must_survive);
     let mut objectives = Vec::new();
     if resilience.survive.is_some() {
-        objectives.push(survival_result(up_to, &failures.intact, &rows));
+        objectives.push(survival_result(largest, &failures.intact, &rows));
     }
     objectives.extend(failures.any_two.as_ref().map(two_losses::two_losses_result));
     if let Some(rto) = resilience.rto {
@@ -63,13 +63,13 @@ pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<Objectiv
     objectives
 }
 
-/// The worst entry point or workload.
+/// The entry point or workload with the lowest availability.
 pub(crate) fn least_available(availability: &Availability) -> Option<&AvailabilitySubject> {
-    let used = |subject: &&AvailabilitySubject| match subject.kind {
+    let is_user_facing = |subject: &&AvailabilitySubject| match subject.kind {
         SubjectKind::Ingress | SubjectKind::Workload | SubjectKind::Api => true,
         SubjectKind::Quorum | SubjectKind::Volume => false,
     };
-    let subjects = availability.subjects.iter().filter(used);
+    let subjects = availability.subjects.iter().filter(is_user_facing);
     subjects.max_by(|a, b| a.unavailability.total_cmp(&b.unavailability))
 }
 
@@ -137,7 +137,7 @@ fn survival_result(domain: Domain, intact: &ClusterImpact, rows: &[&LossRow]) ->
     }
 }
 
-/// Measures the entry points and pods that are missing after a loss, so that the search notices every improvement.
+/// Scores the missing entry points and pods after a loss, so that the design search notices every improvement.
 fn missing_parts(impact: &ClusterImpact) -> f64 {
     let entries = impact.api.iter().chain(&impact.ingress);
     let entries = entries
@@ -149,11 +149,11 @@ fn missing_parts(impact: &ClusterImpact) -> f64 {
     entries as f64 + pods.sum::<f64>()
 }
 
-/// Volume backups do not count, because no simulation confirms them. etcd snapshots do count.
+/// Evaluates `rpo`, with `limit` in seconds. etcd snapshots count; volume backups do not, as no simulation checks them.
 fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
     let objective = format!("lose no more than {objective} of data");
-    let mut volumes = rows.iter().flat_map(|row| &row.impact.volumes);
-    if let Some(volume) = volumes.find(|volume| volume.without_capacity > 0) {
+    let mut loses_volumes = rows.iter().flat_map(|row| &row.impact.volumes);
+    if let Some(volume) = loses_volumes.find(|volume| volume.without_capacity > 0) {
         return ObjectiveResult {
             objective,
             met: false,
@@ -165,12 +165,13 @@ fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> Objective
         };
     }
     let lossy = rows.iter().filter(|row| {
-        let volumes = row.impact.volumes.iter().any(|volume| volume.data_lost);
+        let loses_volumes = row.impact.volumes.iter().any(|volume| volume.data_lost);
         let etcd = row.recovery.etcd_data;
-        let beyond = |data: LostEtcdData| data.writes.is_none_or(|writes| writes.p99 > limit);
+        let exceeds_limit =
+            |data: LostEtcdData| data.writes.is_none_or(|writes| writes.p99 > limit);
         let mut failovers = row.impact.failovers();
         let lags = failovers.any(|(_, replication)| replication.lag.0.0 as f64 / 1e9 > limit);
-        volumes || lags || etcd.is_some_and(beyond)
+        loses_volumes || lags || etcd.is_some_and(exceeds_limit)
     });
     let lossy: Vec<String> = lossy
         .map(|row| crate::failures::loss_name(&row.domains))

@@ -1,4 +1,4 @@
-//! The opening of an HTML page about one manifest: the headline figures, first steps, and runs for the picture.
+//! The opening of an HTML page about one manifest: headline figures, first steps, and a picture that replays runs.
 //!
 //! This file builds the opening of a standard suite; `report/opening.rs` builds that of a report. Reading order: `run`
 //! (a failure with its verdict), `items` (a recording as items of the picture), `steps`, `cost`.
@@ -29,7 +29,7 @@ pub(crate) const SURVIVES: &str = "Survives";
 /// The figure that is shown if the runs or tables cannot decide a question.
 pub(crate) const UNKNOWN: &str = "Unknown";
 
-/// The opening for the runs of a standard suite. Without `data` the price is not known.
+/// Builds the opening for the runs of a standard suite. Without `data`, the price is unknown.
 #[must_use]
 pub fn suite_opening(
     manifest: &Arc<Manifest>,
@@ -40,7 +40,7 @@ pub fn suite_opening(
     let design = Design::of(manifest).ok();
     let priced =
         (design.zip(data)).map(|(it, data)| (price(&it, data, &PriceOptions::of(data)), data));
-    let answers = [survival(&failures), downtime(&failures)];
+    let answers = [survival_answer(&failures), downtime_answer(&failures)];
     let mut answers = answers.map(|it| with_uncertainty(it, manifest)).to_vec();
     answers.push(cost_answer(priced.as_ref().map(|(it, data)| (it, *data))));
     let steps = first_steps(manifest, &failures, None, None);
@@ -61,7 +61,7 @@ pub fn suite_opening(
     }
 }
 
-/// Downgrades a good answer to unknown if some input of the manifest has no verdict.
+/// Downgrades a good headline figure to unknown if some part of the manifest cannot be evaluated.
 pub(crate) fn with_uncertainty(mut answer: PageAnswer, manifest: &Manifest) -> PageAnswer {
     if answer.tone == Tone::Good
         && let Some(unknown) = unknowns::without_verdict(manifest)
@@ -85,7 +85,7 @@ pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
     }
 }
 
-/// The sentence that explains the strip charts.
+/// The sentence that explains the bars of request success rates.
 pub(crate) fn about_strips() -> String {
     format!(
         "Each bar shows the requests of a run in intervals of {SUCCESS_WINDOW_S} seconds: \
@@ -95,8 +95,8 @@ pub(crate) fn about_strips() -> String {
 
 /// Lists the first names and counts the rest: `a; b; c; and 3 more`.
 pub(crate) fn short_list(names: &[impl AsRef<str>]) -> String {
-    const NAMED: usize = 3;
-    let named: Vec<&str> = names.iter().take(NAMED).map(AsRef::as_ref).collect();
+    const MAX_NAMED: usize = 3;
+    let named: Vec<&str> = names.iter().take(MAX_NAMED).map(AsRef::as_ref).collect();
     match names.len() - named.len() {
         0 => named.join("; "),
         more => format!("{}; and {more} more", named.join("; ")),
@@ -115,10 +115,10 @@ pub(crate) fn sentence(text: &str) -> String {
     format!("{}.", capitalised(text))
 }
 
-fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
+fn survival_answer(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     let titles = |is_included: fn(&RecordedFailure<'_>) -> bool| -> Vec<&str> {
-        let such = failures.iter().filter(|it| is_included(it));
-        such.map(|it| it.runs.heading()).collect()
+        let matching = failures.iter().filter(|it| is_included(it));
+        matching.map(|it| it.runs.heading()).collect()
     };
     let unknown = titles(|it| !it.is_conclusive());
     let failed = titles(|it| it.is_conclusive() && !it.impact.verdict.is_acceptable());
@@ -154,7 +154,7 @@ fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
 }
 
 /// The longest time with failed requests in a failure that has to be survived.
-fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
+fn downtime_answer(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     let answer = |figure: String, tone, details| PageAnswer {
         question: "Downtime after a failure (worst run)".to_owned(),
         figure,
@@ -163,7 +163,7 @@ fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     };
     let required = || failures.iter().filter(|it| it.impact.is_required);
     let times = required().filter(|it| it.is_conclusive());
-    let times = times.filter_map(|it| Some((it, it.errors_ms()?)));
+    let times = times.filter_map(|it| Some((it, it.downtime_ms()?)));
     let Some((worst, ms)) = times.min_by_key(|(_, ms)| std::cmp::Reverse(*ms)) else {
         let why =
             "No valid run has measured the requests in a failure that the cluster has to survive.";

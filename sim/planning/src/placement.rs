@@ -42,7 +42,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The seed that breaks ties between nodes. No result should depend on it; see `luck`.
+/// The seed that breaks ties between nodes. No result should depend on it: `luck` covers the other choices.
 const SEED: u64 = 1;
 
 /// The nodes of all pods and volumes.
@@ -96,16 +96,16 @@ pub fn at_maximum(design: &Design) -> Result<Design, MeshFull> {
 }
 
 impl PodPlacement {
-    /// Places all pods on the remaining nodes, starting from an empty cluster with only the design's kept volumes.
+    /// Places all pods on the remaining nodes of an empty cluster. Pods in `kept_volumes` stay with their volume.
     ///
     /// # Panics
     /// If the design does not match its manifest.
     #[must_use]
     pub fn scheduled(design: &Design, lost: &LostParts) -> Self {
         let mut placement = Self::empty(SchedulerInput::of(design), lost);
-        let kept = &design.kept_volumes.pods;
-        (placement.queue).retain(|pod| !kept.contains_key(&(pod.template.0, pod.id)));
-        for ((workload, id), node) in kept.iter().filter(|(_, node)| lost.spares(**node)) {
+        let pinned = &design.kept_volumes.pods;
+        (placement.queue).retain(|pod| !pinned.contains_key(&(pod.template.0, pod.id)));
+        for ((workload, id), node) in pinned.iter().filter(|(_, node)| lost.spares(**node)) {
             let (template, id) = (TemplateId(*workload), *id);
             placement.cluster.bind(Pod { template, id }, NodeId(*node));
             placement.pods[*workload][id] = Some(*node);
@@ -152,7 +152,7 @@ impl PodPlacement {
         }
     }
 
-    /// Where the pods of lost nodes would fit, whether or not Kubernetes replaces them.
+    /// The placement if the pods of lost nodes are scheduled again, whether or not Kubernetes would replace them.
     pub(crate) fn rescheduled(&self, lost: &LostParts) -> Self {
         let mut next = self.clone();
         next.lost.nodes.extend(&lost.nodes);
@@ -168,35 +168,35 @@ impl PodPlacement {
     /// in the way that the autoscaler packed them.
     fn deploy(&mut self) {
         let input = Arc::clone(&self.input);
-        let empty = (!input.added_nodes.is_empty()).then(|| self.clone());
+        let initial = (!input.added_nodes.is_empty()).then(|| self.clone());
         self.schedule(Vec::new(), SEED);
-        let Some(mut grown) = empty.filter(|_| self.pending() > 0) else {
+        let Some(mut packed) = initial.filter(|_| self.pending() > 0) else {
             return;
         };
         let added = input.added_nodes.iter().copied().map(NodeId);
         for node in added.clone() {
-            grown.cluster.set_state(node, NodeState::Deleted);
+            packed.cluster.set_state(node, NodeState::Deleted);
         }
-        let daemons: Vec<Pod> = grown
+        let daemons: Vec<Pod> = packed
             .queue
             .extract_if(.., |pod| !input.needs_node(*pod))
             .collect();
-        grown.schedule(Vec::new(), SEED);
-        grown.queue.extend(daemons);
-        grown
+        packed.schedule(Vec::new(), SEED);
+        packed.queue.extend(daemons);
+        packed
             .queue
             .sort_by_key(|pod| Reverse(input.requests[pod.template.0].pod));
         for node in added.clone() {
-            grown.cluster.set_state(node, self.cluster.state(node));
+            packed.cluster.set_state(node, self.cluster.state(node));
         }
-        grown.fill(added);
-        if grown.pending() < self.pending() {
-            *self = grown;
+        packed.first_fit(added);
+        if packed.pending() < self.pending() {
+            *self = packed;
         }
     }
 
     /// Binds each pending pod to the first of `nodes` on which it fits.
-    fn fill(&mut self, nodes: impl Iterator<Item = NodeId> + Clone) {
+    fn first_fit(&mut self, nodes: impl Iterator<Item = NodeId> + Clone) {
         self.queue.retain(|pod| {
             let cluster = &self.cluster;
             let mut with_capacity = nodes
@@ -238,10 +238,10 @@ impl PodPlacement {
     #[must_use]
     pub fn pod_counts(&self, workload: usize) -> PodCounts {
         let mut counts = PodCounts::default();
-        for number in 0..self.pods[workload].len() {
+        for ordinal in 0..self.pods[workload].len() {
             counts.desired += 1;
-            let placed = self.pods[workload][number].is_some();
-            match (placed, self.is_running(workload, number)) {
+            let placed = self.pods[workload][ordinal].is_some();
+            match (placed, self.is_running(workload, ordinal)) {
                 (false, _) => counts.pending += 1,
                 (true, true) => counts.running += 1,
                 (true, false) => counts.without_data += 1,
@@ -252,9 +252,9 @@ impl PodPlacement {
 
     /// Whether a pod is on a node and can write its data.
     #[must_use]
-    pub fn is_running(&self, workload: usize, number: usize) -> bool {
-        let volume = || self.volume(workload, number);
-        self.pods[workload][number].is_some() && volume().is_none_or(|v| self.state(v).writable)
+    pub fn is_running(&self, workload: usize, ordinal: usize) -> bool {
+        let volume = || self.volume(workload, ordinal);
+        self.pods[workload][ordinal].is_some() && volume().is_none_or(|v| self.state(v).writable)
     }
 
     /// The pods of a workload that are on a node and can write their data.

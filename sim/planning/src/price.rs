@@ -51,7 +51,7 @@ pub struct PriceOptions {
     pub currency: Currency,
     /// The hours for which the provider is lost in the failover month. `None` uses the assumption `failover.hours`.
     pub failover_hours: Option<f64>,
-    /// Today's date, for listing rows that are older than 180 days. With `None`, no rows are listed.
+    /// Today's date, for listing rows of the price tables that are older than 180 days. With `None`, none are listed.
     pub today: Option<DataDate>,
 }
 
@@ -239,7 +239,7 @@ impl UnknownPrice {
         }
     }
 
-    /// The machines in this line of the bill. `owner` is their node pool, or their type if they have no pool.
+    /// The machines in one line of the bill. `owner` is their node pool, or their type if they have no pool.
     fn machines(owner: &str, line: &str, machine_type: String, fix: String) -> Self {
         Self {
             what: format!("machines of {line}"),
@@ -283,8 +283,8 @@ pub fn price(design: &Design, data: &PlanningData, options: &PriceOptions) -> De
     for line in months.iter().flatten().flat_map(|month| &month.lines) {
         used.extend(line.rows.iter().cloned());
     }
-    let billed = months.iter().flatten().flat_map(|it| it.totals.keys());
-    for foreign in billed.filter(|it| **it != options.currency) {
+    let currencies = months.iter().flatten().flat_map(|it| it.totals.keys());
+    for foreign in currencies.filter(|it| **it != options.currency) {
         used.extend(data.rate_used(*foreign));
         used.extend(data.rate_used(options.currency));
     }

@@ -3,7 +3,7 @@
 //! Each part is simulated thousands of times by the rules of the simulated world: etcd's leader election by the etcd
 //! model, the rest by the world's timers (health checks, TTLs, leases, tolerations). That takes milliseconds.
 //! Interactions between the parts are not included; `quorate report --simulate` shows the results of a full simulation
-//! beside these.
+//! beside these estimates.
 
 mod client_access;
 mod data;
@@ -42,11 +42,11 @@ impl RecoveryTimes {
         // The nearest-rank method, so the result is always one of the samples.
         let mut percentile = |share: f64| {
             let rank = libm::ceil(share * samples.len() as f64) as usize;
-            let below = rank.saturating_sub(1);
-            if below >= samples.len() {
+            let index = rank.saturating_sub(1);
+            if index >= samples.len() {
                 return None;
             }
-            let (_, span, _) = samples.select_nth_unstable(below);
+            let (_, span, _) = samples.select_nth_unstable(index);
             Some(span.0 as f64 / 1e9)
         };
         Some(Self {
@@ -110,7 +110,7 @@ pub struct DisplacedPod {
     pub delay: Span,
     /// The node that must be tainted before the pod is evicted.
     pub tainted_node: Option<usize>,
-    /// If the pod holds an operator's Lease: when failover agents evict it, even if its node is still Ready.
+    /// If the pod holds an operator's Lease: the time at which failover agents evict the pod, even from a Ready node.
     pub lease_expires: Option<Span>,
 }
 
@@ -139,7 +139,7 @@ pub struct PromotingOperator {
     pub is_notified_early: bool,
     /// The time until its Lease is free. Zero unless one of its pods is lost, which may have been its leader.
     pub takeover: Span,
-    /// Its workload, if too few pods are left.
+    /// The operator's own workload, if too few of its pods are left.
     pub interrupted: Option<InterruptedWorkload>,
 }
 
@@ -158,38 +158,45 @@ pub struct PodLosses {
     pub cluster_dns: Option<Vec<InterruptedWorkload>>,
 }
 
-/// Simulates the loss of `lost` at random instants. The random events depend only on `seed` and `name`, so they are the
-/// same for the same loss in another design.
+/// Simulates the loss of `lost` at random instants. The random draws depend only on `seed` and `loss_name`, so they are
+/// the same for the same loss in another design.
 #[must_use]
 pub fn recovery(
     design: &Design,
     elections: &mut Elections,
     lost: &LostParts,
     losses: &PodLosses,
-    name: &str,
+    loss_name: &str,
     seed: Seed,
 ) -> LossRecovery {
     let leader = elections.leader_loss(design, lost, seed);
     let leader_lost = leader.share;
-    let mut rng = seed.stream(name, "leader is lost");
-    let gaps: Vec<_> = (0..LOSS_SAMPLES).map(|_| leader.draw(&mut rng)).collect();
-    let detected = pods::detection_times(design, lost, leader_lost, seed, name);
+    let mut rng = seed.stream(loss_name, "leader is lost");
+    let leaderless: Vec<_> = (0..LOSS_SAMPLES).map(|_| leader.draw(&mut rng)).collect();
+    let detected = pods::detection_times(design, lost, leader_lost, seed, loss_name);
     let detected = detected.as_deref();
     // A Service's last pods are not removed from its endpoints.
     let endpoints_removed = detected.filter(|_| losses.interrupted.is_empty());
     let endpoints_removed =
-        endpoints_removed.and_then(|_| pods::endpoint_removal_times(design, &gaps));
-    let avoided = endpoints_removed.as_deref().or(detected);
+        endpoints_removed.and_then(|_| pods::endpoint_removal_times(design, &leaderless));
+    let unrouted = endpoints_removed.as_deref().or(detected);
     let until_ready = |interrupted: &[InterruptedWorkload]| {
-        pods::workload_recovery(design, &losses.taints, detected, interrupted, seed, name)
+        pods::workload_recovery(
+            design,
+            &losses.taints,
+            detected,
+            interrupted,
+            seed,
+            loss_name,
+        )
     };
     let until_primary = |database: &LostPrimary| {
         let start = match &database.operator {
             Some(operator) => {
                 let early =
-                    pods::marking_times(design, &gaps).filter(|_| operator.is_notified_early);
-                let known = RecoveryTimes::of(early.or(detected.map(<[Span]>::to_vec))?)?;
-                known
+                    pods::marking_times(design, &leaderless).filter(|_| operator.is_notified_early);
+                let notified = RecoveryTimes::of(early.or(detected.map(<[Span]>::to_vec))?)?;
+                notified
                     .at_least(RecoveryTimes::of(vec![operator.takeover])?)
                     .at_least(until_ready(operator.interrupted.as_slice())?)
             }
@@ -199,16 +206,16 @@ pub fn recovery(
     };
     LossRecovery {
         leader_lost,
-        leader: RecoveryTimes::of(gaps.iter().copied().flatten().collect()),
-        write: client_access::first_write(design, lost, &gaps, seed, name),
-        clean: client_access::ingress_recovery(design, lost, avoided, seed, name),
-        names: client_access::dns_recovery(design, lost, seed, name),
+        leader: RecoveryTimes::of(leaderless.iter().copied().flatten().collect()),
+        write: client_access::first_write(design, lost, &leaderless, seed, loss_name),
+        clean: client_access::ingress_recovery(design, lost, unrouted, seed, loss_name),
+        names: client_access::dns_recovery(design, lost, seed, loss_name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
         workloads: until_ready(&losses.interrupted).and_then(|ready| {
             let mut databases = losses.failovers.iter();
             databases.try_fold(ready, |times, it| Some(times.at_least(until_primary(it)?)))
         }),
-        pods: pods::pod_recovery(design, detected, &losses.displaced, seed, name),
-        etcd_data: data::lost_etcd_data(design, lost, name, seed),
+        pods: pods::pod_recovery(design, detected, &losses.displaced, seed, loss_name),
+        etcd_data: data::lost_etcd_data(design, lost, loss_name, seed),
     }
 }

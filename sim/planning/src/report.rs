@@ -126,8 +126,8 @@ fn build_report(
 ) -> Result<PlanningReport, MeshFull> {
     let manifest = &Arc::clone(&design.topology.manifest);
     let seed = Seed(options.seed);
-    let failures = failure_table(&design, seed, &mut |done, all| {
-        progress("failures", done, all)
+    let failures = failure_table(&design, seed, &mut |done, total| {
+        progress("failures", done, total)
     });
     let simulated = simulated_losses(&design, &failures, options, progress);
     progress("availability", 0, 1);
@@ -145,14 +145,14 @@ fn build_report(
     };
     let mut objectives = objectives::loss_objectives(&design, &failures);
     objectives.extend(objectives::availability_objective(&design, &availability));
-    let text = serde_json::to_string(manifest.as_ref()).expect("a manifest is plain data");
+    let json = serde_json::to_string(manifest.as_ref()).expect("a manifest is plain data");
     let limits = advice::SearchLimits::for_design(&design);
     let searched = options
         .advice
         .then(|| advice(manifest, data, options.seed, limits, progress));
     Ok(PlanningReport {
         cluster: manifest.metadata.name.clone(),
-        fingerprint: format!("{:016x}", hash_name(&text)),
+        fingerprint: format!("{:016x}", hash_name(&json)),
         seed: options.seed,
         objectives,
         unknown_verdicts: (manifest.spec.workloads.iter())

@@ -13,7 +13,7 @@ use quorate_model::topology::MeshFull;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::sync::Arc;
 
-/// The figures of one design in a review.
+/// The figures of one version of the manifest.
 struct ReviewedDesign {
     machines: usize,
     /// The number of etcd members.
@@ -21,7 +21,7 @@ struct ReviewedDesign {
     /// How many members may fail. If negative, that many are missing for a quorum.
     tolerance: i64,
     /// The tolerance after the loss of the provider that has the most members.
-    without_provider: i64,
+    after_provider_loss: i64,
     month: MonthPrice,
 }
 
@@ -42,7 +42,7 @@ pub fn section(
     let months = [&previous.as_ref().unwrap_or(&current).month, &current.month];
     let change = previous
         .as_ref()
-        .map(|_| difference(months, options.currency));
+        .map(|_| cost_change_text(months, options.currency));
     let lead = change.unwrap_or_default() + &missing_sentence(missing_in_either(months).as_deref());
     let lead = lead.trim_start().to_owned();
     let mut columns = vec![TableColumn::words("figure")];
@@ -60,13 +60,13 @@ pub fn section(
                 .collect(),
         );
     };
-    row("machines", &|one| count(one.machines));
-    row("etcd members", &|one| count(one.members));
+    row("machines", &|one| count_cell(one.machines));
+    row("etcd members", &|one| count_cell(one.members));
     row("failure tolerance", &|one| {
         one.tolerance_cell(one.tolerance)
     });
     row("failure tolerance after the loss of a provider", &|one| {
-        one.tolerance_cell(one.without_provider)
+        one.tolerance_cell(one.after_provider_loss)
     });
     row("monthly cost", &|one| {
         let incomplete = !one.month.unknown.is_empty();
@@ -82,18 +82,18 @@ pub fn section(
 }
 
 /// Describes how the monthly cost changes from the first month to the second.
-fn difference([previous, current]: [&MonthPrice; 2], currency: Currency) -> String {
-    let Some(increase) = current.more_than(previous) else {
+fn cost_change_text([previous, current]: [&MonthPrice; 2], currency: Currency) -> String {
+    let Some(increase) = current.max_extra_cost(previous) else {
         return "The effect on the monthly cost is unknown.".to_owned();
     };
-    let known = match increase {
+    let change = match increase {
         -0.005..0.005 => "The monthly cost is unchanged".to_owned(),
         ..0.0 => format!("The monthly cost falls by {:.2} {currency}", -increase),
         _ => format!("The monthly cost rises by {increase:.2} {currency}"),
     };
     match current.missing_in_difference(previous) {
-        Some(names) => format!("{known}, not counting the savings on {names}."),
-        None => format!("{known}."),
+        Some(names) => format!("{change}, not counting the savings on {names}."),
+        None => format!("{change}."),
     }
 }
 
@@ -119,7 +119,7 @@ impl ReviewedDesign {
             machines: design.nodes().len(),
             members: members.len(),
             tolerance: tolerance(0),
-            without_provider: tolerance(lost.max().unwrap_or_default()),
+            after_provider_loss: tolerance(lost.max().unwrap_or_default()),
             month: price(&design, data, options).normal,
         })
     }
@@ -137,8 +137,8 @@ impl ReviewedDesign {
     }
 }
 
-fn count(count: usize) -> TableCell {
-    TableCell::figure(count as f64, count.to_string())
+fn count_cell(count_cell: usize) -> TableCell {
+    TableCell::figure(count_cell as f64, count_cell.to_string())
 }
 
 #[cfg(test)]

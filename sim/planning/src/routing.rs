@@ -26,7 +26,7 @@ pub(crate) struct RequestRoutes<'a> {
     design: &'a Design,
     placement: &'a PodPlacement,
     locations: Vec<NodeLocation<'a>>,
-    /// The share of calls that the agents expect from each provider, if the agents write topology hints.
+    /// The share of calls that failover agents expect from each provider, if they write topology hints.
     caller_shares: Option<BTreeMap<&'a str, u32>>,
     /// The ports that each node forwards as a load balancer.
     ports: Vec<Vec<ForwardedPort>>,
@@ -64,7 +64,7 @@ impl<'a> RequestRoutes<'a> {
         self.endpoints(workload, spec.external_routing(&spec.workloads[workload]))
     }
 
-    /// All calls to a database go to its primary, and each of its pods is the primary equally often.
+    /// A database ignores `routing`: all calls go to its primary, and each of its pods is the primary equally often.
     fn endpoints(&self, workload: usize, routing: ServiceRouting) -> ServiceEndpoints<'_> {
         let routing = if self.design.manifest.spec.workloads[workload].is_database() {
             ServiceRouting::AnyPod

@@ -85,7 +85,7 @@ pub fn simulate_loss(
             .iter()
             .filter(|outcome| outcome.verdict == Verdict::Invalid);
         let why: Vec<&str> = invalid.map(|outcome| outcome.detail.as_str()).collect();
-        comparison.compare_claim("the run", true, false, &why.join("; "));
+        comparison.check_prediction("the run", true, false, &why.join("; "));
         return comparison.result;
     }
     comparison.compare(row, is_uncertain(manifest, domain, &row.impact));
@@ -119,13 +119,13 @@ struct LossComparison<'a> {
 }
 
 impl LossComparison<'_> {
-    fn compare_claim(&mut self, what: &str, predicted: bool, observed: bool, detail: &str) {
+    fn check_prediction(&mut self, what: &str, predicted: bool, observed: bool, detail: &str) {
         self.result.claims += 1;
         if predicted != observed {
-            let of = &self.result.of;
+            let domain = &self.result.of;
             let word = |yes| if yes { "yes" } else { "no" };
             self.result.differences.push(format!(
-                "{of}: {what}: {} in the failure table, {} in simulation ({detail})",
+                "{domain}: {what}: {} in the failure table, {} in simulation ({detail})",
                 word(predicted),
                 word(observed)
             ));
@@ -133,47 +133,57 @@ impl LossComparison<'_> {
     }
 
     /// Returns the value that the scenario measured during the loss.
-    fn measured_value(&self, measure: ScenarioMeasure, of: &str) -> Option<u64> {
-        let outcome = find_outcome(self.run, self.scenario, measure, Some(of))?;
-        assert!(outcome.value.is_some(), "{measure:?} of {of} was measured");
+    fn measured_value(&self, measure: ScenarioMeasure, target: &str) -> Option<u64> {
+        let outcome = find_outcome(self.run, self.scenario, measure, Some(target))?;
+        assert!(
+            outcome.value.is_some(),
+            "{measure:?} of {target} was measured"
+        );
         outcome.value
     }
 
     fn compare(&mut self, row: &LossRow, is_storage_uncertain: bool) {
         let (impact, workloads) = (&row.impact, &self.manifest.spec.workloads);
-        if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API_WRITERS) {
+        if let Some(write_ppm) = self.measured_value(ScenarioMeasure::Availability, API_WRITERS) {
             let level = impact.api.iter().map(|entry| entry.level).min();
             let serves = level.is_some_and(|level| level != ImpactLevel::Down);
-            self.compare_claim("API writes", serves, writes > 980_000, &share_text(writes));
+            self.check_prediction(
+                "API writes",
+                serves,
+                write_ppm > 980_000,
+                &share_text(write_ppm),
+            );
         }
-        for (at, served) in impact.workloads.iter().enumerate() {
-            let name = &served.workload;
+        for (at, predicted) in impact.workloads.iter().enumerate() {
+            let name = &predicted.workload;
             if is_storage_uncertain && uses_volumes(workloads, at) {
                 continue;
             }
-            if let Some(requests) =
+            if let Some(success_ppm) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))
                 && let Some((serves, threshold)) = expected_responses(workloads, impact, at)
             {
-                let pods = count_text(served.placed as usize, "pod");
-                let detail = format!("{}, {pods}", share_text(requests));
-                self.compare_claim(
+                let pods = count_text(predicted.placed as usize, "pod");
+                let detail = format!("{}, {pods}", share_text(success_ppm));
+                self.check_prediction(
                     &format!("{name} responds"),
                     serves,
-                    requests > threshold,
+                    success_ppm > threshold,
                     &detail,
                 );
             }
             if !impact.has_quorum() {
                 continue; // without a quorum, no pod is moved and readiness is unknown
             }
-            if served.placed < served.replicas && served.placed_at_best >= served.replicas {
+            if predicted.placed < predicted.replicas
+                && predicted.placed_at_best >= predicted.replicas
+            {
                 continue; // the result depends on the order in which dead nodes are detected
             }
             if let Some(missing) = self.measured_value(ScenarioMeasure::PodsMissing, name) {
-                let has_all_pods = served.placed >= served.replicas;
-                let detail = format!("{} of {} placed", served.placed, served.replicas);
-                self.compare_claim(
+                let has_all_pods = predicted.placed >= predicted.replicas;
+                let detail = format!("{} of {} placed", predicted.placed, predicted.replicas);
+                self.check_prediction(
                     &format!("{name} has all pods"),
                     has_all_pods,
                     missing == 0,
@@ -202,21 +212,21 @@ fn run_loss_scenario(
     let mut repeated = faults.clone();
     repeated.retain(|fault| fault["do"] != DESTROY_FAULT);
     let clients = clients(manifest);
-    let served = clients.iter().map(
-        |of| json!({"measure": "availability", "of": of["name"], "in": "lasting", "atLeast": "0%"}),
+    let availability = clients.iter().map(
+        |client| json!({"measure": "availability", "of": client["name"], "in": "lasting", "atLeast": "0%"}),
     );
-    let whole = manifest.spec.workloads.iter().map(|workload| {
+    let pods_missing = manifest.spec.workloads.iter().map(|workload| {
         json!({"measure": "pods-missing", "of": workload.name, "in": "lasting", "atMost": "1000h"})
     });
-    let expect: Vec<Value> = served.chain(whole).collect();
-    let text = json!({
+    let expect: Vec<Value> = availability.chain(pods_missing).collect();
+    let document = json!({
         "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "loss", "manifest": "cluster",
         "clients": clients, "orchestrator": {"heals": false},
         "phases": [{"name": "reacting", "for": "25m", "faults": faults},
                    {"name": "lasting", "for": "5m", "faults": repeated}],
         "expect": expect,
     });
-    let scenario: Scenario = serde_json::from_value(text).expect("a valid scenario");
+    let scenario: Scenario = serde_json::from_value(document).expect("a valid scenario");
     let manifests = BTreeMap::from([("cluster".to_owned(), manifest.clone())]);
     let prepared = PreparedScenario::new(scenario.clone(), &manifests);
     let start = || prepared.start(cluster.seed);
@@ -229,14 +239,14 @@ fn run_loss_scenario(
 fn clients(manifest: &Manifest) -> Vec<Value> {
     let mut clients = Vec::new();
     for balancer in &manifest.spec.load_balancers {
-        for role in balancer
+        for listener in balancer
             .listeners
             .iter()
-            .filter(|role| role.kind == LbKind::Api)
+            .filter(|listener| listener.kind == LbKind::Api)
             .take(1)
         {
             clients.push(
-                json!({"name": API_WRITERS, "through": format!("{}/{}", balancer.name, role.name),
+                json!({"name": API_WRITERS, "through": format!("{}/{}", balancer.name, listener.name),
                 "rate": "2/s", "asks": "write", "connectTimeout": "3s"}),
             );
         }
@@ -273,18 +283,18 @@ fn faults(manifest: &Manifest, domain: &FailureDomain) -> Vec<Value> {
                 .any(|pool| pool.name == parts[1] && !pool.hosts.is_empty());
             // Existing hosts cannot be destroyed, and a host that lost power would boot between the phases, so it is
             // paused.
-            let verb = if is_existing_host {
+            let fault = if is_existing_host {
                 "node.pause"
             } else {
                 DESTROY_FAULT
             };
-            vec![json!({"do": verb, "where": {"name": name}})]
+            vec![json!({"do": fault, "where": {"name": name}})]
         }
         DomainKind::Spot => {
             let pools = manifest.spec.node_pools.iter().enumerate();
             let spot = pools.filter(|(at, pool)| pool.spot && design.pool_size(*at) > 0);
-            let all = |pool: &NodePool| json!({"pool": pool.name, "pick": "all"});
-            spot.map(|(_, pool)| json!({"do": DESTROY_FAULT, "where": all(pool)}))
+            let whole_pool = |pool: &NodePool| json!({"pool": pool.name, "pick": "all"});
+            spot.map(|(_, pool)| json!({"do": DESTROY_FAULT, "where": whole_pool(pool)}))
                 .collect()
         }
         _ => outage_faults(&design.topology, domain),

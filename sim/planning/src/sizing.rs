@@ -29,12 +29,12 @@ use trial::{PoolChoice, PoolTrial};
 /// The maximum number of times that pools are enlarged because pods of other groups use their capacity.
 const GROWTH_ROUNDS: usize = 12;
 
-/// Returns the worker pools, without names and images, for each node group of `portable`. Returns `None` if too few
-/// failure domains offer a machine with enough space for the local volumes.
+/// Returns the worker pools, without names and images, for each node group of `portable` (the workloads to migrate).
+/// Returns `None` if too few failure domains offer a machine with enough space for the local volumes.
 ///
-/// `manifest` has the imported workloads. Each entry of `domains` is a failure domain whose loss has to be
-/// survived, with a pool for each of its regions. With a single entry, the loss of a node is survived instead,
-/// or that of a zone if `survive` says so.
+/// `manifest` has the imported workloads. Each entry of `domains` is a failure domain whose loss has to be survived,
+/// with a template pool for each of its regions. With a single entry, the pools survive the loss of a node instead, or
+/// that of a zone if `survive` says so.
 #[must_use]
 pub fn worker_pools(
     manifest: &Manifest,
@@ -44,7 +44,7 @@ pub fn worker_pools(
     data: &PlanningData,
 ) -> Option<Vec<Vec<NodePool>>> {
     let group_of = |workload: &Workload| portable.members.get(&object_key(workload)?).copied();
-    let all = Vec::from_iter(
+    let workloads = Vec::from_iter(
         manifest
             .spec
             .workloads
@@ -53,11 +53,15 @@ pub fn worker_pools(
     );
     let mut searches = Vec::new();
     for (at, group) in portable.groups.iter().enumerate() {
-        let mut group_workloads = all.clone();
+        let mut group_workloads = workloads.clone();
         group_workloads.retain(|it| group_of(it).unwrap_or(0) == at);
         // The first group stores the volumes of all groups.
-        let stores = at == 0 && manifest.spec.storage.is_some();
-        let stored = if stores { all.as_slice() } else { &[] };
+        let stores_volumes = at == 0 && manifest.spec.storage.is_some();
+        let stored = if stores_volumes {
+            workloads.as_slice()
+        } else {
+            &[]
+        };
         let mut offers = group_offers(manifest, group, &group_workloads, domains, data)?;
         // A pod that no machine can run must not keep the others from getting nodes. The verdict names it.
         group_workloads.retain(|it| {
@@ -76,14 +80,14 @@ pub fn worker_pools(
     }
     let mut chosen: Vec<Vec<PoolChoice<'_>>> = searches.iter().map(PoolSearch::cheapest).collect();
     if chosen.len() > 1 {
-        let together = PoolTrial::new(manifest, &all, survive);
+        let joint_trial = PoolTrial::new(manifest, &workloads, survive);
         for _ in 0..GROWTH_ROUNDS {
-            let short = together.short_workloads(&chosen.concat(), domains.len() == 1);
+            let short = joint_trial.starved_workloads(&chosen.concat(), domains.len() == 1);
             if short.is_empty() {
                 break;
             }
             for (at, pools) in chosen.iter_mut().enumerate() {
-                if short.iter().any(|it| group_of(all[*it]) == Some(at)) {
+                if short.iter().any(|it| group_of(workloads[*it]) == Some(at)) {
                     pools
                         .iter_mut()
                         .filter(|it| it.offer.fixed_count().is_none())
@@ -115,13 +119,13 @@ fn group_offers(
     if local.is_empty() {
         return Some(all);
     }
-    let storing = |offers: &[MachineOffer]| {
+    let count_domains = |offers: &[MachineOffer]| {
         let domains: BTreeSet<usize> = offers.iter().map(|it| it.domain).collect();
         domains.len().min(STORING_DOMAINS)
     };
     // In a single failure domain, the pods are spread over nodes.
-    let domain_count = Some(storing(&all)).filter(|it| *it > 1);
+    let domain_count = Some(count_domains(&all)).filter(|it| *it > 1);
     demand.local_bytes = local_bytes(&local, domain_count.unwrap_or(STORING_DOMAINS));
-    let large = offers::offers(manifest, group, &demand, domains, data);
-    (storing(&large) == storing(&all)).then_some(large)
+    let with_space = offers::offers(manifest, group, &demand, domains, data);
+    (count_domains(&with_space) == count_domains(&all)).then_some(with_space)
 }

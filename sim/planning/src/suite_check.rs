@@ -57,9 +57,13 @@ impl SuiteCheck {
         else {
             return 0;
         };
-        let intact = self.claims(&self.table.intact, aftermath);
+        let intact = self.predictions(&self.table.intact, aftermath);
         let (mut compared, mut differences) = (0, Vec::new());
-        for (claim, intact) in self.claims(&row.impact, aftermath).into_iter().zip(intact) {
+        for (claim, intact) in self
+            .predictions(&row.impact, aftermath)
+            .into_iter()
+            .zip(intact)
+        {
             let Some(is_down) = claim.is_down.filter(|_| intact.is_down == Some(false)) else {
                 continue;
             };
@@ -94,7 +98,7 @@ impl SuiteCheck {
     }
 
     /// Returns the table's predictions. They cover the same parts in the same order for every impact.
-    fn claims(&self, impact: &ClusterImpact, aftermath: &LossAftermath) -> Vec<TableClaim> {
+    fn predictions(&self, impact: &ClusterImpact, aftermath: &LossAftermath) -> Vec<TableClaim> {
         let claim = |part, is_down| TableClaim { part, is_down };
         let mut claims = vec![claim(ObstacleKind::Leader, Some(!impact.has_quorum()))];
         let entries = impact.api.iter().chain(&impact.ingress);
@@ -106,7 +110,7 @@ impl SuiteCheck {
         }
         // In a run, the autoscaler may pack pods differently or add one more node.
         let has_same_capacity = self.design.added_nodes.is_empty();
-        for (workload, served) in self
+        for (workload, predicted) in self
             .design
             .manifest
             .spec
@@ -115,7 +119,7 @@ impl SuiteCheck {
             .zip(&impact.workloads)
         {
             let [at_worst, at_best] =
-                [served.placed, served.placed_at_best].map(|it| it < served.needs);
+                [predicted.placed, predicted.placed_at_best].map(|it| it < predicted.needs);
             // Pods keep their arbitrary placement if there is no quorum, or if they have volumes.
             let stays = workload.is_stateful() || workload.is_stateful_set_without_data();
             let is_certain =
@@ -146,7 +150,8 @@ pub(crate) fn lost_domain<'a>(
     })
 }
 
-/// Returns `None` if the entry point is down for another reason: no quorum, or a lost relay node.
+/// Whether an entry point has lost all its backends, load balancers or DNS records. Returns `None` if it is down for
+/// another reason: no quorum, or a lost relay node.
 fn is_cut_off(entry: &EntryPointImpact) -> Option<bool> {
     let parts = [
         Some(entry.backends),

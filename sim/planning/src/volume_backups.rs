@@ -15,7 +15,6 @@ use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 const DAY_SECONDS: f64 = 86_400.0;
-/// The keys of the assumptions.
 const CHANGE_KEY: &str = "backup.change";
 const RATE_KEY: &str = "backup.rate";
 
@@ -94,15 +93,18 @@ impl BackupEstimate {
         data: &PlanningData,
     ) -> Vec<Volume<'a>> {
         let spec = &design.manifest.spec;
-        let placed = PodPlacement::scheduled(design, &LostParts::default());
+        let placement = PodPlacement::scheduled(design, &LostParts::default());
         let mut volumes = Vec::new();
-        for (workload, nodes) in spec.workloads.iter().zip(&placed.pods) {
-            let Some(set) = workload.data else { continue };
-            let gb = set.size.0 as f64 / 1e9;
+        for (workload, nodes) in spec.workloads.iter().zip(&placement.pods) {
+            let Some(data_set) = workload.data else {
+                continue;
+            };
+            let gb = data_set.size.0 as f64 / 1e9;
             // Rates are in thousandths per second.
-            let writes = set.writes.map_or(0.0, |it| it.0 as f64 / 1e3);
-            let written = writes * set.bytes_per_write().0 as f64 / 1e9;
-            let per_second = written.max(gb * data.assumption(CHANGE_KEY).value / DAY_SECONDS);
+            let writes = data_set.writes.map_or(0.0, |it| it.0 as f64 / 1e3);
+            let write_gb_per_s = writes * data_set.bytes_per_write().0 as f64 / 1e9;
+            let per_second =
+                write_gb_per_s.max(gb * data.assumption(CHANGE_KEY).value / DAY_SECONDS);
             let (namespace, name) = workload
                 .name
                 .split_once('/')
@@ -172,11 +174,11 @@ impl BackupEstimate {
         design: &Design,
         data: &PlanningData,
     ) -> Option<f64> {
-        let backups = MONTH_HOURS * 3_600.0 / self.interval_seconds;
+        let backups_per_month = MONTH_HOURS * 3_600.0 / self.interval_seconds;
         let prices = volumes.iter().map(|volume| {
             let (rate, row) = egress_rate(&design.manifest, data, volume.node?, None)?;
             self.used.extend(row);
-            Some(rate * volume.changed_gb * backups)
+            Some(rate * volume.changed_gb * backups_per_month)
         });
         prices.sum()
     }

@@ -86,7 +86,7 @@ impl AccountState {
 /// A request in flight.
 #[derive(Debug, Clone)]
 struct CloudRequest {
-    /// `None` after the orchestrator died.
+    /// The call to respond to, or `None` after the orchestrator died.
     caller: Option<CallId>,
     call: Arc<Call>,
     deadline: Time,
@@ -99,7 +99,7 @@ struct CloudRequest {
     failed_locally: bool,
     /// Whether a fault will drop the response.
     loses_response: bool,
-    /// The serial number of the machine that executes the request, and its boot count.
+    /// The machine that executes the request: its index in `SimResources::all`, and its boot count.
     machine: Option<(usize, u32)>,
 }
 
@@ -160,27 +160,27 @@ impl SimCloud {
             .entry((adapter, target, call.verb))
             .or_insert(0);
         *nth += 1;
-        let entity = mix(mix(adapter ^ target) ^ ((call.verb as u64) << 48) ^ *nth);
-        let number = self.request_count;
+        let stream_key = mix(mix(adapter ^ target) ^ ((call.verb as u64) << 48) ^ *nth);
+        let request_id = self.request_count;
         self.request_count += 1;
         let request = CloudRequest {
             caller: Some(id),
             call: Arc::clone(&call),
             deadline,
-            rng: self.seed.stream_of(entity, "call"),
+            rng: self.seed.stream_of(stream_key, "call"),
             one_way: Span::from_ms(1),
             outcome: None,
             failed_locally: false,
             loses_response: false,
             machine: None,
         };
-        self.requests.insert(number, Box::new(request));
+        self.requests.insert(request_id, Box::new(request));
         match &call.adapter {
-            AdapterId::Provider(name) => self.send(env, number, name),
+            AdapterId::Provider(name) => self.send(env, request_id, name),
             AdapterId::Machines if (call.verb, call.kind) == (Verb::Read, Kind::LoadBalancer) => {
-                self.check_health(env, number);
+                self.check_health(env, request_id);
             }
-            AdapterId::Machines => self.connect(env, number),
+            AdapterId::Machines => self.connect(env, request_id),
             AdapterId::Cluster => panic!("{} {} is not for the clouds", call.verb, call.target),
         }
     }
@@ -188,16 +188,16 @@ impl SimCloud {
     /// Handles a timer set by [`CloudEnv::after`].
     pub fn handle(&mut self, env: &mut dyn CloudEnv, event: CloudEvent) {
         match event {
-            CloudEvent::Arrive(number) => {
-                let call = Arc::clone(&self.requests[&number].call);
+            CloudEvent::Arrive(request_id) => {
+                let call = Arc::clone(&self.requests[&request_id].call);
                 match &call.adapter {
-                    AdapterId::Provider(name) => self.arrive(env, number, name),
-                    AdapterId::Machines => self.start_work(env, number),
+                    AdapterId::Provider(name) => self.arrive(env, request_id, name),
+                    AdapterId::Machines => self.start_work(env, request_id),
                     AdapterId::Cluster => unreachable!("refused by Cloud::call"),
                 }
             }
-            CloudEvent::WorkDone(number) => self.end_work(env, number),
-            CloudEvent::Reply(number) => self.deliver(env, number),
+            CloudEvent::WorkDone(request_id) => self.end_work(env, request_id),
+            CloudEvent::Reply(request_id) => self.deliver(env, request_id),
             CloudEvent::Built(serial) => self.on_built(env, serial as usize),
             CloudEvent::Booted(serial, boot) => self.on_booted(env, serial as usize, boot),
             CloudEvent::Deleted(serial) => self.on_deleted(env, serial as usize),
@@ -266,40 +266,41 @@ impl SimCloud {
     }
 
     /// Sends the response to a request, which arrives after `delay`.
-    fn reply(&mut self, env: &mut dyn CloudEnv, number: u64, delay: Span, outcome: CallResult) {
-        let request = self.requests.get_mut(&number).expect("it is under way");
+    fn reply(&mut self, env: &mut dyn CloudEnv, request_id: u64, delay: Span, outcome: CallResult) {
+        let request = self.requests.get_mut(&request_id).expect("it is under way");
         assert!(request.outcome.is_none(), "one answer for each request");
         request.outcome = Some(outcome);
-        env.after(delay.max(Span::from_ms(1)), CloudEvent::Reply(number));
+        env.after(delay.max(Span::from_ms(1)), CloudEvent::Reply(request_id));
     }
 
     /// Fails a request that was never received. The caller detects this after `delay`.
-    fn fail(&mut self, env: &mut dyn CloudEnv, number: u64, delay: Span, detail: &str) {
-        let request = self.requests.get_mut(&number).expect("it is under way");
+    fn fail(&mut self, env: &mut dyn CloudEnv, request_id: u64, delay: Span, detail: &str) {
+        let request = self.requests.get_mut(&request_id).expect("it is under way");
         request.failed_locally = true;
         let error = ApiError::new(ErrorClass::Retryable, detail);
-        self.reply(env, number, delay, Err(error));
+        self.reply(env, request_id, delay, Err(error));
     }
 
     /// Drops a request without a response to the caller.
-    fn lose(&mut self, env: &mut dyn CloudEnv, number: u64, was_executed: bool) {
-        let request = self.requests.remove(&number).expect("it is under way");
+    fn lose(&mut self, env: &mut dyn CloudEnv, request_id: u64, was_executed: bool) {
+        let request = self.requests.remove(&request_id).expect("it is under way");
         self.count(&request.call, CallerResult::NoResponse);
         let call = request.call;
         env.note(CloudNote::Lost { call, was_executed });
     }
 
-    fn deliver(&mut self, env: &mut dyn CloudEnv, number: u64) {
-        let request = &self.requests[&number];
+    fn deliver(&mut self, env: &mut dyn CloudEnv, request_id: u64) {
+        let request = &self.requests[&request_id];
         let (call, failed_locally) = (Arc::clone(&request.call), request.failed_locally);
-        let late = env.now() >= request.deadline;
+        let is_late = env.now() >= request.deadline;
         let was_executed = matches!(request.outcome, Some(Ok(_)));
-        let is_lost = late || request.loses_response || (!failed_locally && self.is_cut_off(&call));
-        let recipient = self.requests[&number].caller.filter(|_| !is_lost);
+        let is_lost =
+            is_late || request.loses_response || (!failed_locally && self.is_cut_off(&call));
+        let recipient = self.requests[&request_id].caller.filter(|_| !is_lost);
         let Some(caller) = recipient else {
-            return self.lose(env, number, was_executed);
+            return self.lose(env, request_id, was_executed);
         };
-        let request = self.requests.remove(&number).expect("it is under way");
+        let request = self.requests.remove(&request_id).expect("it is under way");
         let outcome = request.outcome.expect("an answer travels");
         let result = match &outcome {
             Ok(_) => CallerResult::Succeeded,

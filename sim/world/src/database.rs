@@ -66,8 +66,8 @@ impl DatabaseSettings {
     fn writes_between(&self, from: Time, to: Time) -> Option<u64> {
         let rate = u128::from(self.writes?.0);
         // Rates are in thousandths per second.
-        let number = |at: Time| u128::from(at.0) * rate / 1_000_000_000_000;
-        Some((number(to) - number(from)) as u64)
+        let writes_until = |at: Time| u128::from(at.0) * rate / 1_000_000_000_000;
+        Some((writes_until(to) - writes_until(from)) as u64)
     }
 }
 
@@ -116,7 +116,7 @@ pub struct SimDatabase {
     primary: Option<usize>,
     /// When the primary lost its lock.
     lost_since: Option<Time>,
-    /// The last time at which the operator could not have detected a loss, or could not have acted.
+    /// The last time at which the operator could not detect or handle a lost primary. The failover timer starts then.
     unattended_at: Time,
     /// After a graceful shutdown of the primary: the replica that takes over, and when it will have all writes.
     switchover: Option<(usize, Time)>,
@@ -181,8 +181,8 @@ impl SimDatabase {
         }
     }
 
-    /// Records that the operator that promotes replicas is not running, or sees a ready primary. This restarts the
-    /// failover timer.
+    /// Restarts the failover timer, because the operator that promotes replicas is not running, or still sees the
+    /// primary as ready.
     pub fn note_unattended(&mut self, now: Time) {
         self.unattended_at = now;
     }
@@ -210,10 +210,10 @@ impl SimDatabase {
             .enumerate()
             .filter(|(index, _)| Some(*index) != self.primary);
         let synced = replicas.filter_map(|(index, replica)| Some((replica.synced_by(now)?, index)));
-        let first = synced
+        let earliest = synced
             .min()
             .filter(|(synced, _)| *synced <= now + GRACE_PERIOD);
-        if let Some((synced, next)) = first.filter(|_| self.is_serving()) {
+        if let Some((synced, next)) = earliest.filter(|_| self.is_serving()) {
             self.start_switchover(now, next, synced);
         }
     }
@@ -244,9 +244,9 @@ impl SimDatabase {
             let in_sync = replica_missing(MissingData::Nothing);
             self.replicas = vec![in_sync; desired.max(connected.len())];
         }
-        let known = self.replicas.len().max(connected.len());
+        let replica_count = self.replicas.len().max(connected.len());
         self.replicas
-            .resize(known, replica_missing(MissingData::Everything));
+            .resize(replica_count, replica_missing(MissingData::Everything));
         let is_connected = |replica: usize| connected.get(replica).copied().unwrap_or(false);
         let failover = self.replace_primary(now, is_connected);
         let primary = self.primary?;
@@ -271,7 +271,7 @@ impl SimDatabase {
         now: Time,
         is_connected: impl Fn(usize) -> bool,
     ) -> Option<DatabaseFailover> {
-        let old = self.primary?;
+        let old_primary = self.primary?;
         if let Some((next, at)) = self.switchover {
             if now < at {
                 return None;
@@ -286,7 +286,7 @@ impl SimDatabase {
                 });
             }
         }
-        if is_connected(old) {
+        if is_connected(old_primary) {
             self.lost_since = None;
             return None;
         }
@@ -296,17 +296,17 @@ impl SimDatabase {
         }
         let is_in_sync = |at: &usize| self.replicas[*at].missing == MissingData::Nothing;
         let next = (0..self.replicas.len()).find(|at| is_connected(*at) && is_in_sync(at))?;
-        let behind = Time(since.0.saturating_sub(self.settings.lag.0));
+        let replicated_until = Time(since.0.saturating_sub(self.settings.lag.0));
         let lost = match self.settings.lag {
             Span::ZERO => Some(0),
-            _ => self.settings.writes_between(behind, since),
+            _ => self.settings.writes_between(replicated_until, since),
         };
-        self.replicas[old] = replica_missing(match lost {
+        self.replicas[old_primary] = replica_missing(match lost {
             Some(0) => MissingData::Since(since),
             Some(_) | None => MissingData::Everything,
         });
-        let known = lost.map(|lost| (now, lost));
-        self.history.lost_writes.extend(known);
+        let loss_entry = lost.map(|lost| (now, lost));
+        self.history.lost_writes.extend(loss_entry);
         (self.primary, self.lost_since) = (Some(next), None);
         Some(DatabaseFailover { to: next, lost })
     }
@@ -322,7 +322,7 @@ impl SimDatabase {
         let in_sync_by = last.copied().filter(|_| self.lost_since.is_none());
         let in_sync = in_sync_by.is_some_and(|at| at <= now);
         self.history.in_sync_by = in_sync_by.filter(|_| !in_sync);
-        if self.history.in_sync.last().map(|(_, known)| *known) != Some(in_sync) {
+        if self.history.in_sync.last().map(|(_, it)| *it) != Some(in_sync) {
             self.history.in_sync.push((now, in_sync));
         }
     }

@@ -20,11 +20,10 @@
 //! - Its codecs need `protoc` at build time: `prost-codec` needs it installed, and `protobuf-codec` ships a binary for
 //!   common platforms. That is acceptable for tests, but not for the product.
 //!
-//! So it serves as a test oracle. `sim/chaos/tests/world/raft_oracle.rs` feeds the same schedules of ticks,
-//! deliveries, losses, slow disks, crashes, proposals, changes of membership and transfers to
-//! raft-rs nodes and to ours, with our timeouts set in both. It compares each message, and the state
-//! of the member after each of 800,000 steps (2.4 million in the ignored test). Snapshots are not in
-//! these schedules; the tests of [`cluster`] cover them.
+//! So raft-rs serves as a test oracle. `sim/chaos/tests/world/raft_oracle.rs` feeds the same schedules of ticks,
+//! deliveries, losses, slow disks, crashes, proposals, membership changes and leadership transfers to raft-rs nodes and
+//! to ours, with our timeouts set in both. It compares each message, and the state of the member after each of 800,000
+//! steps (2.4 million in the ignored test). Snapshots are not in these schedules; the tests of [`cluster`] cover them.
 //!
 //! # What is left out
 //!

@@ -1,4 +1,5 @@
-//! The failover agents of all machines: the code of [`quorate_failover`], with simulated pings, reports and ballots.
+//! The failover agents of all machines: the code of [`quorate_failover`], with simulated pings, reports and ballots (a
+//! witness's votes on what to avoid).
 //!
 //! All agents tick together, at multiples of [`TICK`]. They count ticks and have no clock, so they can sleep while
 //! nothing can change, until the world wakes them. Like real witnesses, simulated ones act on each other's reports
@@ -22,7 +23,7 @@ pub const TICK: Span = Span::from_ms(TICK_MS);
 /// The time until the witnesses agree that a machine is lost.
 pub const DETECTION: Span = Span::from_ms(DETECTION_TICKS * TICK_MS);
 
-/// Random measurements can trigger an avoidance late, so agents stay awake for this many ticks while they vary.
+/// While ping results vary randomly, agents stay awake for this many ticks, because they may avoid a machine late.
 const UNSTEADY_TICKS: u64 = 600;
 
 /// The time until the next tick. Faults do not shift the ticks, so a fault can occur at any point between two ticks.
@@ -38,7 +39,7 @@ pub struct SimFailover {
     /// The ticks since the last change; `None` while the agents sleep.
     quiet_ticks: Option<u64>,
     /// The time for which the world has scheduled a wake-up.
-    alarm: Time,
+    alarm_at: Time,
     agreed: SimAvoidance,
 }
 
@@ -62,7 +63,7 @@ impl SimFailover {
         self.agent_mut(machine).agent.set_default_relays(relays);
     }
 
-    /// The machine that an agent knows at an address.
+    /// The peer that the agent of `machine` knows at `address`.
     #[must_use]
     pub fn peer_of(&self, machine: EndpointId, address: Ipv4Addr) -> Option<EndpointId> {
         self.agents.get(&machine)?.peers.get(&address).copied()
@@ -96,7 +97,7 @@ impl SimFailover {
         self.quiet_ticks.is_some()
     }
 
-    /// Whether the world or a decision may have changed since the last tick started.
+    /// Whether the world or an agent's decisions may have changed since the last tick started.
     #[must_use]
     pub fn has_changes(&self) -> bool {
         self.quiet_ticks == Some(0)
@@ -107,11 +108,11 @@ impl SimFailover {
     pub fn next_alarm(&mut self, env: &impl FailoverEnv, deadlines: Vec<Time>) -> Option<Time> {
         let now = env.now();
         let running = self.agents.values().filter(|it| env.is_running(it.machine));
-        let returns =
+        let decision_times =
             running.filter_map(|it| Some(now + TICK.times(it.agent.ticks_until_return()?)));
-        let first = returns.chain(deadlines).filter(|it| *it > now).min();
-        self.alarm = first.filter(|it| self.alarm <= now || *it < self.alarm)?;
-        Some(self.alarm)
+        let earliest = decision_times.chain(deadlines).filter(|it| *it > now).min();
+        self.alarm_at = earliest.filter(|it| self.alarm_at <= now || *it < self.alarm_at)?;
+        Some(self.alarm_at)
     }
 
     /// Ticks all agents whose machines are running.
@@ -157,8 +158,8 @@ impl SimFailover {
                         && sender(from).is_some_and(|it| it.agent.is_witness())
                 })
         });
-        let first = arrivals.map(|it| it.0.max(env.now())).min()?;
-        Some(first.since(env.now())).filter(|it| *it < until_tick(env.now()))
+        let earliest = arrivals.map(|it| it.0.max(env.now())).min()?;
+        Some(earliest.since(env.now())).filter(|it| *it < until_tick(env.now()))
     }
 
     /// Delivers the responses that have arrived at witnesses between two ticks.
@@ -201,14 +202,14 @@ impl SimFailover {
         is_poll: bool,
     ) -> Option<(Time, Response)> {
         let sim_agent = &self.agents[&machine];
-        let (address, other) = (sim_agent.address, sim_agent.peers[&to]);
-        let mut latency = env.ping((machine, other), PingKind::Routed, false)?;
-        let responder = self.agents.get_mut(&other)?;
+        let (address, peer) = (sim_agent.address, sim_agent.peers[&to]);
+        let mut latency = env.ping((machine, peer), PingKind::Routed, false)?;
+        let responder = self.agents.get_mut(&peer)?;
         let response = if is_poll {
             Response::Ballot(Box::new(responder.agent.handle_poll(address)?.clone()))
         } else {
             // The first round trip was TCP's handshake.
-            latency += env.ping((machine, other), PingKind::Routed, false)?;
+            latency += env.ping((machine, peer), PingKind::Routed, false)?;
             Response::Report(responder.agent.handle_query())
         };
         Some((env.now().max(responder.busy_until) + latency, response))
@@ -258,18 +259,18 @@ impl SimFailover {
     /// Updates [`Self::agreed()`], and returns its previous value if it has changed.
     pub fn update_agreed(&mut self, env: &impl FailoverEnv) -> Option<SimAvoidance> {
         let running = self.witnesses().filter(|it| env.is_running(*it));
-        let all: Vec<_> = running.map(|it| self.avoidance(it)).collect();
-        let majority = |test: &dyn Fn(&SimAvoidance) -> bool| {
-            2 * all.iter().filter(|it| test(it)).count() > all.len()
+        let avoidances: Vec<_> = running.map(|it| self.avoidance(it)).collect();
+        let by_majority = |test: &dyn Fn(&SimAvoidance) -> bool| {
+            2 * avoidances.iter().filter(|it| test(it)).count() > avoidances.len()
         };
-        let mut providers = all.iter().filter_map(|it| it.provider.as_ref());
-        let machines = all.iter().flat_map(|it| it.machines.iter().copied());
+        let mut providers = avoidances.iter().filter_map(|it| it.provider.as_ref());
+        let machines = avoidances.iter().flat_map(|it| it.machines.iter().copied());
         let agreed = SimAvoidance {
             provider: providers
-                .find(|name| majority(&|it| it.provider.as_ref() == Some(name)))
+                .find(|name| by_majority(&|it| it.provider.as_ref() == Some(name)))
                 .cloned(),
             machines: machines
-                .filter(|machine| majority(&|it| it.machines.contains(machine)))
+                .filter(|machine| by_majority(&|it| it.machines.contains(machine)))
                 .collect(),
             is_draining: false,
         };

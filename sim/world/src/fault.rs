@@ -104,11 +104,11 @@ fn is_false(value: &bool) -> bool {
 }
 
 impl Fault {
-    /// The position that keys the fault's random draws: `drawn_as`, or else `phase/number`.
+    /// The key from which the fault's random choices are derived: `drawn_as`, or else `phase/index`, its position.
     #[must_use]
-    pub fn draw_position(&self, phase: usize, number: usize) -> String {
-        let own = || format!("{phase}/{number}");
-        self.drawn_as.clone().unwrap_or_else(own)
+    pub fn draw_position(&self, phase: usize, index: usize) -> String {
+        let position = || format!("{phase}/{index}");
+        self.drawn_as.clone().unwrap_or_else(position)
     }
 
     /// Whether an outage takes down the provider's control plane, and whether it takes down its data plane.

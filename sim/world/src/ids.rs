@@ -1,6 +1,6 @@
 //! Numeric IDs that the models share. Each kind has its own type, so that IDs cannot be mixed up.
 
-/// Defines an ID that serves as a list index and as part of the keys for random draws.
+/// Defines an ID that serves as a list index, and as part of the key of a random number stream.
 macro_rules! id {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*

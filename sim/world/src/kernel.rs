@@ -13,14 +13,14 @@ use quorate_model::random::mix;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HashChain {
     state: u64,
-    links: u64,
+    event_count: u64,
 }
 
 impl Default for HashChain {
     fn default() -> Self {
         Self {
             state: 0x5155_4F52_4154_4521,
-            links: 0,
+            event_count: 0,
         }
     }
 }
@@ -33,19 +33,19 @@ impl HashChain {
         // A bijection, so different words give different states. `hash` mixes the bits fully.
         let product = (self.state ^ word).wrapping_mul(0x94D0_49BB_1331_11EB);
         self.state = product ^ product >> 32;
-        self.links += 1;
+        self.event_count += 1;
     }
 
     /// The hash of all events so far, in order.
     #[must_use]
     pub fn hash(&self) -> u64 {
-        mix(self.state ^ self.links)
+        mix(self.state ^ self.event_count)
     }
 
     /// The number of events so far.
     #[must_use]
-    pub fn links(&self) -> u64 {
-        self.links
+    pub fn event_count(&self) -> u64 {
+        self.event_count
     }
 }
 

@@ -80,16 +80,16 @@ pub struct SimKube {
     seed: Seed,
     nodes: Vec<Option<KubeNodeState>>,
     scheduler: Cluster,
-    /// The machine of each of the scheduler's nodes.
+    /// The machine of each node, by its ID in the scheduler.
     machines: Vec<EndpointId>,
     zones: Vec<EvictionZone>,
     workloads: Vec<WorkloadState>,
-    /// The workloads of each PodDisruptionBudget that was read from an object.
+    /// The workloads that each PodDisruptionBudget covers, by its name. Generated budgets are not included.
     shared_budgets: BTreeMap<String, Vec<WorkloadId>>,
     /// Whether any workload is a DaemonSet.
     has_daemons: bool,
     pods: BTreeMap<PodId, PodState>,
-    next_pod: u32,
+    next_pod_id: u32,
     pending: BTreeSet<PodId>,
     leases: [LeaderLease; 2],
     endpoints: Arc<EndpointTable>,
@@ -101,7 +101,7 @@ pub struct SimKube {
     draining_provider: Option<String>,
     /// Failover agents keep the pods of these machines out of the endpoints.
     avoided: BTreeSet<EndpointId>,
-    /// Like `avoided`, for machines that the agents avoid automatically.
+    /// Like `avoided`, for machines that the agents have found to be degraded.
     degraded: BTreeSet<EndpointId>,
     /// The machine and the volume of each pod whose container has started, until its kubelet or machine stops it.
     mounts: BTreeMap<PodId, (EndpointId, WorkloadId, u32)>,
@@ -128,7 +128,7 @@ impl SimKube {
             shared_budgets: BTreeMap::new(),
             has_daemons: false,
             pods: BTreeMap::new(),
-            next_pod: 1,
+            next_pod_id: 1,
             pending: BTreeSet::new(),
             leases: [LeaderLease::default(); 2],
             endpoints: Arc::default(),
@@ -147,79 +147,79 @@ impl SimKube {
     }
 
     /// Handles a timer.
-    pub fn handle<G: KubeEnv>(&mut self, g: &mut G, event: KubeEvent) {
+    pub fn handle<G: KubeEnv>(&mut self, env: &mut G, event: KubeEvent) {
         match event {
-            KubeEvent::Lease { machine, epoch } => self.on_lease(g, machine, epoch),
-            KubeEvent::Monitor => self.on_monitor(g),
-            KubeEvent::Election => self.on_election(g),
-            KubeEvent::Sync => self.on_sync(g),
+            KubeEvent::Lease { machine, epoch } => self.on_lease(env, machine, epoch),
+            KubeEvent::Monitor => self.on_monitor(env),
+            KubeEvent::Election => self.on_election(env),
+            KubeEvent::Sync => self.on_sync(env),
             KubeEvent::Recreate => self.work.replicas = true,
-            KubeEvent::Publish => self.on_publish(g),
-            KubeEvent::EndpointsRemoved => self.update_proxies(g),
-            KubeEvent::Taint { zone } => self.on_taint(g, zone),
-            KubeEvent::Evict { pod, epoch } => self.on_evict(g, pod, epoch),
-            KubeEvent::Untolerated { pod } => self.on_untolerated(g, pod),
-            KubeEvent::Started { pod, start } => self.on_started(g, pod, start),
-            KubeEvent::Stopped { pod } => self.on_stopped(g, pod),
+            KubeEvent::Publish => self.on_publish(env),
+            KubeEvent::EndpointsRemoved => self.update_proxies(env),
+            KubeEvent::Taint { zone } => self.on_taint(env, zone),
+            KubeEvent::Evict { pod, epoch } => self.on_evict(env, pod, epoch),
+            KubeEvent::Untolerated { pod } => self.on_untolerated(env, pod),
+            KubeEvent::Started { pod, start } => self.on_started(env, pod, start),
+            KubeEvent::Stopped { pod } => self.on_stopped(env, pod),
             KubeEvent::ForceDetach {
                 workload,
                 slot,
                 epoch,
-            } => self.on_force_detach(g, workload, slot, epoch),
-            KubeEvent::Drain { machine, epoch } => self.on_drain(g, machine, epoch),
-            KubeEvent::Collect { machine, epoch } => self.on_collect(g, machine, epoch),
+            } => self.on_force_detach(env, workload, slot, epoch),
+            KubeEvent::Drain { machine, epoch } => self.on_drain(env, machine, epoch),
+            KubeEvent::Collect { machine, epoch } => self.on_collect(env, machine, epoch),
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
-    /// Schedules follow-up work and reports changed counts. Call this after each change.
-    fn queue_follow_ups<G: KubeEnv>(&mut self, g: &mut G) {
+    /// Schedules follow-up work and records changed pod counts. Call this after each change.
+    fn queue_follow_ups<G: KubeEnv>(&mut self, env: &mut G) {
         if (self.work.replicas || self.work.schedule) && !self.work.sync_queued {
             self.work.sync_queued = true;
-            g.after(self.settings.sync, KubeEvent::Sync);
+            env.after(self.settings.sync_lag, KubeEvent::Sync);
         }
         if self.work.endpoints && !self.work.publish_queued {
             self.work.publish_queued = true;
-            g.after(self.settings.proxy_lag, KubeEvent::Publish);
+            env.after(self.settings.proxy_lag, KubeEvent::Publish);
         }
-        self.note_counts(g.now());
+        self.note_counts(env.now());
     }
 
     /// The controller manager reconciles replicas, and the scheduler places pending pods. If a component has no leader,
     /// its work waits until the next election.
-    fn on_sync<G: KubeEnv>(&mut self, g: &mut G) {
+    fn on_sync<G: KubeEnv>(&mut self, env: &mut G) {
         // A node change wakes the scheduler, and also affects DaemonSets.
         self.work.replicas |= self.work.schedule && self.has_daemons;
-        if self.work.replicas && self.component_works(g, ElectedComponent::ControllerManager) {
+        if self.work.replicas && self.component_works(env, ElectedComponent::ControllerManager) {
             self.work.replicas = false;
-            self.reconcile(g);
+            self.reconcile(env);
         }
-        if self.work.schedule && self.component_works(g, ElectedComponent::Scheduler) {
+        if self.work.schedule && self.component_works(env, ElectedComponent::Scheduler) {
             self.work.schedule = false;
-            self.schedule_pending(g);
+            self.schedule_pending(env);
         }
         // Without a leader the work remains pending and `sync_queued` stays set, so that only the election schedules
         // the next pass.
         self.work.sync_queued = self.work.replicas || self.work.schedule;
     }
 
-    fn start_timers<G: KubeEnv>(&mut self, g: &mut G) {
+    fn start_timers<G: KubeEnv>(&mut self, env: &mut G) {
         if self.timers_started {
             return;
         }
         self.timers_started = true;
-        let mut phase = self.seed.stream("kube", "phase");
-        let monitor = phase.between(Span::ZERO, self.settings.timers.monitor);
-        let election = phase.between(Span::ZERO, self.settings.timers.leader_retry);
-        g.after(election, KubeEvent::Election);
-        g.after(monitor, KubeEvent::Monitor);
+        let mut rng = self.seed.stream("kube", "phase");
+        let monitor = rng.between(Span::ZERO, self.settings.timers.monitor);
+        let election = rng.between(Span::ZERO, self.settings.timers.leader_retry);
+        env.after(election, KubeEvent::Election);
+        env.after(monitor, KubeEvent::Monitor);
     }
 
     fn node(&self, machine: EndpointId) -> Option<&KubeNodeState> {
         self.nodes.get(usize::from(machine))?.as_ref()
     }
 
-    /// The caller may change the node's ports or containers, so this counts for [`Self::take_port_change`].
+    /// Sets `has_port_change`, because the caller may change the node's ports or containers.
     fn node_mut(&mut self, machine: EndpointId) -> Option<&mut KubeNodeState> {
         self.has_port_change = true;
         self.node_status_mut(machine)
@@ -243,9 +243,9 @@ impl SimKube {
     }
 
     /// Whether a kubelet is running and reaches the API, in which case it applies changes at once.
-    fn kubelet_sees_api<G: KubeEnv>(&self, g: &mut G, machine: EndpointId) -> bool {
+    fn kubelet_sees_api<G: KubeEnv>(&self, env: &mut G, machine: EndpointId) -> bool {
         self.node(machine).is_some_and(|node| !node.removed)
-            && g.machine_runs(machine)
-            && g.api_writable(ApiCaller::Node(machine))
+            && env.machine_runs(machine)
+            && env.api_writable(ApiCaller::Node(machine))
     }
 }

@@ -83,11 +83,10 @@ struct EndpointLinks {
 #[derive(Debug, Clone)]
 struct NetLink {
     path: paths::PathLength,
-    draws: SeededRng,
+    rng: SeededRng,
     /// The [`SimNet::version`] in which the link was found to be *plain*: direct, open and without a fault.
     plain_version: u64,
-    /// The path of the link in the other direction.
-    back: paths::PathLength,
+    reverse: paths::PathLength,
     /// The version in which both directions were found to be plain.
     both_plain_version: u64,
 }
@@ -100,16 +99,16 @@ impl PlainTrip<'_> {
     /// The round-trip time for these random bits. The first two quarters of the bits determine one jitter each.
     #[inline(always)]
     pub(crate) fn time(self, bits: u64) -> Span {
-        let NetLink { path, back, .. } = self.0;
-        let jitters = below(bits, path.jitter.0) + below(bits << 16, back.jitter.0);
-        Span(path.delay.0 + back.delay.0 + jitters)
+        let NetLink { path, reverse, .. } = self.0;
+        let jitters = below(bits, path.jitter.0) + below(bits << 16, reverse.jitter.0);
+        Span(path.delay.0 + reverse.delay.0 + jitters)
     }
 
     /// An upper bound for the round-trip time.
     #[inline(always)]
     pub(crate) fn longest(self) -> Span {
-        let NetLink { path, back, .. } = self.0;
-        Span(path.delay.0 + path.jitter.0 + back.delay.0 + back.jitter.0)
+        let NetLink { path, reverse, .. } = self.0;
+        Span(path.delay.0 + path.jitter.0 + reverse.delay.0 + reverse.jitter.0)
     }
 }
 
@@ -122,12 +121,13 @@ pub struct SimNet {
     links_of: Vec<EndpointLinks>,
     links: Vec<NetLink>,
     faults: NetFaults,
-    /// Cuts that have ended, but whose mesh handshakes may still be in progress.
+    /// The links of cuts that have ended, but whose mesh handshakes may still be in progress.
     reopened: Vec<FaultyLinks>,
     /// The time at which the last of these handshakes completes.
     handshakes_until: Time,
+    /// The relay nodes between peers behind different NATs.
     relay_nodes: relay_nodes::NatRelays,
-    /// The relay node of each failover relay, by sender and receiver.
+    /// The relay node that a failover agent has chosen, by sender and receiver.
     relays: BTreeMap<(EndpointId, EndpointId), EndpointId>,
     /// Counts the changes of faults, relay nodes and relays, starting at 1.
     version: u64,
@@ -139,7 +139,7 @@ impl SimNet {
     /// A network without endpoints.
     #[must_use]
     pub fn new(seed: Seed, distances: Distances) -> Self {
-        // Drawn once for each run.
+        // In each run, all latencies from the catalogue are scaled by one random factor between 0.9 and 1.1.
         let stretch_permille = 900 + seed.stream("net", "stretch").below(201);
         Self {
             seed,
@@ -184,7 +184,7 @@ impl SimNet {
         self.links_of.iter_mut().for_each(|links| links.to.clear());
     }
 
-    /// The length of this run's paths, in thousandths of the catalogue's values.
+    /// The factor by which this run scales the catalogue's latencies, in thousandths.
     #[must_use]
     pub fn stretch_permille(&self) -> u64 {
         self.paths.stretch_permille()
@@ -212,18 +212,18 @@ impl SimNet {
         EndpointId::at(self.endpoints.len() - 1)
     }
 
-    /// The endpoint with this number.
+    /// The endpoint with this ID.
     #[must_use]
-    pub fn endpoint(&self, number: EndpointId) -> &NetEndpoint {
-        &self.endpoints[usize::from(number)]
+    pub fn endpoint(&self, id: EndpointId) -> &NetEndpoint {
+        &self.endpoints[usize::from(id)]
     }
 
-    /// All endpoints, ordered by number.
+    /// All endpoints, ordered by ID.
     pub fn endpoints(&self) -> impl Iterator<Item = (EndpointId, &NetEndpoint)> {
         self.endpoints
             .iter()
             .enumerate()
-            .map(|(number, endpoint)| (EndpointId::at(number), endpoint))
+            .map(|(index, endpoint)| (EndpointId::at(index), endpoint))
     }
 
     /// The latency of a packet that is sent now; `None` if it never arrives. TCP retransmits a lost packet, which only
@@ -233,8 +233,8 @@ impl SimNet {
         let Some(index) = self.plain_link(from, to) else {
             return self.routed_delay(now, from, to);
         };
-        let NetLink { path, draws, .. } = &mut self.links[index];
-        Some(Span(path.delay.0 + draws.below(path.jitter.0 + 1)))
+        let NetLink { path, rng, .. } = &mut self.links[index];
+        Some(Span(path.delay.0 + rng.below(path.jitter.0 + 1)))
     }
 
     /// Like [`Self::packet_delay`], for a packet and its response.
@@ -246,7 +246,7 @@ impl SimNet {
         let Some(link) = link.filter(|link| link.both_plain_version == self.version) else {
             return self.routed_round_trip(now, from, to);
         };
-        let bits = link.draws.bits();
+        let bits = link.rng.bits();
         Some(PlainTrip(link).time(bits))
     }
 
@@ -301,17 +301,17 @@ impl SimNet {
 
     fn direct_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         let (from, to) = (usize::from(from), usize::from(to));
-        if !self.passes(now, from, to) {
+        if !self.is_link_open(now, from, to) {
             return None;
         }
         let effect = self.faults.added_delay(from, to);
         let loss = self.faults.loss(from, to, SMALL_PACKET);
-        let NetLink { path, draws, .. } = self.link(from, to);
-        let jitter = draws.below((path.jitter + effect.jitter).0 + 1);
+        let NetLink { path, rng, .. } = self.link(from, to);
+        let jitter = rng.below((path.jitter + effect.jitter).0 + 1);
         let mut delay = path.delay + effect.add + Span(jitter);
         if loss > 0 {
             let mut timeout = RTO_MIN;
-            while draws.below(1_000) < u64::from(loss) {
+            while rng.below(1_000) < u64::from(loss) {
                 delay += timeout;
                 timeout += timeout;
                 if timeout > MAX_DELAY {
@@ -343,8 +343,8 @@ impl SimNet {
         if !self.faults.is_cut(from, to) {
             return false;
         }
-        let back = self.path(from, to).delay + self.faults.added_delay(from, to).add;
-        now.since(self.faults.history(from, to).cut_at) >= RTO_MIN + back + back
+        let ack_delay = self.path(from, to).delay + self.faults.added_delay(from, to).add;
+        now.since(self.faults.history(from, to).cut_at) >= RTO_MIN + ack_delay + ack_delay
     }
 
     /// Whether packets pass in this direction. Draws no random numbers.
@@ -381,7 +381,7 @@ impl SimNet {
 
     #[inline]
     fn is_directly_open(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
-        !self.is_disturbed(now) || self.passes(now, usize::from(from), usize::from(to))
+        !self.is_disturbed(now) || self.is_link_open(now, usize::from(from), usize::from(to))
     }
 
     /// Whether a fault cuts a link between two endpoints, and no relay may bypass it.
@@ -437,8 +437,8 @@ impl SimNet {
         let pairs = meshed
             .iter()
             .flat_map(|from| meshed.iter().map(|to| (*from, *to)));
-        let hit = pairs.filter(|(from, to)| links.contains(*from, *to));
-        let usable = hit.map(|(from, to)| self.usable_from(from, to));
+        let affected = pairs.filter(|(from, to)| links.contains(*from, *to));
+        let usable = affected.map(|(from, to)| self.usable_from(from, to));
         usable.max().unwrap_or(Time::ZERO)
     }
 
@@ -449,13 +449,13 @@ impl SimNet {
             return Time::ZERO;
         }
         let cuts = self.faults.history(from, to);
-        if !cuts.expired {
+        if !cuts.session_expired {
             return cuts.open_at;
         }
         let nat = a.behind_nat || b.behind_nat;
-        let first = mesh::first_handshake(self.seed, (from, to), cuts.reopenings, nat);
+        let wait = mesh::first_handshake(self.seed, (from, to), cuts.reopenings, nat);
         let one_way = self.path(from, to).delay;
-        cuts.open_at + first + one_way + one_way
+        cuts.open_at + wait + one_way + one_way
     }
 
     /// Whether any link may be cut or slow now.
@@ -466,7 +466,7 @@ impl SimNet {
     }
 
     /// Whether packets pass on a direct link, given the active faults and the handshakes in progress.
-    fn passes(&self, now: Time, from: usize, to: usize) -> bool {
+    fn is_link_open(&self, now: Time, from: usize, to: usize) -> bool {
         let open = !self.faults.is_cut(from, to);
         open && (now >= self.handshakes_until || now >= self.usable_from(from, to))
     }
@@ -479,8 +479,8 @@ impl SimNet {
 
     #[inline]
     fn link(&mut self, from: usize, to: usize) -> &mut NetLink {
-        let known = self.links_of[from].to.get(to).copied();
-        let index = known.filter(|index| *index != NO_LINK);
+        let existing = self.links_of[from].to.get(to).copied();
+        let index = existing.filter(|index| *index != NO_LINK);
         let index = index.unwrap_or_else(|| self.new_link(from, to));
         &mut self.links[index as usize]
     }
@@ -491,9 +491,9 @@ impl SimNet {
         let index = self.links.len() as u32;
         self.links.push(NetLink {
             path: self.path(from, to),
-            draws: self.seed.stream_of(key, "link"),
+            rng: self.seed.stream_of(key, "link"),
             plain_version: 0,
-            back: self.path(to, from),
+            reverse: self.path(to, from),
             both_plain_version: 0,
         });
         let links = &mut self.links_of[from].to;

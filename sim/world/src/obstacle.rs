@@ -38,7 +38,7 @@ pub struct Obstacle {
     /// A human-readable description of what has happened.
     pub text: String,
     /// A human-readable description of what recovery is waiting for; empty if there is nothing to add.
-    pub wait: String,
+    pub waiting_for: String,
     /// The part of the manifest that makes the obstacle possible.
     pub path: Path,
     /// Whether the obstacle persists until a failed part returns or the orchestrator acts.
@@ -52,7 +52,7 @@ impl Obstacle {
         Self {
             kind,
             text,
-            wait: String::new(),
+            waiting_for: String::new(),
             path,
             is_persistent: false,
         }
@@ -97,7 +97,7 @@ pub fn spec_path(field: &str) -> Path {
 
 /// Formats a short list of names: `a`, `a and b`, `a, b and c`, `a, b and 5 more`.
 #[must_use]
-pub fn some_names<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+pub fn format_names<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<T> = names.into_iter().collect();
     match names.iter().map(T::as_ref).collect::<Vec<_>>().as_slice() {
         [] => String::new(),
@@ -112,5 +112,5 @@ pub fn some_names<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
 #[must_use]
 pub fn are_lost(names: &[&str]) -> String {
     let verb = if names.len() == 1 { "is" } else { "are" };
-    format!("{} {verb} lost", some_names(names))
+    format!("{} {verb} lost", format_names(names))
 }

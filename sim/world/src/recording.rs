@@ -1,4 +1,4 @@
-//! The cluster in each second of a run, for pictures: the location and state of machines, pods and volume replicas.
+//! The state of the cluster in each second of a run, from which reports draw machines, pods and volume replicas.
 //!
 //! These are plain values. Recording only reads the world, so it is not part of the trace.
 
@@ -15,7 +15,7 @@ pub const SUCCESS_WINDOW_S: usize = 5;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RunRecording {
     /// The last second.
-    pub length: u32,
+    pub duration_s: u32,
     /// Every machine that has existed, by the ID that facts use.
     pub machines: BTreeMap<EndpointId, RecordedMachine>,
     /// Each fact with the seconds in which it was true.
@@ -132,7 +132,7 @@ pub struct RecordedPod {
 /// The properties that distinguish volume replicas in a recording.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordedReplica {
-    /// The workload whose data the replica has, or the part of Ceph.
+    /// The workload whose data the replica has, or the name of a Ceph component.
     pub owner: String,
     /// The replica's machine.
     pub machine: EndpointId,

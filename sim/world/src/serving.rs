@@ -29,7 +29,7 @@ const RETRY_INTERVAL: Span = Span::from_ms(250);
 /// How the pods of a workload serve requests.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ServingSettings {
-    /// How long a request occupies a pod; `None` if a pod serves any number of requests at once.
+    /// How long a request occupies a pod (the inverse of its throughput limit); `None` if it has no limit.
     pub slot_time: Option<Span>,
     /// The dependencies that each request calls, in order.
     pub needs: Vec<ServingNeed>,
@@ -51,7 +51,7 @@ pub enum ServingNeed {
 enum RequestSender {
     /// A client, with the number of its request.
     Client(u64),
-    /// A pod that is serving the request in this slot.
+    /// A pod that is serving the request at this index of `SimServing::requests`, which is called its slot.
     Pod(u32),
 }
 
@@ -63,13 +63,12 @@ struct PodRequest {
     pod: ServingPod,
     /// The sender's machine.
     from: EndpointId,
-    /// The latency from the pod back to the sender.
-    back: Span,
+    return_delay: Span,
     /// Random bits that choose the pods that this pod calls.
     pick: u64,
     /// The number of dependency calls that have completed.
     needs_met: usize,
-    /// When the last dependency call completed.
+    /// When the pod became ready to call its next dependency.
     since: Time,
     /// Whether the request succeeded, once the response is on its way back.
     response: Option<bool>,
@@ -83,17 +82,17 @@ pub struct SimServing {
     /// Indexed by pod number.
     queues: Vec<PodQueue>,
     requests: Vec<PodRequest>,
-    free: Vec<u32>,
+    free_slots: Vec<u32>,
 }
 
 impl SimServing {
     /// Sets how the pods of a workload serve requests.
     pub fn set_workload(&mut self, workload: u16, settings: ServingSettings) {
-        let at = usize::from(workload);
-        if self.workloads.len() <= at {
-            self.workloads.resize(at + 1, None);
+        let index = usize::from(workload);
+        if self.workloads.len() <= index {
+            self.workloads.resize(index + 1, None);
         }
-        self.workloads[at] = Some(settings);
+        self.workloads[index] = Some(settings);
     }
 
     /// Whether [`Self::set_workload`] was called for the workload.
@@ -124,12 +123,12 @@ impl SimServing {
         match (env.container(request.pod, request.from), request.response) {
             (ContainerState::Running, None) => self.meet_next_need(env, slot),
             (ContainerState::Running, Some(ok)) => {
-                self.free.push(slot);
+                self.free_slots.push(slot);
                 self.reply(env, request.sender, ok);
             }
             // The kernel resets the container's connections.
             (ContainerState::Gone, _) => {
-                self.free.push(slot);
+                self.free_slots.push(slot);
                 self.reply(env, request.sender, false);
             }
             (ContainerState::Unreachable, _) => self.abandon(RequestSender::Pod(slot)),
@@ -165,38 +164,40 @@ impl SimServing {
         let work = env.work(pod.machine, mean);
         let queue_wait = match slot_time {
             None => Some(Span::ZERO),
-            Some(slot_time) => self.queue(pod).join(env.now(), pod.start, slot_time, work),
+            Some(slot_time) => self
+                .queue(pod)
+                .join(env.now(), pod.start_count, slot_time, work),
         };
         // The kernel drops connections to a full queue, and the sender retries them in vain.
         let Some(queue_wait) = queue_wait else {
             return self.abandon(sender);
         };
-        let done = queue_wait.max(outbound) + work;
+        let done_after = queue_wait.max(outbound) + work;
         let slot = self.insert(PodRequest {
             sender,
             workload,
             pod,
             from,
-            back: inbound,
+            return_delay: inbound,
             pick,
             needs_met: 0,
-            since: env.now() + done,
+            since: env.now() + done_after,
             response: needs_nothing.then_some(true),
         });
         let return_trip = if needs_nothing { inbound } else { Span::ZERO };
-        env.after(done + return_trip, ServingEvent(slot));
+        env.after(done_after + return_trip, ServingEvent(slot));
     }
 
     fn queue(&mut self, pod: ServingPod) -> &mut PodQueue {
-        let at = pod.number as usize;
-        if self.queues.len() <= at {
-            self.queues.resize(at + 1, PodQueue::default());
+        let index = pod.number as usize;
+        if self.queues.len() <= index {
+            self.queues.resize(index + 1, PodQueue::default());
         }
-        &mut self.queues[at]
+        &mut self.queues[index]
     }
 
     fn insert(&mut self, request: PodRequest) -> u32 {
-        if let Some(slot) = self.free.pop() {
+        if let Some(slot) = self.free_slots.pop() {
             self.requests[slot as usize] = request;
             return slot;
         }
@@ -214,7 +215,7 @@ impl SimServing {
             return self.send(env, RequestSender::Pod(slot), from, workload, pick);
         }
         match env.read(from, need, pick, env.now().since(request.since)) {
-            ReadState::After(takes) => self.need_met(env, slot, takes),
+            ReadState::After(delay) => self.need_met(env, slot, delay),
             ReadState::Waits => env.after(RETRY_INTERVAL, ServingEvent(slot)),
             ReadState::Fails => self.fail(env, slot),
         }
@@ -226,11 +227,11 @@ impl SimServing {
         request.needs_met += 1;
         request.since = env.now() + after;
         let settings = self.workloads[usize::from(request.workload)].as_ref();
-        let all = settings.expect("it needs something").needs.len();
+        let need_count = settings.expect("it needs something").needs.len();
         let mut delay = after;
-        if request.needs_met == all {
+        if request.needs_met == need_count {
             request.response = Some(true);
-            delay += request.back;
+            delay += request.return_delay;
         }
         env.after(delay, ServingEvent(slot));
     }
@@ -239,10 +240,9 @@ impl SimServing {
     fn fail<G: ServingEnv>(&mut self, env: &mut G, slot: u32) {
         let request = &mut self.requests[slot as usize];
         request.response = Some(false);
-        env.after(request.back, ServingEvent(slot));
+        env.after(request.return_delay, ServingEvent(slot));
     }
 
-    /// Delivers a response to the sender.
     fn reply<G: ServingEnv>(&mut self, env: &mut G, sender: RequestSender, ok: bool) {
         match (sender, ok) {
             (RequestSender::Client(request), _) => env.respond(request, ok),
@@ -254,7 +254,7 @@ impl SimServing {
     /// Drops a request that gets no response, and all requests that wait for it. The client eventually times out.
     fn abandon(&mut self, mut sender: RequestSender) {
         while let RequestSender::Pod(slot) = sender {
-            self.free.push(slot);
+            self.free_slots.push(slot);
             sender = self.requests[slot as usize].sender;
         }
     }

@@ -15,13 +15,13 @@ pub enum Sometimes {
     LearnerLost,
     /// Too few voters are healthy for a quorum.
     QuorumLost,
-    /// The guard or etcd refuses a change of membership.
+    /// The quorum guard or etcd refuses a change of membership.
     MembershipChangeRefused,
     /// A learner becomes a voter.
     VoterAdded,
     /// A member is removed.
     MemberRemoved,
-    /// The orchestrator is killed after it records the intent of a change and before the response arrives.
+    /// The orchestrator is killed after it has recorded a change in its journal, and before the response arrives.
     #[serde(rename = "orchestrator-killed-before-answer")]
     OrchestratorKilledBeforeResponse,
     /// A change gets no response, so it may or may not have been made.

@@ -4,8 +4,8 @@
 //! ones, and reports which volumes are writable. Must not know pods, providers or the orchestrator.
 //!
 //! Left out: the seconds in which writes wait for a replica that has just failed, Ceph's automatic rebalancing to new
-//! disks, and the storage system's own disruption budgets. Without those budgets, a run shows what the orchestrator's
-//! guard achieves alone.
+//! disks, and the storage system's own disruption budgets. Without those budgets, a run shows what the data guard
+//! achieves alone.
 
 mod ceph;
 mod env;
@@ -78,19 +78,19 @@ pub struct SimStorage {
 impl SimStorage {
     /// Installs the replicated storage, or changes its settings. Ceph's pool never gets fewer replicas.
     pub fn install(&mut self, pool: StoragePool) {
-        let ceph = self
+        let old_ceph = self
             .pool
             .filter(|old| old.engine == StorageEngine::RookCeph);
-        let replicas = ceph.map_or(0, |old| old.replicas).max(pool.replicas);
+        let replicas = old_ceph.map_or(0, |old| old.replicas).max(pool.replicas);
         self.pool = Some(StoragePool { replicas, ..pool });
-        self.nodes.list_all(pool.engine, pool.spread);
+        self.nodes.enroll_all(pool.engine, pool.spread);
         self.is_active = true;
     }
 
     /// Removes the replicated storage and its volumes, because the cluster is rebuilt from scratch.
     pub fn uninstall(&mut self) {
         (self.pool, self.ceph) = (None, SimCeph::default());
-        self.nodes.unlist();
+        self.nodes.unenroll_all();
         self.volumes
             .retain(|_, it| matches!(it.backing, Backing::Local(_)));
     }
@@ -103,13 +103,13 @@ impl SimStorage {
 
     /// Makes the pods of a workload claim volumes from now on. The volumes come from the replicated storage if it is
     /// installed, unless they are local.
-    pub fn add_workload(&mut self, number: u16, name: &str, data: DataSet) {
+    pub fn add_workload(&mut self, workload: u16, name: &str, data: DataSet) {
         let template = VolumeTemplate {
             workload: name.to_owned(),
             data,
             engine: self.pool.filter(|_| !data.local).map(|pool| pool.engine),
         };
-        self.templates.insert(number, template);
+        self.templates.insert(workload, template);
         self.is_active = true;
     }
 
@@ -157,15 +157,15 @@ impl SimStorage {
         for set in all_sets(&self.volumes, &self.ceph).chain(retained) {
             set.count_usage(&mut self.nodes);
         }
-        for claimed in uses {
-            if !self.volumes.contains_key(&claimed.id) {
-                self.provision(env, claimed);
+        for usage in uses {
+            if !self.volumes.contains_key(&usage.id) {
+                self.provision(env, usage);
             }
         }
         self.observe_ceph(env, uses, &mut notes);
-        for claimed in uses {
-            self.observe_volume(env, claimed, &mut notes);
-            self.observe_move(env, claimed);
+        for usage in uses {
+            self.observe_volume(env, usage, &mut notes);
+            self.observe_move(env, usage);
         }
         notes
     }
@@ -182,6 +182,6 @@ fn all_sets<'a>(
     volumes: &'a BTreeMap<VolumeId, SimVolume>,
     ceph: &'a SimCeph,
 ) -> impl Iterator<Item = &'a ReplicaSet> {
-    let own = volumes.values().filter_map(SimVolume::own_set);
-    own.chain(&ceph.groups)
+    let of_volumes = volumes.values().filter_map(SimVolume::own_set);
+    of_volumes.chain(&ceph.groups)
 }

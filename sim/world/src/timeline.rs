@@ -67,7 +67,7 @@ pub enum TimelineTrack {
     Cloud,
     /// The orchestrator.
     Engine,
-    /// Invariants.
+    /// Checks of the invariants.
     Check,
 }
 
@@ -90,7 +90,7 @@ impl fmt::Display for TimelineTrack {
 
 /// Formats a duration for people, in whole days if it is two days or longer.
 #[must_use]
-pub fn long_span(span: Span) -> String {
+pub fn format_span(span: Span) -> String {
     match span.as_secs() / 86_400 {
         0 | 1 => span.to_string(),
         days => format!("{days} days"),
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn long_span_is_in_days_from_two_on() {
-        let shown = [1, 47, 48, 87_672].map(|hours| long_span(Span::from_secs(hours * 3_600)));
+        let shown = [1, 47, 48, 87_672].map(|hours| format_span(Span::from_secs(hours * 3_600)));
         assert_eq!(shown, ["1h00m", "47h00m", "2 days", "3653 days"]);
     }
 }

@@ -1,8 +1,9 @@
 //! Traffic: clients, their resolvers, DNS round robin, load balancers and backends.
 //!
 //! A request resolves a host name, tries one address after the other, reaches a backend and returns a response. Each
-//! part is a state machine in virtual time; network, machines and services are reached through [`TrafficEnv`]. Must not
-//! know clouds, etcd or Kubernetes.
+//! part is a state machine in virtual time; network, machines and services are reached through [`TrafficEnv`]. A
+//! *population* is a group of clients of one kind, and a *journey* is a request in flight. Must not know clouds, etcd
+//! or Kubernetes.
 //!
 //! ```text
 //! clients ── resolver ── name servers        checks: name servers ── load balancer ── backend
@@ -74,7 +75,7 @@ impl FrontEnd {
     /// The number of resolvers among which these clients are spread.
     fn resolvers_of(&self, clients: &PopulationSettings) -> u16 {
         match clients.target {
-            ClientTarget::Name(_) => self.resolvers.size(clients.resolvers),
+            ClientTarget::Name(_) => self.resolvers.size(clients.resolver_group),
             ClientTarget::LoadBalancer(_) => 1,
         }
     }
@@ -87,7 +88,7 @@ pub struct SimTraffic {
     front_end: FrontEnd,
     populations: Vec<PopulationState>,
     journeys: Vec<RequestJourney>,
-    free: Vec<u32>,
+    free_slots: Vec<u32>,
     /// Requests that will succeed unless something changes, with their response times.
     responses: VecDeque<(RequestId, Time)>,
     /// See [`Self::paths_changed`].
@@ -110,7 +111,7 @@ impl SimTraffic {
             },
             populations: Vec::new(),
             journeys: Vec::new(),
-            free: Vec::new(),
+            free_slots: Vec::new(),
             responses: VecDeque::new(),
             has_new_paths: false,
         }
@@ -127,8 +128,8 @@ impl SimTraffic {
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
         load_balancers.set_forward(load_balancer, listener, settings);
-        let here = (load_balancer, listener);
-        load_balancers.wake_checks(env, |at| (at.load_balancer, at.listener) == here);
+        let target = (load_balancer, listener);
+        load_balancers.wake_checks(env, |it| (it.load_balancer, it.listener) == target);
     }
 
     /// Sets the backends of a listener. Removed backends get no new connections but keep their existing ones. New
@@ -144,20 +145,20 @@ impl SimTraffic {
         machines: &[EndpointId],
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
-        let new = load_balancers.set_backends(load_balancer, listener, machines);
-        for at in new {
-            let key = [at.load_balancer.0, at.listener.0, at.slot, at.serial];
+        let added = load_balancers.set_backends(load_balancer, listener, machines);
+        for id in added {
+            let key = [id.load_balancer.0, id.listener.0, id.slot, id.serial];
             let key = key.iter().fold(0, |key, part| key << 16 | u64::from(*part));
-            let purpose = if at.with_etcd {
+            let purpose = if id.with_etcd {
                 "traffic-check-phase-whole"
             } else {
                 "traffic-check-phase"
             };
             let mut stream = self.seed.stream_of(key, purpose);
-            let backends = load_balancers.backend_list(at);
+            let backends = load_balancers.backend_list(id);
             let interval = backends.map_or(Span::ZERO, |backends| backends.settings.interval);
             let phase = Span(stream.below(interval.0));
-            env.after(phase, TrafficEvent::Check(at));
+            env.after(phase, TrafficEvent::Check(id));
         }
     }
 
@@ -190,7 +191,7 @@ impl SimTraffic {
     #[must_use]
     pub fn open_requests(&self) -> usize {
         let ahead = self.populations.iter().map(|it| it.ahead.in_flight());
-        self.journeys.len() - self.free.len() + ahead.sum::<usize>()
+        self.journeys.len() - self.free_slots.len() + ahead.sum::<usize>()
     }
 
     /// Sets whether to poll the environment for changes. Without polling, the caller must call [`Self::changed`] at
@@ -259,10 +260,10 @@ impl SimTraffic {
         if !journey.is_open || journey.id != request {
             return false;
         }
-        let Some(after) = journey.served(ok) else {
+        let Some(delay) = journey.served(ok) else {
             return false;
         };
-        self.wake_after(env, request.slot, after);
+        self.wake_after(env, request.slot, delay);
         true
     }
 
@@ -270,7 +271,7 @@ impl SimTraffic {
     #[inline(always)]
     pub fn handle<G: TrafficEnv>(&mut self, env: &mut G, event: TrafficEvent) {
         match event {
-            TrafficEvent::Arrival { population, start } => self.arrive(env, population, start),
+            TrafficEvent::Arrival { population, epoch } => self.arrive(env, population, epoch),
             TrafficEvent::Deadline { population } => self.expire(env, population),
             TrafficEvent::Wake { request } => {
                 let journey = &self.journeys[request.slot as usize];
@@ -279,10 +280,10 @@ impl SimTraffic {
                 }
             }
             TrafficEvent::Retry { request } => self.start_retry(env, request),
-            TrafficEvent::Check(at) => {
+            TrafficEvent::Check(target) => {
                 let may_pause = !self.front_end.polling;
-                let went_down = self.front_end.load_balancers.check(env, at, may_pause);
-                self.close_sessions(env, at, went_down);
+                let went_down = self.front_end.load_balancers.check(env, target, may_pause);
+                self.close_sessions(env, target, went_down);
             }
             TrafficEvent::Checked {
                 backend,
@@ -294,13 +295,13 @@ impl SimTraffic {
                     .checked(env, backend, was_pending);
                 self.close_sessions(env, backend, went_down);
             }
-            TrafficEvent::DnsCheck(at) => {
+            TrafficEvent::DnsCheck(target) => {
                 let FrontEnd {
                     dns,
                     load_balancers,
                     ..
                 } = &mut self.front_end;
-                dns.check(env, load_balancers, at);
+                dns.check(env, load_balancers, target);
             }
             TrafficEvent::DnsChecked { address, ok } => {
                 self.front_end.dns.checked(env, address, ok)

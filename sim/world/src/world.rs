@@ -47,7 +47,7 @@ mod writes;
 pub use clients::ClientSite;
 pub use cluster::EtcdRestore;
 pub use driver::{CrashPoint, OrchestratorWait};
-pub use figures::MEASURED;
+pub use figures::MEASURED_PREFIX;
 pub use monitor::{Invariant, InvariantViolation, WorldMonitor};
 pub use routes::{AppliedFault, FaultError, WorldSettings};
 
@@ -138,7 +138,7 @@ impl SimWorld {
     #[inline]
     #[must_use]
     pub fn trace_hash(&self) -> u64 {
-        self.shared.chain.hash()
+        self.shared.hash_chain.hash()
     }
 
     /// The timeline so far.
@@ -187,7 +187,7 @@ impl SimWorld {
     }
 
     fn run_events(&mut self, until: Time, mut stop: Option<&mut dyn FnMut(&Self) -> bool>) {
-        self.revise_requests();
+        self.roll_back_requests();
         while let Some(&event) = self.shared.queue.next_until(until) {
             self.handle_event(&event);
             if stop.as_mut().is_some_and(|stop| stop(self)) {
@@ -199,7 +199,7 @@ impl SimWorld {
 
     /// Rolls back the requests that were computed ahead of the clock, if their paths may have changed.
     #[inline(always)]
-    fn revise_requests(&mut self) {
+    fn roll_back_requests(&mut self) {
         if self.kube.take_port_change()
             | self.shared.net.take_change()
             | self.traffic.must_roll_back()
@@ -217,8 +217,8 @@ impl SimWorld {
         self.with_cluster(|cluster, env| cluster.snapshot_after_skip(env));
     }
 
-    /// Most events are etcd's. Their frequent kinds have their own arms, in which the compiler knows the kind, so it is
-    /// matched only once, and not again for the tally, the hash and the model.
+    /// Most events are etcd's. Each frequent kind has its own match arm, where the compiler knows the kind and need not
+    /// match it again for the tally, the hash and the model.
     #[inline(always)]
     fn handle_event(&mut self, event: &WorldEvent) {
         match *event {
@@ -236,12 +236,12 @@ impl SimWorld {
             }
             _ => {
                 self.on_other_event(event);
-                self.revise_requests();
+                self.roll_back_requests();
             }
         }
         if !self.shared.outbox.is_empty() {
             self.deliver_outbox();
-            self.revise_requests();
+            self.roll_back_requests();
         }
     }
 
@@ -249,12 +249,12 @@ impl SimWorld {
     fn record(&mut self, event: &WorldEvent) {
         self.tally.add(event);
         let now = self.shared.now();
-        self.shared.chain.add(event_number(event), now.0);
+        self.shared.hash_chain.add(event_number(event), now.0);
     }
 
     #[inline(always)]
-    fn on_etcd_event(&mut self, cluster: u16, event: &EtcdEvent) {
-        if cluster == self.shared.former_clusters {
+    fn on_etcd_event(&mut self, generation: u16, event: &EtcdEvent) {
+        if generation == self.shared.former_clusters {
             let (etcd, shared) = (self.etcd.as_mut(), &mut self.shared);
             let etcd = etcd.expect("its events come after it");
             etcd.handle(&mut WorldEtcdEnv { shared }, event);
@@ -368,7 +368,7 @@ impl SimWorld {
                 } => self.serve(request, connection, endpoint, workload),
                 ModelEffect::Served { request, ok } => self.respond(request, ok),
                 ModelEffect::Drained { endpoint, outcome } => {
-                    self.with_cluster(|cluster, env| cluster.drained(env, endpoint, outcome))
+                    self.with_cluster(|cluster, env| cluster.on_drain_ended(env, endpoint, outcome))
                 }
                 ModelEffect::Duplicated(id) => {
                     self.monitor.add_violation(

@@ -19,10 +19,10 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The bucket cannot be used.
-    #[error("{place}: {source}")]
+    #[error("{url}: {source}")]
     Objects {
         /// The URL of the bucket.
-        place: String,
+        url: String,
         /// The object store's error.
         source: ObjectError,
     },
@@ -60,21 +60,21 @@ impl BackupBucket {
     ///
     /// # Errors
     /// If a variable is missing or invalid.
-    pub fn open(place: &BucketUrl, cluster: &str) -> Result<Self, BackupError> {
-        let bucket = S3Bucket::from_env(place).map_err(|source| BackupError::Objects {
-            place: place.to_string(),
+    pub fn open(url: &BucketUrl, cluster: &str) -> Result<Self, BackupError> {
+        let bucket = S3Bucket::from_env(url).map_err(|source| BackupError::Objects {
+            url: url.to_string(),
             source,
         })?;
         Ok(Self {
             bucket,
-            url: place.clone(),
+            url: url.clone(),
             cluster: cluster.to_owned(),
         })
     }
 
     fn bucket_error(&self, source: ObjectError) -> BackupError {
-        let place = self.url.to_string();
-        BackupError::Objects { place, source }
+        let url = self.url.to_string();
+        BackupError::Objects { url, source }
     }
 
     /// Lists the backups of all clusters with this name, grouped by cluster, oldest first.

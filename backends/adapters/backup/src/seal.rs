@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 /// The directory of the secret files in the archive.
 const SECRETS_DIR: &str = "pki/";
-/// Larger than any certificate or key.
+/// The size limit of a secret file, which exceeds the size of any certificate or key.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 
 /// The public keys that a backup is encrypted to.
@@ -40,11 +40,11 @@ impl Recipients {
             let read = x25519::Recipient::from_str(key.trim());
             read.map_err(|_| BackupError::Recipient(key.clone()))
         };
-        let all: Vec<_> = keys.iter().map(parse).collect::<Result<_, _>>()?;
-        if all.is_empty() {
+        let recipients: Vec<_> = keys.iter().map(parse).collect::<Result<_, _>>()?;
+        if recipients.is_empty() {
             Err(BackupError::Recipient(String::new()))
         } else {
-            Ok(Self(all))
+            Ok(Self(recipients))
         }
     }
 }
@@ -152,31 +152,31 @@ fn read(
     let file = File::open(sealed).map_err(|error| file_error(sealed, error))?;
     let decryptor = age::Decryptor::new_buffered(BufReader::new(file));
     let decryptor = decryptor.map_err(|error| damaged(error.to_string()))?;
-    let opened = decryptor.decrypt(keys.iter().map(|key| &**key as &dyn age::Identity));
-    let opened = opened.map_err(|error| damaged(error.to_string()))?;
+    let plaintext = decryptor.decrypt(keys.iter().map(|key| &**key as &dyn age::Identity));
+    let plaintext = plaintext.map_err(|error| damaged(error.to_string()))?;
     // The temporary file is removed on error, so that no partial cluster data is left behind.
-    let mut new = NamedTempFile::new_in(dir).map_err(|error| file_error(dir, error))?;
-    let unpacked = unpack(name, opened, new.as_file_mut());
+    let mut temp_file = NamedTempFile::new_in(dir).map_err(|error| file_error(dir, error))?;
+    let unpacked = unpack(name, plaintext, temp_file.as_file_mut());
     let Some(secrets) = unpacked.map_err(|error| damaged(error.to_string()))? else {
         return Err(damaged("it has no snapshot".to_owned()));
     };
     let snapshot = dir.join(name);
-    let persisted = new.persist(&snapshot);
+    let persisted = temp_file.persist(&snapshot);
     persisted.map_err(|error| file_error(&snapshot, error.error))?;
     Ok(OpenedBackup { snapshot, secrets })
 }
 
-/// Writes the snapshot to `to` and returns the secret files, or `None` if the archive has no snapshot.
-fn unpack(name: &str, opened: impl Read, to: &mut File) -> io::Result<Option<Vec<SecretFile>>> {
-    let mut archive = tar::Archive::new(GzDecoder::new(opened));
-    let (mut found, mut secrets) = (false, Vec::new());
+/// Writes the snapshot to `out` and returns the secret files, or `None` if the archive has no snapshot.
+fn unpack(name: &str, plaintext: impl Read, out: &mut File) -> io::Result<Option<Vec<SecretFile>>> {
+    let mut archive = tar::Archive::new(GzDecoder::new(plaintext));
+    let (mut has_snapshot, mut secrets) = (false, Vec::new());
     for entry in archive.entries()? {
         let mut entry = entry?;
         let path = entry.path()?.to_string_lossy().into_owned();
         if path == name {
-            io::copy(&mut entry, to)?;
-            to.sync_all()?;
-            found = true;
+            io::copy(&mut entry, out)?;
+            out.sync_all()?;
+            has_snapshot = true;
         } else if let Some(path) = path.strip_prefix(SECRETS_DIR) {
             if entry.size() > SECRET_BYTES_MAX {
                 return Err(io::Error::other(format!("{path} is too large")));
@@ -187,7 +187,7 @@ fn unpack(name: &str, opened: impl Read, to: &mut File) -> io::Result<Option<Vec
             secrets.push(SecretFile { path, contents });
         }
     }
-    Ok(found.then_some(secrets))
+    Ok(has_snapshot.then_some(secrets))
 }
 
 #[cfg(test)]

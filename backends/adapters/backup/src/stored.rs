@@ -50,7 +50,7 @@ impl StoredBackup {
     }
 }
 
-/// Returns the sorted `backups` that the cluster with `uid` deletes: its own, except the newest `keep`.
+/// Returns the backups to delete: those of the cluster `uid`, except the newest `keep`. `backups` must be sorted.
 pub(crate) fn surplus(mut backups: Vec<StoredBackup>, uid: u64, keep: usize) -> Vec<StoredBackup> {
     backups.retain(|backup| backup.uid == Some(uid));
     backups.truncate(backups.len().saturating_sub(keep));

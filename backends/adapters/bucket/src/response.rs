@@ -8,7 +8,7 @@ use std::error::Error;
 /// Returns the name and text of each element, in document order.
 fn element_texts(document: &str) -> Vec<(String, String)> {
     let mut reader = Reader::from_str(document);
-    let (mut element_name, mut found) = (String::new(), Vec::new());
+    let (mut element_name, mut texts) = (String::new(), Vec::new());
     loop {
         match reader.read_event() {
             Ok(Event::Start(start)) => start.name().0.clone_into(&mut element_name),
@@ -16,17 +16,17 @@ fn element_texts(document: &str) -> Vec<(String, String)> {
                 let text = text.xml_content(XmlVersion::Explicit1_0);
                 let text = text.trim();
                 if !text.is_empty() {
-                    found.push((element_name.clone(), text.to_owned()));
+                    texts.push((element_name.clone(), text.to_owned()));
                 }
             }
-            Ok(Event::Eof) | Err(_) => return found,
+            Ok(Event::Eof) | Err(_) => return texts,
             Ok(_) => {}
         }
     }
 }
 
-fn first<'a>(texts: &'a [(String, String)], name: &str) -> Option<&'a str> {
-    let mut named = texts.iter().filter(|(known, _)| known == name);
+fn first_text<'a>(texts: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    let mut named = texts.iter().filter(|(element, _)| element == name);
     named.next().map(|(_, text)| text.as_str())
 }
 
@@ -45,8 +45,8 @@ impl KeyPage {
             return None;
         }
         let texts = element_texts(document);
-        let more = first(&texts, "IsTruncated") == Some("true");
-        let next_token = first(&texts, "NextContinuationToken").filter(|_| more);
+        let is_truncated = first_text(&texts, "IsTruncated") == Some("true");
+        let next_token = first_text(&texts, "NextContinuationToken").filter(|_| is_truncated);
         let next_token = next_token.map(str::to_owned);
         let keys = texts.into_iter().filter(|(name, _)| name == "Key");
         Some(Self {
@@ -63,21 +63,21 @@ pub(crate) fn code(body: &str) -> Option<String> {
 
 /// The text of the first element with this name.
 pub(crate) fn element(body: &str, name: &str) -> Option<String> {
-    first(&element_texts(body), name).map(str::to_owned)
+    first_text(&element_texts(body), name).map(str::to_owned)
 }
 
-/// Converts an unsuccessful response to an error.
-pub(crate) fn status_error(what: &str, status: u16, body: &str) -> ObjectError {
+/// Converts an unsuccessful response to an error. `context` names the key or request in the message.
+pub(crate) fn status_error(context: &str, status: u16, body: &str) -> ObjectError {
     let texts = element_texts(body);
-    let mut text = format!("{what}: the object store returned {status}");
+    let mut text = format!("{context}: the object store returned {status}");
     for part in ["Code", "Message"] {
-        if let Some(detail) = first(&texts, part) {
+        if let Some(detail) = first_text(&texts, part) {
             text.push_str(&format!(": {detail}"));
         }
     }
     // S3 reports a damaged or stalled upload with status 400, and a failure to join its parts with 200.
     if let Some("BadDigest" | "RequestTimeout" | "InternalError" | "SlowDown") =
-        first(&texts, "Code")
+        first_text(&texts, "Code")
     {
         return ObjectError::Transient(text);
     }
@@ -90,9 +90,9 @@ pub(crate) fn status_error(what: &str, status: u16, body: &str) -> ObjectError {
 }
 
 /// Converts the error of a request that got no response. Omits the URL, because it contains the signature.
-pub(crate) fn transport_error(what: &str, error: reqwest::Error) -> ObjectError {
+pub(crate) fn transport_error(context: &str, error: reqwest::Error) -> ObjectError {
     let error = error.without_url();
-    let mut text = format!("{what}: {error}");
+    let mut text = format!("{context}: {error}");
     let mut next = error.source();
     while let Some(cause) = next {
         text.push_str(&format!(": {cause}"));

@@ -27,7 +27,7 @@ use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
 use upload::{BucketUpload, PART_BYTES};
 
-/// Guards against a list that never ends.
+/// The maximum number of pages in a key list, which guards against a list that never ends.
 const PAGES_MAX: usize = 10_000;
 /// The maximum number of bytes that are read into memory for one object, or for all pages of a list.
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
@@ -122,11 +122,11 @@ impl ObjectStore for S3Bucket {
 
     async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError> {
         let full_prefix = format!("{}{prefix}", self.prefix);
-        let (mut keys, mut next, mut bytes) = (Vec::new(), None::<String>, 0);
+        let (mut keys, mut token, mut bytes) = (Vec::new(), None::<String>, 0);
         for _ in 0..PAGES_MAX {
             let mut query = Vec::new();
-            if let Some(next) = &next {
-                query.push(("continuation-token", next.as_str()));
+            if let Some(token) = &token {
+                query.push(("continuation-token", token.as_str()));
             }
             query.extend([("list-type", "2"), ("prefix", full_prefix.as_str())]);
             let response = self.send(S3Request::list(&query)).await?;
@@ -138,10 +138,12 @@ impl ObjectStore for S3Bucket {
             }
             let page = KeyPage::parse(&body).filter(|_| status.is_success());
             let page = page.ok_or_else(|| status_error(prefix, status.as_u16(), &body))?;
-            let ours = page.keys.iter();
-            keys.extend(ours.filter_map(|key| Some(key.strip_prefix(&self.prefix)?.to_owned())));
-            next = page.next_token;
-            if next.is_none() {
+            let full_keys = page.keys.iter();
+            keys.extend(
+                full_keys.filter_map(|key| Some(key.strip_prefix(&self.prefix)?.to_owned())),
+            );
+            token = page.next_token;
+            if token.is_none() {
                 keys.sort();
                 return Ok(keys);
             }

@@ -46,7 +46,7 @@ use tokio::sync::OnceCell;
 /// The machines' addresses, as passed with a call. They are public, except for those of private machines.
 pub(crate) type PublicAddresses = [(ResourceId, Ipv4Addr)];
 
-/// How long a cached route is used without being checked again.
+/// How long a cached route (a responding control plane node and its credentials) is used without being checked again.
 const ROUTE_LIFETIME: Duration = Duration::from_secs(5);
 /// The timeout of a cheap request.
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -61,14 +61,14 @@ pub struct ClusterAccess<R> {
     detached: Arc<dyn DetachedJobs>,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) snapshots: Option<SnapshotDir>,
-    /// The most bytes that any attempt has downloaded of the snapshot that precedes a membership change.
+    /// The furthest progress, in bytes, of any attempt to download the etcd snapshot before a membership change.
     pub(crate) snapshot_progress: Arc<AtomicU64>,
     /// The etcd membership changes that have been attempted, with the member's ID.
     pub(crate) attempted_changes: Mutex<BTreeSet<(Verb, u64)>>,
     /// The cluster's network, once it has been read.
     pub(crate) network: OnceCell<ClusterNetwork>,
     pub(crate) node_locks: NodeLocks,
-    /// The add-ons that are being applied, and the snapshot before a membership change.
+    /// Tasks that apply add-ons, and that download the etcd snapshot before a membership change.
     pub(crate) background: BackgroundTasks,
     pub(crate) dry_runs: DryRuns,
     pub(crate) volume_memory: VolumeMemory,
@@ -115,7 +115,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// Sets the recorded facts against which the machines' responses are verified.
+    /// Sets what the state records about the cluster. The machines' responses are verified against these records.
     #[must_use]
     pub fn with_known(mut self, known: KnownCluster) -> Self {
         self.ca = Mutex::new(KnownCa::from_state(&known));
@@ -209,10 +209,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         let route = &self.lock_cache().route;
         route
             .as_ref()
-            .is_some_and(|(_, seen)| seen.elapsed() < ROUTE_LIFETIME)
+            .is_some_and(|(_, checked)| checked.elapsed() < ROUTE_LIFETIME)
     }
 
-    /// See [`crate::ClusterAdapter::set_degraded`].
+    /// Records the machines with a degraded network. See [`crate::ClusterAdapter::set_degraded`].
     pub(crate) fn set_degraded(&self, machines: BTreeSet<ResourceId>) -> bool {
         let mut cache = self.lock_cache();
         let is_affected = match &cache.last_machine {
@@ -289,7 +289,6 @@ impl<R: JobRunner> ClusterAccess<R> {
         with_role.any(|with_role| Some(with_role.name.as_str()) == pool)
     }
 
-    /// The name of the cluster.
     pub(crate) fn cluster(&self) -> &str {
         &self.manifest.metadata.name
     }

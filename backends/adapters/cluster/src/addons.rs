@@ -1,7 +1,7 @@
 //! Cluster add-ons: installs the network plugin, replicated storage, and the add-ons of the manifest, and spreads CoreDNS.
 //!
-//! The submodules build the objects in pure functions. This file applies them, and writes a marker for what is
-//! installed.
+//! The submodules build the objects in pure functions. This file applies them, and writes a *marker*: a ConfigMap that
+//! records what is installed.
 
 mod addon_marker;
 mod apply;
@@ -78,8 +78,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Installs the network plugin, or updates its settings. Nodes become ready when its pods run.
     ///
     /// # Errors
-    /// `Invalid`: its manifest is missing or has an unexpected form. `Retryable`: it cannot be
-    /// downloaded. Others as for the API.
+    /// `Invalid`: the plugin's manifest is missing or has an unexpected form. `Retryable`: it cannot be downloaded.
+    /// Errors of the Kubernetes API keep their class.
     pub(crate) async fn install_network(
         &self,
         addresses: &PublicAddresses,
@@ -115,8 +115,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         let installed =
             self.forget_route_on_error(installed::installed_release(&client, *engine).await)?;
-        let found = releases::storage(&self.manifest, spec, installed.as_deref()).await;
-        let (mut objects, release) = found?;
+        let loaded = releases::storage(&self.manifest, spec, installed.as_deref()).await;
+        let (mut objects, release) = loaded?;
         self.forget_route_on_error(installed::keep_installed(&client, &mut objects).await)?;
         self.forget_route_on_error(Box::pin(self.label_for_storage(&call.addresses)).await)?;
         controllers::spread(&self.manifest, &mut objects);

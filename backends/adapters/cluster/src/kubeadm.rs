@@ -1,4 +1,4 @@
-//! Gives the procedures of `quorate-node` the real cluster: its machines over ssh, and its API and etcd through tunnels.
+//! Runs the procedures of `quorate-node` on the real cluster: machines over SSH, the API and etcd through tunnels.
 
 mod kubeconfig;
 mod leave;
@@ -46,14 +46,14 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
     }
 
-    /// Observes etcd repeatedly. A member counts as healthy 5 s after it was first seen, so an early observation saves
-    /// the next join from waiting.
+    /// Observes etcd during a join. A member counts as healthy 5 s after it was first seen, so an early observation
+    /// saves the next join from waiting.
     async fn watch(&self, call: &Call) {
         let mut gateways = OpenGateways::default();
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;
-            let noted = self.access.note_members(&call.addresses, &gateways).await;
-            if noted.is_err() {
+            let result = self.access.track_members(&call.addresses, &gateways).await;
+            if result.is_err() {
                 // Retry over new connections in the next observation.
                 gateways = OpenGateways::default();
             }

@@ -5,8 +5,8 @@
 //! reached through an SSH tunnel to a control plane node, so Quorate can run anywhere. The engine decides when to call,
 //! in which order, and what to do about an error.
 //!
-//! Responses of machines are treated only as data. Those over SSH, from etcd and from providers have a size limit;
-//! those from the Kubernetes API have only a time limit.
+//! Responses of machines are treated only as data. Responses over SSH, from etcd and from providers have a size limit;
+//! responses from the Kubernetes API have only a time limit.
 
 mod access;
 pub mod addons;
@@ -100,7 +100,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Reads the cluster's CAs with their keys, and its service account key.
     ///
     /// # Errors
-    /// `Retryable`: no control plane node responds, or one of the files is invalid. Others as for machines.
+    /// `Retryable`: no control plane node responds, or a file is invalid. Errors of the machine's job keep their class.
     pub async fn read_cas(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -111,7 +111,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Installs the CAs of an earlier cluster on the call's machine, for `kubeadm init` to use.
     ///
     /// # Errors
-    /// As for machines.
+    /// The job on the machine fails.
     pub async fn put_cas(&self, call: &Call, cas: &ClusterCas) -> Result<(), ApiError> {
         let files: Vec<_> = cas.files().collect();
         let machine = call.target.machine();
@@ -128,8 +128,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
         self.access.survey(addresses, control_planes).await
     }
 
-    /// From now on, reaches the cluster through these machines only if no other control plane node responds. Returns
-    /// whether a running request may be using one of them.
+    /// Marks machines as degraded: they are used to reach the cluster only if no other control plane node responds.
+    /// Returns whether a running request may be using one of them.
     pub fn set_degraded(&self, machines: BTreeSet<ResourceId>) -> bool {
         self.access.set_degraded(machines)
     }
@@ -164,8 +164,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Executes one step of the restore `id`. `mesh` is the mesh address of the step's machine.
     ///
     /// # Errors
-    /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Others as for
-    /// machines.
+    /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Errors of jobs on the machine keep their
+    /// class.
     pub async fn restore(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -187,7 +187,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     ///
     /// # Errors
     /// `Retryable`: no control plane node responds. `Busy`: a disruption budget, a machine or the storage is not ready.
-    /// `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change. Others as for machines.
+    /// `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change. Or a machine's job fails.
     pub async fn call(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         if quorate_node::needs_procedures(call) {

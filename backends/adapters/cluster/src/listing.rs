@@ -1,4 +1,4 @@
-//! Lists the objects of any cluster that kubectl would find. Sends only GET requests.
+//! Lists the objects of any cluster that kubectl could connect to. Sends only GET requests.
 //!
 //! Does not know what the objects mean: the caller names the lists, and gets their pages as text.
 
@@ -19,7 +19,7 @@ use kube::{Client, Config};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// An API server times out a request after a minute by itself.
+/// Longer than the minute after which an API server times out a request by itself.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A read-only connection to a cluster.

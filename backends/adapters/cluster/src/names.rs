@@ -1,4 +1,4 @@
-//! Finds the machine behind a name in Kubernetes or etcd.
+//! Maps the name of a Kubernetes node or an etcd member to the ID of its machine.
 
 use quorate_model::resource::ResourceId;
 

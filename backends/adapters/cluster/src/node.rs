@@ -1,6 +1,6 @@
 //! Executes the steps of a node's procedures over SSH: one job for each step, except for reads of the API.
 //!
-//! Must not know any procedure.
+//! This module knows only single steps, and must not depend on any particular procedure.
 
 mod api_reads;
 mod response;
@@ -26,8 +26,8 @@ struct SshNode<'a, R> {
     machine: ResourceId,
     addresses: &'a PublicAddresses,
     script: StepScript,
-    reads: ApiReads,
-    /// The machine's in-process lock, once the procedure has requested the lock.
+    api_reads: ApiReads,
+    /// This process's own lock for the machine, held once a step has requested the procedure's lock.
     lock_guard: Option<OwnedMutexGuard<()>>,
     /// The procedure's start, by the monotonic clock and by the wall clock.
     started: (Instant, Time),
@@ -74,7 +74,7 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
             machine: machine.clone(),
             addresses,
             script: StepScript::new(kubernetes.map_or("", |it| &it.version), paths::RUN),
-            reads: ApiReads::default(),
+            api_reads: ApiReads::default(),
             lock_guard: None,
             started: (Instant::now(), wall_clock()),
             timeout: duration(timeout),
@@ -90,13 +90,13 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
             lock: Some(dir), ..
         } = step
         {
-            self.script.hold(dir);
+            self.script.hold_lock(dir);
             self.lock_guard = None;
             self.lock_guard = Some(self.access.node_locks.lock(&self.machine).await);
         }
-        if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
+        if let NodeStep::Etcd(EtcdStep::Upload(file, destination)) = step {
             let (hosts, started) = (self.access.machines(), Instant::now());
-            Box::pin(hosts.upload(&self.machine, self.addresses, file, to)).await?;
+            Box::pin(hosts.upload(&self.machine, self.addresses, file, destination)).await?;
             // An upload does not count towards the timeout: it may take any time, as long as it makes progress.
             self.timeout += started.elapsed();
         }
@@ -107,14 +107,14 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
         };
         let mut result = NodeResponse::default();
         let read = self
-            .reads
+            .api_reads
             .output(self.access, &self.machine, self.addresses, step);
         if let Some(output) = read.await {
             result.output = output;
         } else if let NodeStep::Pause(pause) = step {
             tokio::time::sleep(duration(*pause)).await;
         } else if let NodeStep::System(step) = step {
-            result = self.on_system(*step).await?;
+            result = self.system_step(*step).await?;
         } else {
             let job = self.script.job(title, step, remaining);
             let mut output = self.access.run(&self.machine, self.addresses, job).await?;
@@ -133,7 +133,7 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
     }
 
     /// Delegates package management to the machine adapter.
-    async fn on_system(&self, step: SystemStep) -> Result<NodeResponse, ApiError> {
+    async fn system_step(&self, step: SystemStep) -> Result<NodeResponse, ApiError> {
         let (hosts, machine, addresses) = (self.access.machines(), &self.machine, self.addresses);
         let mut response = NodeResponse::default();
         match step {
@@ -157,7 +157,7 @@ impl<R: JobRunner> NodeDriver for SshNode<'_, R> {
     ) -> Pending<'a, NodeResponse> {
         Box::pin(async move {
             let response = self.execute(title, step).await;
-            self.reads.track(step, response.as_ref().ok());
+            self.api_reads.track(step, response.as_ref().ok());
             response
         })
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 const PUSH_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Why metrics were not stored. It never contains the URL, which may have a password.
+/// Why metrics were not stored. The message never contains the URL, which may include a password.
 #[derive(Debug, thiserror::Error)]
 pub enum PushError {
     /// The URL is malformed.

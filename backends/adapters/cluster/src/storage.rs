@@ -44,12 +44,12 @@ use requests::ApiRequests;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The timeout for all requests of an observation, which has 15 s including the search for a control plane node.
+/// The timeout for all storage reads. The whole observation has 15 s, including the search for a control plane node.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for all requests of a change, whose call has 60 s.
+/// The timeout for all requests of one storage change. The whole call has 60 s.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(50);
 
-/// A cluster's responses about its data.
+/// The API responses about a cluster's volumes, databases and storage systems.
 pub(crate) struct StorageResponses {
     volumes: Vec<PersistentVolume>,
     databases: DatabaseResponses,
@@ -113,7 +113,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> DataView {
         let lookup = NodeLookup::new(self.cluster(), nodes);
         let volumes = &responses.volumes;
-        let unlisted = |engine, error: &ApiError| {
+        let error_view = |engine, error: &ApiError| {
             // Even a machine without a node may have replicas.
             let machines = addresses.iter().map(|(machine, _)| machine);
             let machines = machines.filter(|machine| self.may_have_been_worker(machine));
@@ -123,14 +123,14 @@ impl<R: JobRunner> ClusterAccess<R> {
         let mut systems = Vec::new();
         match &responses.longhorn {
             Ok(found) => systems.extend(found.iter().map(|it| it.view(&lookup, volumes, pods))),
-            Err(error) => systems.push(unlisted("Longhorn", error)),
+            Err(error) => systems.push(error_view("Longhorn", error)),
         }
         match &responses.ceph {
             Ok(found) => systems.extend(found.iter().map(|it| it.view(&lookup, volumes))),
-            Err(error) => systems.push(unlisted("Rook", error)),
+            Err(error) => systems.push(error_view("Rook", error)),
         }
-        let desired = self.manifest.spec.storage.as_ref().map(|it| it.engine);
-        let mut view = merge(systems, desired);
+        let desired_engine = self.manifest.spec.storage.as_ref().map(|it| it.engine);
+        let mut view = merge(systems, desired_engine);
         let mut local = local::volumes(&lookup, volumes, pods);
         let databases = Databases::new(&responses.databases, &lookup, pods, volumes, &local);
         let remnants = volumes
@@ -141,7 +141,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         view.databases = databases.views();
         view.bytes_to_copy += responses.databases.bytes_to_copy();
         if self.manifest.spec.moves_volumes_with_fencing() {
-            view.writers = writers::by_machine(&lookup, pods, &local);
+            view.writers = writers::claims_by_machine(&lookup, pods, &local);
         }
         view.stranded = local::stranded(&lookup, volumes, pods);
         view.volumes.extend(local);
@@ -150,14 +150,20 @@ impl<R: JobRunner> ClusterAccess<R> {
             .add_groups(&mut view, &self.manifest, &lookup, (pods, volumes));
         view.volumes
             .sort_by(|a, b| (a.system, &a.name).cmp(&(b.system, &b.name)));
-        let of_databases = &responses.database_backups;
-        view.backups =
-            backups::view::view(&self.manifest, &view, nodes, pods, volumes, of_databases);
+        let database_backups = &responses.database_backups;
+        view.backups = backups::view::view(
+            &self.manifest,
+            &view,
+            nodes,
+            pods,
+            volumes,
+            database_backups,
+        );
         view.backups.restoring.clone_from(&responses.restoring);
         view
     }
 
-    /// Like [`Self::data_view`], plus the usage of local volumes. The measurement is skipped during a failure.
+    /// Like [`Self::data_view`], plus the disk usage of local volumes, which is not measured during a failure.
     pub(crate) async fn measured_data_view(
         &self,
         responses: &StorageResponses,
@@ -183,8 +189,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
     }
 
-    /// Evacuates a machine or undoes that, takes its volumes, moves its primaries, removes its database replicas, or
-    /// removes it from the storage system. Each operation is idempotent.
+    /// Evacuates a machine or undoes that, detaches or moves its volumes, moves its database primaries, removes its
+    /// database replicas, or removes it from the storage system. Each operation is idempotent.
     ///
     /// # Errors
     /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Others as for the API.
@@ -199,19 +205,19 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
         let machine = call.target.machine();
-        let done = match call.verb {
+        let result = match call.verb {
             _ if call.target.is_of_databases() => {
                 Box::pin(self.change_databases(&requests, call)).await
             }
-            verb => (self.change(&requests, verb, &node_name(&machine))).await,
+            verb => (self.change_node(&requests, verb, &node_name(&machine))).await,
         };
-        self.forget_route_on_error(done)?;
+        self.forget_route_on_error(result)?;
         Ok(Reply::Done)
     }
 
     async fn change_databases(&self, requests: &ApiRequests, call: &Call) -> Result<(), ApiError> {
         let machine = &call.target.machine();
-        // Read pods before claims, or a successor's pod without its claims would look like the pod to be removed.
+        // Read pods before claims, or a replacement's pod, seen without its claims, looks like the pod to remove.
         let (nodes, pods) = tokio::try_join!(
             Pages::nodes(&requests.client),
             Pages::pods(&requests.client, ListParams::default()),
@@ -230,11 +236,16 @@ impl<R: JobRunner> ClusterAccess<R> {
             (self.check_replica_space(&databases, &lookup, machine, &call.addresses)).await?;
             return databases.retire(requests, &lookup, machine).await;
         }
-        let is_kept = |machine: &ResourceId| self.has_role(machine, Role::Worker);
-        (databases.switch_over(requests, &lookup, machine, is_kept)).await
+        let is_in_manifest = |machine: &ResourceId| self.has_role(machine, Role::Worker);
+        (databases.switch_over(requests, &lookup, machine, is_in_manifest)).await
     }
 
-    async fn change(&self, requests: &ApiRequests, verb: Verb, node: &str) -> Result<(), ApiError> {
+    async fn change_node(
+        &self,
+        requests: &ApiRequests,
+        verb: Verb,
+        node: &str,
+    ) -> Result<(), ApiError> {
         if matches!(verb, Verb::Evict | Verb::Detach) {
             return Box::pin(writers::change(requests, self.cluster(), verb, node)).await;
         }
@@ -271,7 +282,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// The view of a storage system that could not be read and may use `machines`.
+/// The view of an unreadable storage system, which may have data on any of `machines`.
 fn unreadable_view(cause: String, machines: impl Iterator<Item = ResourceId>) -> DataView {
     let node = |machine| StorageNodeView {
         machine,
@@ -286,7 +297,7 @@ fn unreadable_view(cause: String, machines: impl Iterator<Item = ResourceId>) ->
     }
 }
 
-/// Merges the views of all installed systems. The result names the `desired` engine, if that is among them.
+/// Merges the views of all installed storage systems. The result's engine is `desired`, if that engine is installed.
 fn merge(mut systems: Vec<DataView>, desired: Option<StorageEngine>) -> DataView {
     systems.sort_by_key(|system| (system.engine.is_none(), system.engine != desired));
     let mut systems = systems.into_iter();

@@ -1,4 +1,4 @@
-//! Objects for the user's workloads.
+//! Generates Kubernetes objects for the user's workloads.
 //!
 //! They have only the fields that follow from the manifest, so that server-side apply can merge
 //! them into the workloads that the user deploys.
@@ -27,12 +27,12 @@ pub fn workloads(manifest: &Manifest) -> Vec<Value> {
             classes.push(class);
         }
     }
-    let described = manifest
+    let declared = manifest
         .spec
         .workloads
         .iter()
         .filter(|it| it.object.is_none());
-    let parts = described.flat_map(objects_of);
+    let parts = declared.flat_map(objects_of);
     classes.into_iter().chain(parts).collect()
 }
 

@@ -25,9 +25,9 @@ pub const PROVIDER: &str = "quorate.dev/provider";
 pub const ID: &str = "quorate.dev/id";
 /// The kind of resource.
 pub const KIND: &str = "quorate.dev/kind";
-/// The fingerprint of the spec it was created from: 16 hexadecimal digits.
+/// The fingerprint of the spec that the resource was created from: 16 hexadecimal digits.
 pub const FINGERPRINT: &str = "quorate.dev/fingerprint";
-/// The idempotency key of the call that created it: 16 hexadecimal digits.
+/// The idempotency key of the call that created the resource: 16 hexadecimal digits.
 pub const KEY: &str = "quorate.dev/key";
 
 /// A machine's public host key.
@@ -88,7 +88,7 @@ impl OwnershipLabels {
                 provider: pairs.get(PROVIDER)?.clone(),
             },
             id: ResourceId::new(pairs.get(ID)?.replace('_', "/")),
-            kind: parse_plain(pairs.get(KIND)?)?,
+            kind: parse_variant(pairs.get(KIND)?)?,
             fingerprint: hex(FINGERPRINT)?,
             key: IdempotencyKey(hex(KEY)?),
         })
@@ -119,9 +119,9 @@ const ROLE_FIREWALLS: [(Role, &str); 2] = [
 /// If machines with this role have no ports of their own.
 #[must_use]
 pub fn role_firewall(region: &ResourceId, role: Role) -> ResourceId {
-    let mut known = ROLE_FIREWALLS.iter();
-    let (_, prefix) = known
-        .find(|(known, _)| *known == role)
+    let mut firewalls = ROLE_FIREWALLS.iter();
+    let (_, prefix) = firewalls
+        .find(|(firewalls, _)| *firewalls == role)
         .unwrap_or_else(|| panic!("there is no firewall for {role:?}"));
     ResourceId::new(region.as_str().replacen(REGION_FIREWALL, prefix, 1))
 }
@@ -130,13 +130,13 @@ pub fn role_firewall(region: &ResourceId, role: Role) -> ResourceId {
 #[must_use]
 pub fn role_of_firewall(id: &ResourceId) -> Option<(ResourceId, Role)> {
     let path = id.as_str();
-    let mut known = ROLE_FIREWALLS.iter();
-    let (role, prefix) = known.find(|(_, prefix)| path.contains(prefix))?;
+    let mut firewalls = ROLE_FIREWALLS.iter();
+    let (role, prefix) = firewalls.find(|(_, prefix)| path.contains(prefix))?;
     let region = ResourceId::new(path.replacen(prefix, REGION_FIREWALL, 1));
     Some((region, *role))
 }
 
-fn parse_plain<T: DeserializeOwned>(text: &str) -> Option<T> {
+fn parse_variant<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_value(serde_json::Value::String(text.to_owned())).ok()
 }
 

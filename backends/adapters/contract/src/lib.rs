@@ -175,8 +175,8 @@ pub trait ProviderAdapter: Send + Sync {
         Box::pin(std::future::ready(Ok(Vec::new())))
     }
 
-    /// Runs a service's background work at this provider, such as health checks, until the future is dropped. Calls
-    /// that start after this one take that work into account.
+    /// Runs the background work of `quorate run` at this provider, such as health checks, until the future is dropped.
+    /// Calls that start after this method was called take that work into account.
     fn watch(self: Arc<Self>, _note: NoteHandler) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
     }

@@ -69,19 +69,19 @@ pub(crate) fn zone_and_any_name(resource: &Resource) -> Result<(Name, Name), Nam
         return Err(NameError::OtherKind(resource.spec.kind()));
     };
     let origin = parse_fqdn(zone).ok_or_else(|| NameError::InvalidZone(zone.clone()))?;
-    let owner = parse_fqdn(name).filter(|owner| origin.zone_of(owner));
-    let owner = owner.ok_or_else(|| NameError::InvalidHostname {
+    let fqdn = parse_fqdn(name).filter(|fqdn| origin.zone_of(fqdn));
+    let fqdn = fqdn.ok_or_else(|| NameError::InvalidHostname {
         name: name.clone(),
         zone: zone.clone(),
     })?;
-    let is_reserved = owner
+    let is_reserved = fqdn
         .iter()
         .next()
         .is_some_and(|label| label.starts_with(OWNER_PREFIX.as_bytes()));
     if is_reserved {
         return Err(NameError::Reserved(name.clone()));
     }
-    Ok((origin, owner))
+    Ok((origin, fqdn))
 }
 
 /// Returns the desired record set of a call, for a provider that does not support wildcards.
@@ -116,11 +116,11 @@ pub(crate) fn desired_any_record_set(
     else {
         panic!("zone_and_any_name refuses other kinds");
     };
-    let address_of = |id| call.addresses.iter().find(|(of, _)| of == id);
+    let address_of = |id| call.addresses.iter().find(|(machine, _)| machine == id);
     let mut addresses: Vec<_> = machines
         .iter()
         .filter_map(address_of)
-        .map(|(_, at)| *at)
+        .map(|(_, ip)| *ip)
         .collect();
     // A record set must not contain duplicate values (RFC 2181, section 5).
     addresses.sort_unstable();
@@ -157,8 +157,9 @@ pub(crate) fn owner_labels(desired: &DesiredRecordSet) -> BTreeMap<String, Strin
 
 /// Returns the addresses with which a record set was written, according to its labels.
 pub(crate) fn recorded_addresses(labels: &BTreeMap<String, String>) -> BTreeSet<Ipv4Addr> {
-    let all = labels.get(ADDRESSES_LABEL).map_or("", String::as_str);
-    all.split(',')
+    let joined = labels.get(ADDRESSES_LABEL).map_or("", String::as_str);
+    joined
+        .split(',')
         .filter_map(|text| text.parse().ok())
         .collect()
 }

@@ -42,13 +42,13 @@ pub struct Builtin {
 
 impl Builtin {
     /// Creates an adapter for one directory (`endpoint`) or for the directories of several name servers
-    /// (`nameServers`). `probes` has the health check of each host name; see [`health_checks`].
+    /// (`nameServers`). `checks` has the health check of each host name; see [`health_checks`].
     ///
     /// # Errors
     /// If no directory is configured, or a directory is invalid.
     pub fn new(
         instance: ProviderInstance,
-        probes: BTreeMap<String, HealthCheck>,
+        checks: BTreeMap<String, HealthCheck>,
     ) -> Result<Self, PreflightProblem> {
         let provider = &instance.provider;
         let server_endpoints = provider.name_servers.iter().map(|server| &server.endpoint);
@@ -68,7 +68,7 @@ impl Builtin {
             editor: Arc::new(RecordEditor {
                 apex: ApexRecords::new(&provider.name_servers),
                 owner: instance.owner,
-                probes,
+                checks,
             }),
         })
     }
@@ -82,13 +82,16 @@ impl Builtin {
         let ids: BTreeSet<&ResourceId> =
             results.responses.iter().flat_map(BTreeMap::keys).collect();
         let merged = ids.into_iter().filter_map(|id| {
-            let mut records = results.responses.iter().map(|answer| answer.get(id));
-            let first = results.responses.iter().find_map(|answer| answer.get(id))?;
-            let mut seen = first.observed.clone();
+            let mut records = results.responses.iter().map(|response| response.get(id));
+            let first = results
+                .responses
+                .iter()
+                .find_map(|response| response.get(id))?;
+            let mut observed = first.observed.clone();
             if !results.errors.is_empty() || records.any(|record| record != Some(first)) {
-                seen.fingerprint = 0;
+                observed.fingerprint = 0;
             }
-            Some((id.clone(), seen))
+            Some((id.clone(), observed))
         });
         Ok(merged.collect())
     }
@@ -98,7 +101,7 @@ impl Builtin {
         let desired = desired_record_set(call, &self.editor.owner)?;
         let mut files = self.servers.run_on_all(ZoneStore::read).await?.responses;
         let mut existing = files.iter().map(|file| self.editor.owned(file));
-        if call.verb == Verb::Update && !existing.any(|all| all.contains_key(&call.target)) {
+        if call.verb == Verb::Update && !existing.any(|owned| owned.contains_key(&call.target)) {
             let text = format!(
                 "{} does not exist, or belongs to another owner",
                 desired.name

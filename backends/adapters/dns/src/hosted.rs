@@ -79,7 +79,7 @@ pub struct HostedRecordSet {
 pub struct HostedCheck {
     /// The provider's ID for the check.
     pub id: String,
-    /// The reference string with which the check was created.
+    /// The unique, caller-chosen string with which the check was created, such as Route 53's `CallerReference`.
     pub reference: String,
 }
 
@@ -120,8 +120,8 @@ pub trait HostedZoneApi: Send + Sync + 'static {
         let name = zone.name.as_str();
         async move {
             let sets = self.record_sets(zone, Some(name)).await?.into_iter();
-            let own = sets.filter(|set| set.kind == "NS" && set.name == name);
-            let names = own.flat_map(|set| set.values);
+            let ns_sets = sets.filter(|set| set.kind == "NS" && set.name == name);
+            let names = ns_sets.flat_map(|set| set.values);
             let normalize = |name: String| name.trim_end_matches('.').to_ascii_lowercase();
             Ok(names.map(normalize).collect())
         }

@@ -77,7 +77,7 @@ impl Rfc2136 {
             what: format!("provider {name}: {error}"),
             fix: "write the key in the form of dig's -y: `hmac-sha256:NAME:SECRET`".to_owned(),
         })?;
-        let read = |zone: &String| {
+        let parse_zone = |zone: &String| {
             parse_fqdn(zone).ok_or_else(|| PreflightProblem {
                 what: format!("provider {name}: `{zone}` is not a valid zone name"),
                 fix: "write it like `example.com`".to_owned(),
@@ -86,7 +86,7 @@ impl Rfc2136 {
         Ok(Self {
             server: with_port(server.trim()),
             key,
-            zones: zones.iter().map(read).collect::<Result<_, _>>()?,
+            zones: zones.iter().map(parse_zone).collect::<Result<_, _>>()?,
             former_zones: Vec::new(),
             owner: instance.owner,
             timeout: TIMEOUT,
@@ -107,9 +107,9 @@ impl Rfc2136 {
     }
 
     async fn list(&self) -> CallResult {
-        let found = self.all_owned().await?;
+        let owned = self.all_owned().await?;
         Ok(Reply::List(
-            found.iter().map(|(found, _)| found.observed()).collect(),
+            owned.iter().map(|(owned, _)| owned.observed()).collect(),
         ))
     }
 
@@ -188,7 +188,7 @@ impl Rfc2136 {
     }
 }
 
-/// Converts the response to an update whose prerequisites were just read.
+/// Converts the response code of an update that required the records to be unchanged since they were read.
 fn update_result(code: ResponseCode, name: &Name) -> CallResult {
     match code {
         ResponseCode::NoError => Ok(Reply::Done),

@@ -1,4 +1,4 @@
-//! Installs the failover agent, and observes and updates the binaries of both agents.
+//! Installs the failover agent, and observes and updates the binaries of the failover agent and the mesh agent.
 //!
 //! An update of the failover agent succeeds if it listens and then runs for four seconds. An update of the mesh agent
 //! succeeds if it starts on a test interface, and at least half of the peers that responded before still respond.
@@ -21,7 +21,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         &self.programs
     }
 
-    /// Sets whether agent versions are observed. A standby disables this, because its own agents may be outdated.
+    /// Sets whether agent versions are observed, and so updated. A standby disables this: its binaries may be outdated.
     #[must_use]
     pub fn with_agent_updates(mut self, updates_agents: bool) -> Self {
         self.updates_agents = updates_agents;
@@ -109,8 +109,8 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 
     /// Tells a machine's failover agent which machines traffic should avoid, and keeps its other settings. Returns
-    /// false if the machine is not a witness, or if its agent must be replaced first, which a plan does one witness at
-    /// a time. A later plan with different settings detects the difference and corrects it.
+    /// false if the machine is not a witness, or if its agent must be replaced first (plans do that one witness at a
+    /// time). If a later plan has different settings, it detects the difference and corrects it.
     ///
     /// # Errors
     /// As [`Self::call`].

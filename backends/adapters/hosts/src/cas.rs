@@ -21,20 +21,20 @@ pub(crate) fn parse_cas(
         .map_or(0, |since| since.as_secs());
     let read_ca = |name: &str| {
         let lines = probe.lines();
-        let mut known = lines.filter_map(|line| line.strip_prefix("authority ")?.split_once(' '));
-        let (_, text) = known.find(|(known, _)| *known == name)?;
+        let mut cas = lines.filter_map(|line| line.strip_prefix("authority ")?.split_once(' '));
+        let (_, text) = cas.find(|(cas, _)| *cas == name)?;
         CertificateFields::read(&decode_certificate(text)?)
     };
     let report = |fields: CertificateFields| {
         CertificateReport::new(fields.not_before_s, fields.not_after_s, now_s)
     };
-    let all = CA_NAMES.into_iter().filter_map(&read_ca).map(report);
-    let all = all.reduce(CertificateReport::merge)?;
+    let combined = CA_NAMES.into_iter().filter_map(&read_ca).map(report);
+    let combined = combined.reduce(CertificateReport::merge)?;
     let next = read_ca("next/ca");
-    let step = probe
+    let marker = probe
         .lines()
         .find_map(|line| line.strip_prefix("new-authorities "));
-    let stage = match step {
+    let stage = match marker {
         Some("trusted") => CaRotationStage::Trusted,
         Some("used") => CaRotationStage::Used,
         None if next.is_none() => CaRotationStage::Alone,
@@ -42,7 +42,12 @@ pub(crate) fn parse_cas(
     };
     let newest = next.or_else(|| read_ca("ca"))?;
     let requirement = (issued_after.map(|date| date.0), now_s);
-    Some(CaReport::new(newest.not_before_s, all, stage, requirement))
+    Some(CaReport::new(
+        newest.not_before_s,
+        combined,
+        stage,
+        requirement,
+    ))
 }
 
 #[cfg(test)]

@@ -8,17 +8,17 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_model::call::{CertificateAge, CertificateReport};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// kubeadm has eleven certificates with less than 2 kB each.
+/// A limit on the input. kubeadm creates eleven certificates, of less than 2 kB each.
 const MAX_CERTIFICATES: usize = 32;
 const MAX_BYTES: usize = 32 << 10;
 
 /// Returns one combined report for all certificates, or `None` if there are no certificates.
 pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<CertificateReport> {
-    let now_s = seconds(now);
-    let facts = |name: &'static str| {
+    let now_s = unix_seconds(now);
+    let facts = |prefix: &'static str| {
         probe
             .lines()
-            .filter_map(move |line| line.strip_prefix(name))
+            .filter_map(move |line| line.strip_prefix(prefix))
     };
     let certificate = |line: &str| {
         let (file, text) = line.split_once(' ')?;
@@ -27,7 +27,7 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
         // kubeadm gives each certificate the `notBefore` of its CA, so the file's modification time shows when the
         // certificate was issued.
         let mut written = facts("written ").filter_map(|line| line.rsplit_once(' '));
-        let written = written.find(|(of, _)| *of == file);
+        let written = written.find(|(path, _)| *path == file);
         let written_s: Option<u64> = written.and_then(|(_, at)| at.parse().ok());
         let issued_s = fields.not_before_s.max(written_s.unwrap_or(0));
         Some(CertificateReport::new(issued_s, fields.not_after_s, now_s))
@@ -56,11 +56,11 @@ pub(crate) fn kubelet_age(probe: &str, now: SystemTime) -> Option<CertificateAge
         .find_map(|line| line.strip_prefix("kubelet-certificate"))?;
     let fields = decode_certificate(text.trim()).and_then(|der| CertificateFields::read(&der));
     Some(fields.map_or(CertificateAge::Expired, |it| {
-        CertificateReport::new(it.not_before_s, it.not_after_s, seconds(now)).age
+        CertificateReport::new(it.not_before_s, it.not_after_s, unix_seconds(now)).age
     }))
 }
 
-fn seconds(time: SystemTime) -> u64 {
+fn unix_seconds(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs())
 }

@@ -13,8 +13,8 @@ const TESTED: [(u32, &str); 4] = [
     (37, "2.3.0 2.4.0"),
 ];
 
-/// The first Kubernetes minor version whose kubelet requires this containerd version. Older containerd versions do not
-/// report the cgroup driver (KEP-4033).
+/// A Kubernetes minor version, and the containerd version that its kubelet is the first to require. Older containerd
+/// versions do not report the cgroup driver (KEP-4033).
 const REQUIRED: (u32, &str) = (38, "2.0.0");
 
 /// Versions of containerd for a release of Kubernetes, as arguments of the script.
@@ -31,10 +31,10 @@ impl ContainerdVersions {
     pub(crate) fn for_kubernetes(version: &str) -> Self {
         let minor = major_minor(version).map_or(0, |(_, minor)| minor);
         let mut rows = TESTED.iter().rev();
-        let row = rows.find(|(first, _)| *first <= minor);
-        let (first, required) = REQUIRED;
+        let row = rows.find(|(since_minor, _)| *since_minor <= minor);
+        let (since_minor, required) = REQUIRED;
         Self {
-            required: if minor < first { "" } else { required },
+            required: if minor < since_minor { "" } else { required },
             tested: row.map_or("", |(_, tested)| tested),
         }
     }

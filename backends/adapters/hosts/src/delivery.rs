@@ -1,7 +1,7 @@
 //! Delivers a program to machines. It is uploaded once, and the machines copy it from each other over SSH.
 //!
-//! SSH opens no new port, and works before the mesh exists, which a machine without kernel WireGuard requires. Each
-//! machine serves one other machine at a time, so the number of copies doubles in each round.
+//! SSH needs no new port, and works before the mesh exists: a machine without kernel WireGuard needs the program to
+//! join the mesh. Each machine serves one other machine at a time, so the number of copies doubles in each round.
 
 mod sources;
 
@@ -21,7 +21,6 @@ use tokio::time::{Instant, sleep};
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// The delivery of one program to machines.
 struct Delivery<'a> {
     program: &'a NodeProgram,
     title: &'static str,
@@ -85,7 +84,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         delivery: &Delivery<'_>,
     ) -> Result<(), ApiError> {
         let (sources, path) = (&self.program_sources, delivery.path.as_str());
-        let progress = sources.request(remote, path);
+        let initial_progress = sources.request(remote, path);
         loop {
             match sources.next_action(remote, path) {
                 DeliveryAction::Done => return Ok(()),
@@ -108,7 +107,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             if Instant::now() >= delivery.report_at {
                 return Err(ApiError {
-                    made_progress: sources.progress() != progress,
+                    made_progress: sources.progress() != initial_progress,
                     ..unfinished("the program is being transferred to the machines".to_owned())
                 });
             }
@@ -122,9 +121,9 @@ impl<R: JobRunner> MachineAdapter<R> {
         target: &Reservation<'_>,
         delivery: &Delivery<'_>,
     ) -> Result<(), ApiError> {
-        let to = self.machine_at(&target.machine, target.destination.clone());
+        let receiver = self.machine_at(&target.machine, target.destination.clone());
         let archive = delivery.program.archive().await?;
-        match to
+        match receiver
             .upload(
                 delivery.title,
                 archive,
@@ -133,14 +132,14 @@ impl<R: JobRunner> MachineAdapter<R> {
             )
             .await
         {
-            Ok(()) => self.program_sources.add(&to, &delivery.path),
+            Ok(()) => self.program_sources.add(&receiver, &delivery.path),
             Err(error) if error.made_progress => {
                 self.program_sources.note_progress();
                 return Err(error);
             }
             Err(error) => {
-                self.program_sources.forget(&to.machine);
-                if to.machine == remote.machine {
+                self.program_sources.forget(&receiver.machine);
+                if receiver.machine == remote.machine {
                     return Err(error);
                 }
             }
@@ -155,7 +154,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         source: &Reservation<'_>,
         delivery: &Delivery<'_>,
     ) -> Result<CopyResult, ApiError> {
-        let from = self.machine_at(&source.machine, source.destination.clone());
+        let sender = self.machine_at(&source.machine, source.destination.clone());
         let key = PrivateKey::random(&mut OsRng, Algorithm::Ed25519).expect("Ed25519 is enabled");
         let public = key.public_key().to_openssh().expect("a key has a text");
         let private = key.to_openssh(LineEnding::LF).expect("a key has a text");
@@ -164,7 +163,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 .with("Q_FILE", delivery.path.clone())
                 .with("Q_KEY", key)
         };
-        let offered = match from.run(offer(public)).await {
+        let offered = match sender.run(offer(public)).await {
             Ok(offered) => offered,
             Err(error) => return Ok(CopyResult::Failed(error.detail)),
         };
@@ -177,14 +176,14 @@ impl<R: JobRunner> MachineAdapter<R> {
             .with("Q_USER", value("user"))
             .with(
                 "Q_HOST_KEY",
-                self.host_keys.get(&from.machine).unwrap_or_default(),
+                self.host_keys.get(&sender.machine).unwrap_or_default(),
             )
             .with("Q_MESH", value("mesh"))
             .with("Q_MESH_PORT", value("port"))
             .with("Q_HOST", source.destination.address.clone())
             .with("Q_PORT", port.unwrap_or_else(|| value("port")));
         let output = remote.run(job).await;
-        if let Err(error) = from.run(offer(String::new())).await {
+        if let Err(error) = sender.run(offer(String::new())).await {
             remote.note(format!(
                 "a transfer key was not removed, and expires in two hours: {}",
                 error.detail

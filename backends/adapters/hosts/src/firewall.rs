@@ -112,7 +112,7 @@ fn drop_rules(filter: &HostFirewall) -> Option<Vec<String>> {
         HostFirewall::Only(ports) => {
             let rules = ports
                 .iter()
-                .map(|one| format!("{} dport {} drop", one.protocol.name(), one.ports));
+                .map(|range| format!("{} dport {} drop", range.protocol.name(), range.ports));
             rules.collect()
         }
         HostFirewall::Off | HostFirewall::Later => Vec::new(),
@@ -120,10 +120,10 @@ fn drop_rules(filter: &HostFirewall) -> Option<Vec<String>> {
     (!rules.is_empty()).then_some(rules)
 }
 
-/// Returns the rule that opens ports to the CIDR blocks in `from`, or to everyone if `from` is empty.
-fn accept_rule(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
+/// Returns the rule that opens ports to the CIDR blocks in `sources`, or to everyone if there are none.
+fn accept_rule(protocol: Protocol, ports: &str, sources: &[impl ToString]) -> String {
     let protocol = protocol.name();
-    let blocks: Vec<_> = from.iter().map(ToString::to_string).collect();
+    let blocks: Vec<_> = sources.iter().map(ToString::to_string).collect();
     if blocks.is_empty() {
         format!("{protocol} dport {ports} accept")
     } else {

@@ -38,7 +38,7 @@ const DOWN_INTERVAL: Span = Span::from_secs(1);
 /// publishes the result over plain HTTP.
 pub const READYZ_PATH: &str = "/readyz";
 
-/// TCP port in the mesh at which a control plane publishes its readiness.
+/// The TCP port in the mesh at which a control plane node publishes the readiness of its API server.
 pub const READINESS_PORT: u16 = 7444;
 
 /// The configuration of a load balancer: a frontend and a backend for each forwarded port, and a
@@ -108,8 +108,8 @@ fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOpti
         if *kind == BackendKind::Alive {
             let mut preferred = forward.backends.clone();
             preferred.retain(|it| !is_avoided(it));
-            let ailing = format!("nbsrv({name}-whole) lt {}", preferred.len());
-            prefer_ready(text, &name, &ailing, &preferred);
+            let partly_ready = format!("nbsrv({name}-whole) lt {}", preferred.len());
+            prefer_ready(text, &name, &partly_ready, &preferred);
         }
         if !forward.avoided.is_empty() {
             text.push_str("    option allbackups\n");
@@ -137,14 +137,14 @@ fn backend_header(text: &mut String, name: &str, sticky: bool) {
     });
 }
 
-/// While only some API servers are ready (`ailing`), new connections go to the ready ones. If all or none are ready, as
-/// during an etcd leader election, connections are distributed normally. So an election breaks no connection, and a
-/// server whose etcd member is down gets no new connections.
+/// While only some API servers are ready, new connections go to the ready ones. If all or none are ready, as during an
+/// etcd leader election, connections are distributed normally. So an election breaks no connection, and a server whose
+/// etcd member is down gets no new connections.
 ///
 /// A separate backend checks readiness and carries no connections, so that a server that is not ready keeps its
 /// connections. The first rules pick a random server; the others apply if that server is not ready.
-fn prefer_ready(text: &mut String, name: &str, ailing: &str, servers: &[ProxyBackend]) {
-    writeln!(text, "    acl ailing {ailing}").expect("text grows");
+fn prefer_ready(text: &mut String, name: &str, partly_ready: &str, servers: &[ProxyBackend]) {
+    writeln!(text, "    acl ailing {partly_ready}").expect("text grows");
     let rule = |server: &ProxyBackend| {
         let server = server_name(server);
         format!("    use-server {server} if ailing {{ srv_is_up({name}-whole/{server}) }}")
@@ -171,9 +171,9 @@ enum BackendKind {
     Other,
 }
 
-/// The part that all configurations share. After a reload the old process lives as long as it has connections, but no
-/// longer checks its servers. Keepalives then detect a dead server within 10 s, and after five minutes the remaining
-/// connections are closed.
+/// The `global` and `defaults` sections of every configuration. After a reload the old process lives as long as it has
+/// connections, but no longer checks its servers. Keepalives then detect a dead server within 10 s, and after five
+/// minutes the remaining connections are closed.
 fn common_config(name: &str, max_connections: u32) -> String {
     format!(
         "\
@@ -220,7 +220,7 @@ fn backend_checks(
     let mut add_line = |line: String| writeln!(text, "    {line}").expect("text grows");
     add_line(format!("timeout connect {}", ms(check.connect_timeout.0)));
     add_line(format!("timeout check {}", ms(check.timeout.0)));
-    // A node publishes a change only after two checks with the same result.
+    // A node publishes a readiness change only after two checks with the same result, so one check is enough here.
     let (fall, rise) = match kind {
         BackendKind::Ready => (1, 1),
         BackendKind::Alive | BackendKind::WithPods(_) | BackendKind::Other => {
@@ -261,8 +261,8 @@ fn server_name(backend: &ProxyBackend) -> String {
 fn server_line(text: &mut String, backend: &ProxyBackend, port: u16, options: &str) {
     let name = server_name(backend);
     let address = backend.address;
-    // The hash uses this id, so it has to be the same on every load balancer. It is a positive
-    // signed 32-bit number; all addresses of a mesh are in one half of the address space.
+    // The consistent hash uses this ID, so it must be the same on every load balancer. It must also be a positive
+    // `i32`: dropping the top bit is safe, because all addresses of a mesh are in one half of the address space.
     let id = (address.to_bits() & 0x7fff_ffff).max(1);
     writeln!(text, "    server {name} {address}:{port} id {id}{options}").expect("text grows");
 }

@@ -114,13 +114,13 @@ impl<R: JobRunner> MachineAdapter<R> {
         let is_other = |peer: &&MeshPeer| peer.machine != *machine;
         let peers: Vec<_> = peers.iter().filter(is_other).collect();
         let pinged = pinged.iter().filter(is_other);
-        let list: Vec<_> = pinged.map(|peer| peer.address.to_string()).collect();
-        let (pings, interval) = match list.len() {
+        let targets: Vec<_> = pinged.map(|peer| peer.address.to_string()).collect();
+        let (pings, interval) = match targets.len() {
             ..=FEW_PEERS => ("20", "0.03"),
             _ => ("4", "0.15"),
         };
         let job = MachineJob::reading("measure the mesh", &[HEALTH, SERVING], LIMIT)
-            .with("Q_PEERS", list.join(" "))
+            .with("Q_PEERS", targets.join(" "))
             .with("Q_PINGS", pings.to_owned())
             .with("Q_INTERVAL", interval.to_owned())
             .with("Q_RUN", "/run".to_owned())
@@ -142,7 +142,7 @@ fn parse_backend(line: &str) -> Option<(String, u32)> {
     Some((name.to_owned(), healthy.parse().ok()?))
 }
 
-fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
+fn peer_health(peer: &MeshPeer, peers: &[&MeshPeer], output: &str) -> LinkHealth {
     let facts = |name| {
         output
             .lines()
@@ -150,12 +150,12 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     };
     let now: Option<u64> = facts("now").next().and_then(|now| now.parse().ok());
     let key = peer.key.to_string();
-    let live = facts("live-peer")
+    let active = facts("live-peer")
         .filter_map(links::parse_active_peer)
-        .find(|live| live.key == key);
-    let handshake_s = live
+        .find(|active| active.key == key);
+    let handshake_s = active
         .as_ref()
-        .map(|live| live.handshake_s)
+        .map(|active| active.handshake_s)
         .filter(|at| *at > 0);
     let age = now.zip(handshake_s).map(|(now, at)| now.saturating_sub(at));
     let address = peer.address.to_string();
@@ -169,15 +169,15 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     };
     let pings_sent = count(1).unwrap_or(0);
     let relays: Relays = facts("detour").filter_map(parse_relay).collect();
-    let relay_node = relays.get(&peer.address).filter(|_| live.is_some());
+    let relay_node = relays.get(&peer.address).filter(|_| active.is_some());
     let relay_node =
-        relay_node.and_then(|relay_node| all.iter().find(|it| it.address == *relay_node));
+        relay_node.and_then(|relay_node| peers.iter().find(|it| it.address == *relay_node));
     LinkHealth {
         relay: relay_node.map(|relay_node| relay_node.machine.clone()),
         machine: peer.machine.clone(),
         handshake_age: age.map(Duration::from_secs),
-        rx: live.as_ref().map_or(0, |live| live.received_bytes),
-        tx: live.as_ref().map_or(0, |live| live.sent_bytes),
+        rx: active.as_ref().map_or(0, |active| active.received_bytes),
+        tx: active.as_ref().map_or(0, |active| active.sent_bytes),
         ping_ok: count(2).map(|replies| replies > 0),
         ping_large_ok: count(3).map(|replies| replies > 0),
         min_rtt: time(4),

@@ -24,7 +24,7 @@ pub trait HostKeyStore: Send + Sync {
 
     /// Returns the keys that a machine without a pinned key may present at the first connection. If the list is empty,
     /// any key is accepted.
-    fn known(&self, _: &ResourceId, _: &SshDestination) -> Vec<String> {
+    fn known_keys(&self, _: &ResourceId, _: &SshDestination) -> Vec<String> {
         Vec::new()
     }
 }
@@ -74,7 +74,7 @@ impl AcceptedKeys {
         if let Some(pin) = store.get(machine) {
             return Self::Pinned(pin);
         }
-        match store.known(machine, destination) {
+        match store.known_keys(machine, destination) {
             known if known.is_empty() => Self::Any,
             known => Self::Known(known),
         }

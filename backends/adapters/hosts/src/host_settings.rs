@@ -34,7 +34,7 @@ impl HostSettingsSource {
         pools.find(|pool| pool.name == machine.pool())
     }
 
-    /// Returns the jobs that apply these settings to a machine.
+    /// Returns the jobs that apply these settings to a machine on trial: it rolls them back unless they are confirmed.
     ///
     /// # Errors
     /// `Invalid`: a local file or a login cannot be read, or the manifest has other settings.

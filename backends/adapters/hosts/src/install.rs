@@ -18,7 +18,7 @@ use quorate_model::mesh::{links_fingerprint, tunnels};
 use quorate_model::resource::{ForwardedPort, Kind, ResourceSpec};
 use std::time::Duration;
 
-/// A reset stops every pod, and waits for HAProxy to close its connections.
+/// The time limit of a reset, which stops every pod and waits for HAProxy to close its connections.
 const RESET_LIMIT: Duration = Duration::from_secs(180);
 
 impl<R: JobRunner> MachineAdapter<R> {
@@ -93,11 +93,11 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// See [`Self::with_late_login_pools`].
+    /// Makes a refused login to a new machine retryable in the pools of [`Self::with_late_login_pools`].
     fn preparation_error(&self, call: &Call, error: ApiError) -> ApiError {
         let machine = call.target.machine();
-        let is_late = self.late_login_pools.iter().any(|it| it == machine.pool());
-        if !is_late || call.verb != Verb::Create || error.class != ErrorClass::Auth {
+        let has_late_login = self.late_login_pools.iter().any(|it| it == machine.pool());
+        if !has_late_login || call.verb != Verb::Create || error.class != ErrorClass::Auth {
             return error;
         }
         // The default advice for a changed host key is to forget the pinned key, which would be wrong here.
@@ -219,9 +219,9 @@ async fn set_links<R: JobRunner>(
     let has_neighbours = own.is_at_provider() && others.any(|peer| peer.underlay == own.underlay);
     let private = own.private.filter(|_| has_neighbours);
     let fingerprint = links_fingerprint(fingerprint, table.fingerprint(), &remote.machine);
-    let list = links::write_links(&tunnels(&remote.machine, table), keepalive_s, fingerprint);
+    let links_text = links::write_links(&tunnels(&remote.machine, table), keepalive_s, fingerprint);
     let job = MachineJob::changing("set the mesh links", &[MESH_UP, SET_LINKS], LIMIT)
-        .with("Q_LINKS", list)
+        .with("Q_LINKS", links_text)
         .with("Q_PUBLIC", remote.destination.address.clone())
         .with(
             "Q_PRIVATE",
@@ -231,7 +231,7 @@ async fn set_links<R: JobRunner>(
     Ok(Reply::Done)
 }
 
-/// Returns the script that sets the ports of a machine's HAProxy for Services. `owner` is the machine's owner marker.
+/// Returns the script that configures a machine's HAProxy for Services. `owner` identifies the cluster that owns it.
 #[must_use]
 pub fn services_script(owner: &str, ports: &[(ForwardedPort, haproxy::ServiceOptions)]) -> String {
     let job = match ports {

@@ -11,7 +11,7 @@ use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The beginning of every script.
+/// The code that is prepended to every script.
 const COMMON: &str = include_str!("../scripts/common.sh");
 
 /// A script to run on a machine.
@@ -19,7 +19,7 @@ const COMMON: &str = include_str!("../scripts/common.sh");
 pub struct MachineJob<'a> {
     /// A description for users, such as `set up the mesh peer`.
     pub title: &'static str,
-    /// The script in POSIX sh, in parts.
+    /// The fragments of POSIX sh that are concatenated to form the script.
     pub parts: Vec<&'static str>,
     /// Variables of the script; their names start with `Q_`.
     pub arguments: Vec<(&'static str, String)>,

@@ -21,24 +21,24 @@ pub fn keys_known_to_user(destination: &SshDestination) -> Vec<String> {
         ssh.args(["-l", user]);
     }
     ssh.arg("--").arg(&destination.address);
-    known_keys(&output(&mut ssh).unwrap_or_default())
+    known_keys(&stdout_of(&mut ssh).unwrap_or_default())
 }
 
 /// The keys of the host that this output of `ssh -G` describes.
 fn known_keys(config: &str) -> Vec<String> {
-    let Some(known) = KnownHost::parse(config) else {
+    let Some(host) = KnownHost::parse(config) else {
         return Vec::new();
     };
     let look_up = |file: &&str| {
         let mut keygen = Command::new("ssh-keygen");
-        output(keygen.args(["-F", known.name.as_str(), "-f", *file]))
+        stdout_of(keygen.args(["-F", host.name.as_str(), "-f", *file]))
     };
-    let found = known.files.iter().filter_map(look_up);
+    let found = host.files.iter().filter_map(look_up);
     found.flat_map(|lines| plain_keys(&lines)).collect()
 }
 
 /// Returns the standard output of a program, if it succeeds.
-fn output(program: &mut Command) -> Option<String> {
+fn stdout_of(program: &mut Command) -> Option<String> {
     let result = program.stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&result.stdout).into_owned();
     result.status.success().then_some(text)
@@ -133,7 +133,7 @@ mod tests {
             assert_eq!(known_keys(&config), [KEY]);
             let command = commands.next().unwrap().replace("ADDRESS", "192.0.2.7");
             let command = command.replace("PORT", port) + " -f \"$0\"";
-            output(Command::new("sh").args(["-c", &command, &file])).unwrap();
+            stdout_of(Command::new("sh").args(["-c", &command, &file])).unwrap();
             assert_eq!(known_keys(&config), [""; 0]);
         }
     }

@@ -58,7 +58,7 @@ pub(crate) async fn prepare<R: JobRunner>(
         ApiError::new(ErrorClass::Invalid, message)
     })?;
     let containerd = ContainerdVersions::for_kubernetes(version);
-    let (source, from) = release.source.script_arguments(is_control_plane).await?;
+    let (source_kind, location) = release.source.script_arguments(is_control_plane).await?;
     let binaries = release.source.binaries();
     let mut parts = vec![
         PACKAGES,
@@ -76,8 +76,8 @@ pub(crate) async fn prepare<R: JobRunner>(
     let job = MachineJob::changing("prepare the machine for Kubernetes", &parts, PREPARE_LIMIT)
         .with("Q_PRINT", format!("{fingerprint:016x}"))
         .with("Q_KUBERNETES", version.to_owned())
-        .with("Q_SOURCE", source.to_owned())
-        .with("Q_FROM", from.clone())
+        .with("Q_SOURCE", source_kind.to_owned())
+        .with("Q_FROM", location.clone())
         .with("Q_SUM", release.source.checksum())
         .with(
             "Q_BINARIES",
@@ -99,9 +99,9 @@ pub(crate) async fn prepare<R: JobRunner>(
     if !upload::RELEASE.appears_in(&output) {
         return Ok(());
     }
-    let packages = release.source.packages(is_control_plane);
+    let packages = release.source.upload_archive(is_control_plane);
     remote
-        .upload_packages(upload::RELEASE, packages, from)
+        .upload_packages(upload::RELEASE, packages, location)
         .await?;
     remote.reject_repeated_request(upload::RELEASE, remote.run_with_packages(job).await?)?;
     Ok(())
@@ -112,10 +112,10 @@ pub(crate) async fn prepare<R: JobRunner>(
 pub(crate) fn exact_version(version: &str) -> Option<&str> {
     let bare = version.strip_prefix('v').unwrap_or(version);
     let core = bare.split(['-', '+']).next()?;
-    let number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
-    let harmless = |b: u8| b.is_ascii_alphanumeric() || b".-+".contains(&b);
-    let exact = core.split('.').count() == 3 && core.split('.').all(number);
-    (exact && bare.bytes().all(harmless)).then_some(bare)
+    let is_number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
+    let is_safe = |b: u8| b.is_ascii_alphanumeric() || b".-+".contains(&b);
+    let is_exact = core.split('.').count() == 3 && core.split('.').all(is_number);
+    (is_exact && bare.bytes().all(is_safe)).then_some(bare)
 }
 
 /// The pod ranges of this machine and of the cluster.

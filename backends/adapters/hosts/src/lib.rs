@@ -81,16 +81,16 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 use traffic::known_shares::KnownShares;
 
-/// Long enough for packages from a slow mirror.
+/// The time limit of jobs that install packages. It is long enough for a slow mirror.
 const PREPARE_LIMIT: Duration = Duration::from_secs(600);
-/// Other jobs take a second, but may wait 10 s for the lock of another run.
+/// The time limit of all other jobs. They take a second, but may wait 10 s for the lock of another run.
 const LIMIT: Duration = Duration::from_secs(45);
 
 /// Settings of a [`MachineAdapter`].
 pub struct MachineSettings {
-    /// The name of the cluster. The owner marker on each machine contains this name and the identity.
+    /// The name of the cluster. Each machine has an owner marker, a file with this name and `uid`.
     pub cluster: String,
-    /// The identity of the cluster.
+    /// The cluster's unique ID, which distinguishes it from other clusters with the same name.
     pub uid: u64,
     /// How each machine is reached over ssh.
     pub destinations: Arc<dyn SshDestinations>,
@@ -122,7 +122,7 @@ pub struct MachineAdapter<R = SshRunner> {
     /// See [`SshTimeouts::trial`].
     trial_timeout: Duration,
     /// Packages for the machines' distributions, if the user keeps them on this computer.
-    distribution: Option<packages::PackageTar>,
+    distro_packages: Option<packages::PackageTar>,
     /// See [`Self::with_maintenance`].
     maintenance: Option<Maintenance>,
     /// See [`Self::with_cas_issued_after`].
@@ -167,12 +167,12 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// Creates an adapter with a custom job runner. The parallelism and the time limits of `settings` are then not
     /// used.
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
-        let distribution = match &settings.packages {
+        let distro_packages = match &settings.packages {
             Some(Packages::Directory(path)) => packages::PackageTar::distribution(Path::new(path)),
             _ => None,
         };
         Self {
-            distribution,
+            distro_packages,
             maintenance: None,
             cas_issued_after: None,
             cni: None,
@@ -258,7 +258,11 @@ impl<R: JobRunner> MachineAdapter<R> {
                     PROBE_HOST_SETTINGS,
                     PROBE,
                 ];
-                let standbys = self.standbys.iter().map(StandbySetup::expected).collect();
+                let standbys = self
+                    .standbys
+                    .iter()
+                    .map(StandbySetup::expected_identity)
+                    .collect();
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
                     .with("Q_UPDATES", self.desired_updates().to_owned())
                     .with("Q_STANDBY", standbys);
@@ -274,8 +278,8 @@ impl<R: JobRunner> MachineAdapter<R> {
                     report.certificates = certificates::parse_certificates(&output.stdout, now);
                     report.is_renewing = output.value("renewal").is_some();
                     report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
-                    let after = self.cas_issued_after;
-                    report.cas = cas::parse_cas(&output.stdout, after, now);
+                    let issued_after = self.cas_issued_after;
+                    report.cas = cas::parse_cas(&output.stdout, issued_after, now);
                     report.maintenance = self.maintenance_report(&output.stdout);
                     if let Some(source) = &self.host_settings {
                         *report.host_settings = source.report(&machine, &output.stdout);
@@ -311,7 +315,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// Returns the identity of the cluster that owns a machine, or `None` if no cluster with this name owns it.
+    /// Returns the UID of the cluster that owns a machine, or `None` if no cluster with this name owns it.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -393,7 +397,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             machine: machine.clone(),
             destination,
             serial: None,
-            distribution: self.distribution.as_ref(),
+            distro_packages: self.distro_packages.as_ref(),
             notes: Mutex::default(),
         }
     }

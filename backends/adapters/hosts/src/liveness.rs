@@ -61,7 +61,7 @@ pub(crate) async fn health_check(call: &Call) -> CallResult {
     result
 }
 
-/// A local error, such as too many open files, says nothing about the load balancer.
+/// Classifies a failed connection. A local error, such as too many open files, says nothing about the load balancer.
 fn failed_connection(error: &io::Error) -> CallResult {
     match error.kind() {
         ErrorKind::ConnectionRefused

@@ -63,13 +63,17 @@ pub(crate) fn sha256(content: &mut dyn Read) -> io::Result<String> {
     Ok(format!("{:x}", hasher.finalize()))
 }
 
-/// Reads local files on another thread.
+/// Runs `work`, which reads local files, on another thread. `description` names the files in an error.
 pub(crate) async fn run_blocking<T: Send + 'static>(
-    what: &str,
+    description: &str,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T, ApiError> {
     let result = tokio::task::spawn_blocking(work).await;
     let result = result.unwrap_or_else(|error| Err(error.into()));
-    result
-        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("cannot read {what}: {error}")))
+    result.map_err(|error| {
+        ApiError::new(
+            ErrorClass::Invalid,
+            format!("cannot read {description}: {error}"),
+        )
+    })
 }

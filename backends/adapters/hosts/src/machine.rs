@@ -6,17 +6,15 @@ use quorate_model::call::{ApiError, StateSerial};
 use quorate_model::resource::ResourceId;
 use std::sync::{Mutex, PoisonError};
 
-/// One machine and how to reach it.
 pub(crate) struct RemoteMachine<'a, R> {
     pub(crate) runner: &'a R,
     pub(crate) machine: ResourceId,
     pub(crate) destination: SshDestination,
-    /// The owner marker of a machine that belongs to this cluster.
+    /// The expected content of the machine's owner marker: the cluster's name and UID, and the machine's ID.
     pub(crate) owner: String,
-    /// The serial that jobs record on the machine.
+    /// The run and plan that jobs record on the machine, by which an outdated copy of the state is detected.
     pub(crate) serial: Option<StateSerial>,
-    /// See [`MachineAdapter`].
-    pub(crate) distribution: Option<&'a PackageTar>,
+    pub(crate) distro_packages: Option<&'a PackageTar>,
     /// The notes for the user that the jobs have printed so far.
     pub(crate) notes: Mutex<Vec<String>>,
 }

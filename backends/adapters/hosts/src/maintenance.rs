@@ -45,7 +45,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(output.lines().last() == Some("installed"))
     }
 
-    /// Reboots a machine. The machine responds before it reboots.
+    /// Reboots a machine. Returns before the reboot starts.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -74,7 +74,7 @@ impl<R: JobRunner> MachineAdapter<R> {
 
     /// The value of `Q_UPDATES`; empty without a maintenance window.
     pub(crate) fn desired_updates(&self) -> &'static str {
-        match self.maintenance.as_ref().map(|known| known.updates) {
+        match self.maintenance.as_ref().map(|it| it.updates) {
             None => "",
             Some(SystemUpdates::None) => "none",
             Some(SystemUpdates::Security) => "security",
@@ -84,12 +84,12 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// Parses the pending maintenance from the output of `scripts/probe.sh`. Returns `None` if nothing is pending.
     pub(crate) fn maintenance_report(&self, probe: &str) -> Option<MaintenanceReport> {
         let window = &self.maintenance.as_ref()?.window;
-        let has = |fact: &str| probe.lines().any(|line| line == fact);
+        let has_fact = |fact: &str| probe.lines().any(|line| line == fact);
         let updates = probe.lines().find_map(|line| line.strip_prefix("updates "));
         let report = MaintenanceReport {
-            reboot: has("reboot due"),
+            reboot: has_fact("reboot due"),
             updates: updates.and_then(|count| count.parse().ok()).unwrap_or(0),
-            reboot_started: has("reboot begun"),
+            reboot_started: has_fact("reboot begun"),
             opens_s: None,
         };
         (report != MaintenanceReport::default()).then(|| MaintenanceReport {

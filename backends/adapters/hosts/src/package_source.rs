@@ -54,7 +54,7 @@ impl Binaries {
         url_or(self.0.url.as_deref(), "https://dl.k8s.io")
     }
 
-    /// `Q_TOOLS` of the scripts.
+    /// The value of the script argument `Q_TOOLS`: one line for each row of `TOOLS`, with the full URL.
     pub(crate) fn tools(&self) -> String {
         let github = url_or(self.0.github_url.as_deref(), "https://github.com");
         let line = |[dir, architecture, sum, path]: [&str; 4]| {
@@ -141,9 +141,10 @@ impl PackageSource {
             Self::Repository { .. } => ("repository", url),
             Self::Binaries(_) => ("binaries", url),
             Self::Archive(_) => ("archive", url),
-            Self::Directory { .. } => {
-                ("directory", self.packages(is_control_plane).digest().await?)
-            }
+            Self::Directory { .. } => (
+                "directory",
+                self.upload_archive(is_control_plane).digest().await?,
+            ),
             Self::Preinstalled(path) => ("preinstalled", path.clone()),
         })
     }
@@ -162,7 +163,7 @@ impl PackageSource {
     }
 
     /// The archive to upload to a machine.
-    pub(crate) fn packages(&self, is_control_plane: bool) -> &PackageTar {
+    pub(crate) fn upload_archive(&self, is_control_plane: bool) -> &PackageTar {
         match self {
             Self::Directory { all, .. } if is_control_plane => all,
             Self::Directory { worker, .. } => worker,

@@ -2,8 +2,8 @@
 //! them.
 //!
 //! An archive is built once, when the first machine requests it. Machines compare its digest to find out whether they
-//! have it. The digest covers the uncompressed tar, so it does not depend on the compressor. Does not know how an
-//! archive gets onto a machine.
+//! have it. The digest covers the uncompressed tar, so it does not depend on the compressor. This module does not know
+//! how an archive gets onto a machine.
 
 pub(crate) mod files;
 
@@ -94,7 +94,7 @@ impl PackageTar {
         let mut built = self.built.lock().await;
         if built.tar.is_none() {
             let files = self.files.clone();
-            let make = move || {
+            let build = move || {
                 let file = tempfile::tempfile()?;
                 // The fastest level: programs shrink to half, and most images are compressed
                 // already.
@@ -103,8 +103,8 @@ impl PackageTar {
                 let file = gzip.finish()?.into_inner();
                 Ok((digest, LocalFile::read(file?)?))
             };
-            let (found, file) = self.run_blocking(make).await?;
-            if built.digest.as_ref() != Some(&found) {
+            let (actual_digest, file) = self.run_blocking(build).await?;
+            if built.digest.as_ref() != Some(&actual_digest) {
                 built.digest = None;
                 let message = format!(
                     "{}: a file changed during the upload",
@@ -122,7 +122,6 @@ impl PackageTar {
         Ok(built.tar.clone().expect("it was made"))
     }
 
-    /// Runs slow work on another thread.
     async fn run_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,

@@ -44,16 +44,22 @@ fn peer_job(
         INSTALL_PEER,
     ];
     let keys = access.keys.iter().flatten().map(|key| format!("{key}\n"));
-    let flag = |is: bool| if is { "yes".to_owned() } else { String::new() };
-    // At boot and after a trial nobody is logged in, so the ssh ports are also read from a file.
+    let flag = |is_set: bool| {
+        if is_set {
+            "yes".to_owned()
+        } else {
+            String::new()
+        }
+    };
+    // At boot and during a rollback nobody is logged in, so the ssh ports are also read from a file.
     let known_ports = "known_ports=$access/ports";
-    let load = [
+    let load_script = [
         ACCESS,
         known_ports,
         "load_filter \"$access/rules\"",
         "note_filter",
     ];
-    let revert = [ACCESS, known_ports, "revert_access \"$1\""];
+    let revert_script = [ACCESS, known_ports, "revert_access \"$1\""];
     MachineJob::changing("set up the mesh peer", &parts, LIMIT)
         .with("Q_PRINT", format!("{fingerprint:016x}"))
         .with("Q_ADDRESS", address.to_string())
@@ -66,8 +72,8 @@ fn peer_job(
         .with("Q_LATER", flag(access.filter == HostFirewall::Later))
         .with("Q_KEYS", keys.collect())
         .with("Q_KEYS_SET", flag(access.keys.is_some()))
-        .with("Q_LOAD", job::standalone_script(&load))
-        .with("Q_REVERT", job::standalone_script(&revert))
+        .with("Q_LOAD", job::standalone_script(&load_script))
+        .with("Q_REVERT", job::standalone_script(&revert_script))
         .with("Q_PATIENCE", trial_timeout.as_secs().to_string())
 }
 

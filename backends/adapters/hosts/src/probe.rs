@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 const MAX_SETTINGS: usize = 1_000;
 const MAX_SETTING_BYTES: usize = 1_000;
 
-/// Parses the resources on a machine. The report is empty unless the machine's owner marker is `owner`.
+/// Parses the resources on a machine. The report is empty unless the machine's owner marker (a file) contains `owner`.
 pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
     let facts = ProbeFacts::read(probe);
     let mut report = MachineReport::default();
@@ -72,7 +72,7 @@ pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
     report
 }
 
-/// Returns the identity of the cluster that owns a machine, if that cluster has this name.
+/// Returns the UID of the cluster that owns a machine, if that cluster has this name.
 pub(crate) fn cluster_identity(probe: &str, cluster: &str) -> Option<u64> {
     let facts = ProbeFacts::read(probe);
     let (name, rest) = facts.first("owner")?.split_once(' ')?;
@@ -128,7 +128,9 @@ fn parse_service(line: &str) -> Option<(Kind, u64)> {
         _ => return None,
     };
     let fingerprint = match rest.split(' ').collect::<Vec<_>>()[..] {
-        [fingerprint, stored, found, "yes"] if stored == found => parse_fingerprint(fingerprint),
+        [fingerprint, stored, current, "yes"] if stored == current => {
+            parse_fingerprint(fingerprint)
+        }
         _ => 0,
     };
     Some((kind, fingerprint))
@@ -139,7 +141,7 @@ fn parse_fingerprint(text: &str) -> u64 {
     u64::from_str_radix(text, 16).unwrap_or(0)
 }
 
-/// The lines of a probe by their first word.
+/// The lines of a probe's output, grouped by their first word.
 struct ProbeFacts<'a>(BTreeMap<&'a str, Vec<&'a str>>);
 
 impl<'a> ProbeFacts<'a> {
@@ -180,7 +182,7 @@ impl<'a> ProbeFacts<'a> {
     fn kubernetes_is_valid(&self) -> bool {
         self.first("kubernetes").is_none_or(|fact| {
             let words: Vec<_> = fact.split(' ').collect();
-            matches!(words[..], [stored, found, "yes", "yes", "yes"] if stored == found)
+            matches!(words[..], [stored, current, "yes", "yes", "yes"] if stored == current)
         })
     }
 
@@ -192,7 +194,7 @@ impl<'a> ProbeFacts<'a> {
             .unwrap_or_default()
             .split_whitespace()
             .collect();
-        let after = |word| {
+        let word_after = |word| {
             link_words
                 .iter()
                 .position(|w| *w == word)
@@ -201,22 +203,23 @@ impl<'a> ProbeFacts<'a> {
         let flags = link_words
             .iter()
             .find_map(|w| w.strip_prefix('<')?.strip_suffix('>'));
-        let up = flags.is_some_and(|flags| flags.split(',').any(|flag| flag == "UP"));
+        let is_up = flags.is_some_and(|flags| flags.split(',').any(|flag| flag == "UP"));
         let address = self
             .stored_peer("address")
             .map(|address| format!("{address}/32"));
         let key = self.first("live-key");
-        up && key.is_some()
+        is_up
+            && key.is_some()
             && key == self.first("pubkey")
             && self.first("live-port") == self.stored_peer("port")
-            && after("mtu").copied() == self.stored_peer("mtu")
+            && word_after("mtu").copied() == self.stored_peer("mtu")
             && self.all("live-address") == [address.unwrap_or_default()]
             && self.first("boot").is_none_or(|boot| boot == "enabled")
             && self.first("access").is_none_or(|access| access == "yes")
     }
 
-    /// Returns the fingerprint of the stored list if the interface has exactly its peers and routes, taking the
-    /// failover agent's relays into account. Otherwise returns 0.
+    /// Returns the fingerprint of the stored peer list if the interface has exactly the listed peers and routes, taking
+    /// the failover agent's relays into account. Otherwise returns 0.
     fn links_fingerprint(&self) -> u64 {
         let list = self.all("links").join("\n");
         let Some((fingerprint, mut desired)) = links::read_links(&list) else {
@@ -229,8 +232,11 @@ impl<'a> ProbeFacts<'a> {
             .collect();
         let Some(live) = live else { return 0 };
         let routes = self.all("live-route");
-        let routed = |net: &String| routes.contains(&net.strip_suffix("/32").unwrap_or(net));
-        let is_routed = desired.values().flat_map(|peer| &peer.allowed).all(routed);
+        let has_route = |net: &String| routes.contains(&net.strip_suffix("/32").unwrap_or(net));
+        let is_routed = desired
+            .values()
+            .flat_map(|peer| &peer.allowed)
+            .all(has_route);
         let relays = self
             .all("detour")
             .iter()
@@ -239,7 +245,7 @@ impl<'a> ProbeFacts<'a> {
         for (key, allowed) in allowed.into_iter().flatten() {
             desired.entry(key).and_modify(|peer| peer.allowed = allowed);
         }
-        let equal = live.len() == desired.len()
+        let is_in_sync = live.len() == desired.len()
             && self.has("live-key")
             && live.iter().all(|live| {
                 !live.preshared
@@ -248,7 +254,7 @@ impl<'a> ProbeFacts<'a> {
                         .is_some_and(|peer| *peer == live.peer)
             })
             && is_routed;
-        if equal { fingerprint } else { 0 }
+        if is_in_sync { fingerprint } else { 0 }
     }
 }
 

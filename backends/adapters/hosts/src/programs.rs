@@ -1,6 +1,6 @@
 //! The programs that machines get: the agent and the standby, each for a CPU architecture.
 //!
-//! `--agent` takes precedence, then the embedded agents, then this program. Does not know how they reach a machine.
+//! `--agent` takes precedence, then the embedded agents, then the running binary. `delivery` copies them to machines.
 
 use crate::local_file::{LocalFile, run_blocking, sha256};
 use flate2::Compression;
@@ -189,33 +189,39 @@ fn has_prefix(path: &Path, prefix: &str) -> bool {
 pub struct NodePrograms(Result<Vec<NodeProgram>, MissingProgram>);
 
 impl NodePrograms {
-    /// Finds the programs. `given` is the value of `--agent`. Only calls that may install a program report an error.
+    /// Finds the programs. `agent_path` is `--agent`. An error is reported only by calls that may install a program.
     #[must_use]
-    pub fn find(given: Option<&Path>) -> Self {
+    pub fn find(agent_path: Option<&Path>) -> Self {
         let variable = env::var_os("QUORATE_AGENT").filter(|it| !it.is_empty());
-        let given = given.map(Path::to_owned).or(variable.map(PathBuf::from));
-        let own = EMBEDDED.get().map(|_| Path::new("/proc/self/exe"));
+        let agent_path = agent_path
+            .map(Path::to_owned)
+            .or(variable.map(PathBuf::from));
+        let own_binary = EMBEDDED.get().map(|_| Path::new("/proc/self/exe"));
         Self::from_sources(
-            given.as_deref(),
+            agent_path.as_deref(),
             EMBEDDED.get().copied().unwrap_or_default(),
-            own,
+            own_binary,
         )
     }
 
-    fn from_sources(given: Option<&Path>, embedded: &[&'static [u8]], own: Option<&Path>) -> Self {
+    fn from_sources(
+        agent_path: Option<&Path>,
+        embedded: &[&'static [u8]],
+        own_binary: Option<&Path>,
+    ) -> Self {
         let embedded = embedded.iter();
         let mut all: Vec<_> = embedded
             .map(|it| NodeProgram::new(ProgramContent::Embedded(it), it, true))
             .collect();
-        if let Some(path) = given
-            && let Err(error) = add_given(&mut all, path)
+        if let Some(path) = agent_path
+            && let Err(error) = add_from_path(&mut all, path)
         {
             return Self(Err(MissingProgram::Unreadable(format!(
                 "{} ({error})",
                 path.display()
             ))));
         }
-        all.extend(own.and_then(|it| NodeProgram::open(it).ok()));
+        all.extend(own_binary.and_then(|it| NodeProgram::open(it).ok()));
         Self(Ok(all))
     }
 
@@ -266,9 +272,9 @@ impl NodePrograms {
 }
 
 /// Adds the programs of `--agent`. A full binary in a directory is for standbys, so it ranks after the embedded agents.
-fn add_given(all: &mut Vec<NodeProgram>, path: &Path) -> io::Result<()> {
+fn add_from_path(programs: &mut Vec<NodeProgram>, path: &Path) -> io::Result<()> {
     if !path.is_dir() {
-        all.insert(0, NodeProgram::open(path)?);
+        programs.insert(0, NodeProgram::open(path)?);
         return Ok(());
     }
     let files = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
@@ -285,8 +291,8 @@ fn add_given(all: &mut Vec<NodeProgram>, path: &Path) -> io::Result<()> {
             "it has no Linux program whose name starts with `quorate`",
         ));
     }
-    all.splice(..0, found);
-    all.sort_by_key(|it| !it.is_agent_only);
+    programs.splice(..0, found);
+    programs.sort_by_key(|it| !it.is_agent_only);
     Ok(())
 }
 

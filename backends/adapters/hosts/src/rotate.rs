@@ -68,11 +68,11 @@ enum KeyChange {
 #[derive(Debug, Clone)]
 pub struct Rotation {
     node: ResourceId,
-    old: MeshKey,
-    new: Option<MeshKey>,
+    old_key: MeshKey,
+    new_key: Option<MeshKey>,
     /// Peers that have the new key.
     announced: BTreeSet<ResourceId>,
-    outdated: BTreeMap<ResourceId, ApiError>,
+    outdated_peers: BTreeMap<ResourceId, ApiError>,
     /// Peers that have not responded in this phase yet.
     pending: BTreeSet<ResourceId>,
     /// The first error of the phase.
@@ -81,20 +81,20 @@ pub struct Rotation {
 }
 
 impl Rotation {
-    /// Starts the rotation of `node`, which has the key `old` and tunnels to `peers`. Also returns the first steps.
+    /// Starts the rotation of `node`, which has `old_key` and tunnels to `peers`. Also returns the first steps.
     #[must_use]
     pub fn start(
         node: &ResourceId,
-        old: MeshKey,
+        old_key: MeshKey,
         peers: BTreeSet<ResourceId>,
     ) -> (Self, Vec<RotationStep>) {
         assert!(!peers.contains(node), "a node is not its own peer");
         let rotation = Self {
             node: node.clone(),
-            old,
-            new: None,
+            old_key,
+            new_key: None,
             announced: peers,
-            outdated: BTreeMap::new(),
+            outdated_peers: BTreeMap::new(),
             pending: BTreeSet::new(),
             error: None,
             phase: RotationPhase::CreatingKey,
@@ -106,7 +106,7 @@ impl Rotation {
     /// The new key, if the node has created it.
     #[must_use]
     pub fn new_key(&self) -> Option<MeshKey> {
-        self.new
+        self.new_key
     }
 
     /// The outcome of the rotation, if it has finished.

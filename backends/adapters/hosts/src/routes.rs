@@ -21,8 +21,8 @@ pub fn tunnel_address(machine: Ipv4Addr) -> Ipv4Addr {
 
 /// Parses a line of the failover agent's file: a machine and its relay node.
 pub(crate) fn parse_relay(line: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
-    let (to, relay_node) = line.split_once(' ')?;
-    Some((to.parse().ok()?, relay_node.parse().ok()?))
+    let (machine, relay_node) = line.split_once(' ')?;
+    Some((machine.parse().ok()?, relay_node.parse().ok()?))
 }
 
 /// The routes to the other machines, from a machine's stored list of links.
@@ -92,11 +92,13 @@ impl MeshRoutes {
             let relay_node = relays
                 .get(address)
                 .and_then(|relay_node| self.0.get(relay_node));
-            let used = allowed.entry(relay_node.unwrap_or(route).key.clone());
-            used.or_default().extend(route.networks.iter().cloned());
+            let via_tunnel = allowed.entry(relay_node.unwrap_or(route).key.clone());
+            via_tunnel
+                .or_default()
+                .extend(route.networks.iter().cloned());
             if relay_node.is_some() && route.is_direct {
-                let unused = allowed.entry(route.key.clone()).or_default();
-                unused.insert(format!("{}/32", tunnel_address(*address)));
+                let direct_tunnel = allowed.entry(route.key.clone()).or_default();
+                direct_tunnel.insert(format!("{}/32", tunnel_address(*address)));
             }
         }
         allowed

@@ -33,11 +33,11 @@ impl<R: JobRunner> MachineAdapter<R> {
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Result<BTreeMap<Ipv4Addr, Vec<Span>>, ApiError> {
         let remote = self.machine(machine, addresses)?;
-        let list: Vec<_> = peers.iter().map(ToString::to_string).collect();
+        let targets: Vec<_> = peers.iter().map(ToString::to_string).collect();
         let rounds = (peers.len() as u32).div_ceil(CONCURRENCY);
         let limit = SAMPLE_INTERVAL * samples * rounds + MARGIN;
         let job = MachineJob::reading("measure round-trip times", &[RTT], limit)
-            .with("Q_PEERS", list.join(" "))
+            .with("Q_PEERS", targets.join(" "))
             .with("Q_SAMPLES", samples.to_string())
             .with("Q_AT_ONCE", CONCURRENCY.to_string());
         let output = remote.run(job).await?.stdout;

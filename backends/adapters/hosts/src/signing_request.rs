@@ -16,10 +16,11 @@ use x509_cert::request::{CertReq, ExtensionReq};
 pub fn requested_names(pem: &[u8]) -> Option<Vec<String>> {
     let request = CertReq::from_pem(pem).ok()?.info;
     let mut names: Vec<_> = request.subject.0.iter().map(ToString::to_string).collect();
-    let attribute = only(request.attributes.as_slice()).filter(|it| it.oid == ExtensionReq::OID)?;
-    let extensions = only(attribute.values.as_slice())?.to_der().ok()?;
+    let attribute =
+        single(request.attributes.as_slice()).filter(|it| it.oid == ExtensionReq::OID)?;
+    let extensions = single(attribute.values.as_slice())?.to_der().ok()?;
     let extensions = Vec::<Extension>::from_der(&extensions).ok()?;
-    let extension = only(&extensions).filter(|it| it.extn_id == SubjectAltName::OID)?;
+    let extension = single(&extensions).filter(|it| it.extn_id == SubjectAltName::OID)?;
     for name in SubjectAltName::from_der(extension.extn_value.as_bytes())
         .ok()?
         .0
@@ -37,6 +38,6 @@ pub fn requested_names(pem: &[u8]) -> Option<Vec<String>> {
     Some(names)
 }
 
-fn only<T>(all: &[T]) -> Option<&T> {
+fn single<T>(all: &[T]) -> Option<&T> {
     all.first().filter(|_| all.len() == 1)
 }

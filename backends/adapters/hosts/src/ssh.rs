@@ -58,7 +58,6 @@ impl Default for SshTimeouts {
 /// The connection to one machine. The slot is locked during a login, so that only one connection is opened.
 type ConnectionSlot = Arc<tokio::sync::Mutex<Option<Arc<SshConnection>>>>;
 
-/// The connections to machines.
 #[derive(Default)]
 struct ConnectionSlots(Mutex<BTreeMap<ResourceId, ConnectionSlot>>);
 
@@ -76,13 +75,13 @@ struct LoginFailure {
 
 /// Runs jobs over ssh.
 pub struct SshRunner {
-    pins: Arc<dyn HostKeyStore>,
+    pinned_keys: Arc<dyn HostKeyStore>,
     timeouts: SshTimeouts,
     /// See [`crate::MachineAdapter::with_fast_login`].
     pub(crate) fast_login: bool,
     job_permits: Semaphore,
     connections: ConnectionSlots,
-    /// Knows the routes to private machines.
+    /// The source of the routes to private machines.
     destinations: Option<Arc<dyn SshDestinations>>,
     /// The connections to jump nodes, which carry the connections to private machines. They run no jobs.
     jump_connections: ConnectionSlots,
@@ -95,10 +94,10 @@ impl SshRunner {
     /// # Panics
     /// If `parallel` is 0.
     #[must_use]
-    pub fn new(pins: Arc<dyn HostKeyStore>, timeouts: SshTimeouts, parallel: usize) -> Self {
+    pub fn new(pinned_keys: Arc<dyn HostKeyStore>, timeouts: SshTimeouts, parallel: usize) -> Self {
         assert!(parallel > 0, "at least one job can run");
         Self {
-            pins,
+            pinned_keys,
             timeouts,
             fast_login: false,
             job_permits: Semaphore::new(parallel),
@@ -151,7 +150,7 @@ impl SshRunner {
         hop: Option<JumpHop>,
     ) -> Result<Arc<SshConnection>, LoginFailure> {
         let started = Instant::now();
-        let keys = AcceptedKeys::for_machine(&*self.pins, machine, destination);
+        let keys = AcceptedKeys::for_machine(&*self.pinned_keys, machine, destination);
         let result =
             SshConnection::open(machine, destination, &keys, timeouts, self.fast_login, hop).await;
         let ms = started.elapsed().as_millis() as u64;
@@ -163,7 +162,7 @@ impl SshRunner {
         tracing::debug!(%machine, %destination, connected = result.is_ok(), ms, error, "ssh login");
         let connection = result?;
         if let Some(key) = connection.new_host_key() {
-            self.pins.put(machine, key).map_err(|why| {
+            self.pinned_keys.put(machine, key).map_err(|why| {
                 let message =
                     format!("{machine} ({destination}): its host key cannot be stored: {why}");
                 let error = ApiError::new(ErrorClass::Retryable, message);
@@ -191,7 +190,7 @@ impl SshRunner {
 
     /// See [`crate::SshLogin::options`].
     pub(crate) fn pinning_options(&self, machine: &ResourceId) -> Vec<String> {
-        let pin = self.pins.get(machine);
+        let pin = self.pinned_keys.get(machine);
         pin.map_or_else(Vec::new, |pin| host_keys::pinning_options(machine, &pin))
     }
 
@@ -215,27 +214,27 @@ impl JobRunner for SshRunner {
         destination: &SshDestination,
         job: &MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
-        let _slot = self
+        let _permit = self
             .job_permits
             .acquire()
             .await
             .expect("slots are never closed");
         let started = Instant::now();
         let mut connection = self.connection(machine, destination).await?;
-        let mut end = connection.run(destination, job).await;
-        if end == JobOutcome::NeverStarted {
+        let mut outcome = connection.run(destination, job).await;
+        if outcome == JobOutcome::NeverStarted {
             // The shared connection was dead, and the job has not started: try a new connection.
             self.drop_connection(machine, &connection).await;
             connection = self.connection(machine, destination).await?;
-            end = connection.run(destination, job).await;
+            outcome = connection.run(destination, job).await;
         }
         if matches!(
-            end,
+            outcome,
             JobOutcome::NeverStarted | JobOutcome::Lost(_) | JobOutcome::Timeout
         ) {
             self.drop_connection(machine, &connection).await;
         }
-        let result = error::job_result(machine, destination, job, end);
+        let result = error::job_result(machine, destination, job, outcome);
         // Do not log arguments, output or error messages, because they can contain secrets.
         let answer = result
             .as_ref()

@@ -19,12 +19,12 @@ use tokio::time::Instant;
 /// Enough for credentials and the files that a manifest names, but too small for a person's home directory.
 const MAX_HOME_BYTES: u64 = 16 << 20;
 
-/// Not copied, because a standby creates its own snapshots.
+/// The directory with snapshots. It is not copied, because a standby creates its own.
 const SNAPSHOTS: &str = ".quorate";
 
 /// The configuration and files that are installed on standbys.
 pub struct StandbySetup {
-    state: String,
+    state_url: String,
     /// The standbys' home directory as a tar, or why it cannot be read.
     home: io::Result<Vec<u8>>,
     /// Whether the standbys' home directory exists on this computer.
@@ -32,31 +32,31 @@ pub struct StandbySetup {
     /// The release and the digest of the home directory. It changes when standbys need an update.
     identity: String,
     /// Whether standbys with another identity count as outdated.
-    is_compared: bool,
+    checks_identity: bool,
 }
 
 impl StandbySetup {
-    /// `state` is the URL of a bucket, and `program` names this release. `is_compared` is false on a standby, because
-    /// its own files may be outdated.
+    /// `state_url` is the URL of the state's bucket, and `release` names this release of Quorate. `checks_identity` is
+    /// false on a standby, because its own files may be outdated.
     #[must_use]
-    pub fn new(state: String, program: &str, home: &Path, is_compared: bool) -> Self {
+    pub fn new(state_url: String, release: &str, home: &Path, checks_identity: bool) -> Self {
         let (mut tar, has_home) = (tar::Builder::new(Vec::new()), home.exists());
         let home = append(&mut tar, home, Path::new("")).and_then(|()| tar.into_inner());
         let digest = home
             .as_ref()
             .map(|tar| format!("{:x}", Sha256::digest(tar)));
         Self {
-            identity: format!("{program} {}", digest.unwrap_or_default()),
-            state,
+            identity: format!("{release} {}", digest.unwrap_or_default()),
+            state_url,
             home,
             has_home,
-            is_compared,
+            checks_identity,
         }
     }
 
-    /// The prefix of the identity of an up-to-date standby.
-    pub(crate) fn expected(&self) -> String {
-        if self.is_compared {
+    /// The prefix that an up-to-date standby's identity must have. Empty if every identity is accepted.
+    pub(crate) fn expected_identity(&self) -> String {
+        if self.checks_identity {
             self.identity.clone()
         } else {
             String::new()
@@ -112,8 +112,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         self
     }
 
-    /// Returns the setup for standbys. An installed standby keeps its home directory if this computer does not have
-    /// that directory, so that the person on call does not need the credentials in it.
+    /// Returns the setup for a new or an installed standby. An installed one keeps its home directory if this computer
+    /// does not have that directory, so that the person on call does not need the credentials in it.
     ///
     /// # Errors
     /// `Invalid`: the state is not in a bucket, or the home directory cannot be read.
@@ -146,13 +146,13 @@ impl<R: JobRunner> MachineAdapter<R> {
         )
         .with("Q_PRINT", format!("{fingerprint:016x}"))
         .with("Q_HOME", digest.unwrap_or_default())
-        .with("Q_STATE", setup.state.clone())
+        .with("Q_STATE", setup.state_url.clone())
         .with("Q_STANDBY", setup.identity.clone());
         let install = || self.run_with_program(remote, job.clone(), ProgramRole::Standby);
         if let Some((to, archive)) = install().await?.value("wants home").zip(archive) {
-            let until = Instant::now() + REPORT_INTERVAL;
+            let report_at = Instant::now() + REPORT_INTERVAL;
             remote
-                .upload("upload the standby's home", &archive, to, Some(until))
+                .upload("upload the standby's home", &archive, to, Some(report_at))
                 .await?;
             if install().await?.value("wants home").is_some() {
                 let message = format!("{}: the uploaded home is missing again", remote.machine);
@@ -179,7 +179,7 @@ mod tests {
             let path = home.path().join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, bytes).unwrap();
-            setup().expected()
+            setup().expected_identity()
         };
         let first = with(".ssh/key", b"a");
         assert_eq!(with(".quorate/shop/snapshot", b"a"), first);

@@ -1,6 +1,4 @@
-//! Troubleshooting access to a machine: an SSH session, its logs, and Quorate's login for other programs.
-//!
-//! Does not know how these are used.
+//! Troubleshooting access to a machine: an SSH session, its logs, and Quorate's login settings for other programs.
 
 use crate::scripts::LOGS;
 use crate::{JumpNode, MachineAdapter, MachineJob, SshDestination, SshIdentity, shell_quoted};

@@ -1,4 +1,4 @@
-//! Sets and reads how a load balancer divides traffic between the old cluster and the new one.
+//! Sets and reads a load balancer's *share*: the part of its traffic that goes to the new cluster during a migration.
 //!
 //! Each call is one job that does not wait for an installation on the machine.
 
@@ -30,8 +30,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(parse_traffic(machine, &output.stdout)?.share)
     }
 
-    /// Sets the share to 0. If `epoch` is not later than the machine's epoch, the next epoch is used, so that a wrong
-    /// clock cannot prevent a rollback. Returns the share in effect.
+    /// Sets the share to 0. Epochs order the changes: if `epoch` is not later than the machine's, the next epoch is
+    /// used, so that a wrong clock cannot prevent a rollback. Returns the share in effect.
     ///
     /// # Errors
     /// As [`Self::set_share`].
@@ -51,7 +51,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(parse_traffic(machine, &output.stdout)?.share)
     }
 
-    /// Reads the share, and the health and the connections of both sides.
+    /// Reads the share, and the health and the connections of both clusters.
     ///
     /// # Errors
     /// As [`Self::set_share`].
@@ -65,8 +65,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         parse_traffic(machine, &self.run(machine, addresses, job).await?.stdout)
     }
 
-    /// Closes the connections to a side that has no share, for each listener whose other side has a healthy backend.
-    /// Returns the resulting status.
+    /// Closes the connections to a cluster that gets no traffic, for each listener whose other cluster has a healthy
+    /// backend. Returns the resulting status.
     ///
     /// # Errors
     /// As [`Self::set_share`].
@@ -82,11 +82,11 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 }
 
-fn share_job(share: TrafficShare, overrides: &str) -> MachineJob<'static> {
+fn share_job(share: TrafficShare, override_flag: &str) -> MachineJob<'static> {
     let parts = [HAPROXY_LIB, OLD_CLUSTER, SET_SHARE];
     MachineJob::changing("set the traffic share", &parts, LIMIT)
         .with("Q_SHARE", share_argument(share))
-        .with("Q_OVERRIDE", overrides.to_owned())
+        .with("Q_OVERRIDE", override_flag.to_owned())
 }
 
 fn share_argument(share: TrafficShare) -> String {

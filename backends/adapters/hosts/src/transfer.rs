@@ -42,20 +42,21 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         &self,
         title: &'static str,
         file: &LocalFile,
-        to: &str,
+        path: &str,
         until: Option<Instant>,
     ) -> Result<(), ApiError> {
         let job = MachineJob::changing(title, &[RECEIVE], file.job_limit())
-            .with("Q_TO", to.to_owned())
+            .with("Q_TO", path.to_owned())
             .with("Q_SIZE", file.size.to_string())
             .with("Q_SUM", file.digest.clone())
             .with("Q_BLOCK", BLOCK.to_string());
         // Without an offset, the next job only queries the offset.
-        let (mut offset, mut max_offset, mut length, mut failures) = (None, None, FIRST_CHUNK, 0);
+        let (mut offset, mut max_offset, mut chunk_size, mut failures) =
+            (None, None, FIRST_CHUNK, 0);
         let mut has_advanced = false;
         loop {
             let (started, sent_offset) = (Instant::now(), offset.take());
-            let error = match self.send_chunk(&job, file, sent_offset, length).await {
+            let error = match self.send_chunk(&job, file, sent_offset, chunk_size).await {
                 Ok(None) => return Ok(()),
                 Ok(next) => {
                     offset = next;
@@ -77,10 +78,10 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
                         ..error
                     });
                 }
-                length = (length / 8).max(BLOCK);
+                chunk_size = (chunk_size / 8).max(BLOCK);
                 sleep(Duration::from_secs(failures.into())).await;
             } else if sent_offset.is_some() {
-                length = next_length(length, started.elapsed());
+                chunk_size = next_length(chunk_size, started.elapsed());
             }
             let advanced = offset.filter(|_| max_offset.is_some() && offset > max_offset);
             max_offset = max_offset.max(offset);
@@ -146,13 +147,13 @@ impl<R: JobRunner> MachineAdapter<R> {
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
         file: &Path,
-        to: &str,
+        path: &str,
     ) -> Result<(), ApiError> {
         let (remote, file) = (
             self.machine(machine, addresses)?,
             LocalFile::open(file).await?,
         );
-        remote.upload("upload a file", &file, to, None).await
+        remote.upload("upload a file", &file, path, None).await
     }
 }
 

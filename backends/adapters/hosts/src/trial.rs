@@ -1,4 +1,4 @@
-//! Checks on a temporary machine that tests a cloud account. They install Kubernetes on the machine and reboot it.
+//! The checks that test a cloud account on a temporary machine. They install Kubernetes on the machine and reboot it.
 //!
 //! Does not know how the machine is created or deleted.
 

@@ -48,7 +48,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         &self,
         job: MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
-        let Some(packages) = self.distribution else {
+        let Some(packages) = self.distro_packages else {
             return self.run(job).await;
         };
         let digest = packages.digest().await?;
@@ -69,12 +69,12 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         digest: String,
     ) -> Result<(), ApiError> {
         let tar = packages.tar(&digest).await?;
-        let to = format!("/opt/quorate/{}", request.path);
+        let path = format!("/opt/quorate/{}", request.path);
         let until = Instant::now() + REPORT_INTERVAL;
-        self.upload(request.title, &tar, &format!("{to}.gz"), Some(until))
+        self.upload(request.title, &tar, &format!("{path}.gz"), Some(until))
             .await?;
         let job = MachineJob::changing("unpack the packages", &[UNPACK_PACKAGES], tar.job_limit());
-        self.run(job.with("Q_TO", to)).await?;
+        self.run(job.with("Q_TO", path)).await?;
         Ok(())
     }
 

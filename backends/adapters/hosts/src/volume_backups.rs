@@ -23,7 +23,7 @@ const RUN_NOW: &str = "check_prepared\nload_backup_settings\nsh \"$backup_home/b
 const HAS_FILES: &str =
     "check_prepared\n[ ! -d \"$Q_PATH\" ] || ls -A \"$Q_PATH/\" | grep -vx lost+found | head -n 1";
 
-/// The scripts have shorter limits for each call of restic.
+/// The time limit of a whole job. The scripts have shorter limits for each call of restic.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(26 * 3_600);
 
 pub(crate) fn backup_script() -> String {
@@ -68,14 +68,14 @@ pub fn connect_kubelet(is_connected: bool) -> MachineJob<'static> {
         .with("Q_MARKER", DISCONNECTION_MARKER.to_owned())
 }
 
-/// Prints something if the kubelet is disconnected.
+/// Returns a job whose output is not empty if the kubelet is disconnected.
 #[must_use]
 pub fn find_kubelet_disconnection() -> MachineJob<'static> {
     MachineJob::reading("read the kubeconfig", &[IS_DISCONNECTED], crate::LIMIT)
         .with("Q_MARKER", DISCONNECTION_MARKER.to_owned())
 }
 
-/// Prints something if a directory exists and has files.
+/// Returns a job whose output is not empty if a directory exists and has files.
 #[must_use]
 pub fn find_files(path: &str) -> MachineJob<'static> {
     MachineJob::reading("look for the volume", &[HAS_FILES], crate::LIMIT)

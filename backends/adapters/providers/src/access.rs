@@ -11,13 +11,13 @@ type OpenResult = Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
 pub(crate) struct VendorAccess {
     /// Opens the adapter. The second argument is an endpoint from outside the manifest.
     pub(crate) open: fn(ProviderInstance, Option<String>) -> OpenResult,
-    /// Returns the adapter's credentials: from the text that the manifest refers to or, if there is none, from where
-    /// the vendor's own tools read them.
+    /// Returns the adapter's credentials. The first argument is the secret that the manifest refers to; without it,
+    /// they come from where the vendor's own tools read them.
     pub(crate) credentials:
         fn(Option<String>, &UserEnvironment) -> Result<Option<String>, PreflightProblem>,
     /// Environment variables that can hold the API's address. The first one that is set is used.
     pub(crate) endpoint_variables: &'static [&'static str],
-    /// Finds those problems of resources that can be detected without the account.
+    /// Returns the problems of resources that can be detected without access to the account.
     pub(crate) offline_problems: fn(&ProviderInstance, &[Arc<Resource>]) -> Vec<PreflightProblem>,
 }
 
@@ -25,7 +25,7 @@ impl VendorAccess {
     /// For provider types that do not create machines.
     pub(crate) const NONE: Self = Self {
         open: |instance, _| Err(creates_no_machines(&instance)),
-        credentials: |named, _| Ok(named),
+        credentials: |secret, _| Ok(secret),
         endpoint_variables: &[],
         offline_problems: |_, _| Vec::new(),
     };

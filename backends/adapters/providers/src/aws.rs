@@ -1,9 +1,9 @@
 //! Amazon EC2: VPCs, security groups and instances, over its Query API of 2016-11-15.
 //!
-//! EC2 has one API per region, and neither unique names nor collections, so this vendor makes its own requests:
+//! EC2 has one API per region, and neither unique names nor REST collections, so this module makes its own requests:
 //! `query.rs` sends them, and `listing.rs` searches all regions. A client token makes the creation of an instance
 //! idempotent. Networks and firewalls have several parts, and get their fingerprint only when they are complete.
-//! cloud-init installs the SSH keys, so the account needs none.
+//! cloud-init installs the SSH keys, so the account needs no key pair.
 //!
 //! Does not know Route 53, which has its own DNS adapter. Sources: the vendor's service description (from its Python
 //! client) and the EC2 user guide.
@@ -72,7 +72,7 @@ pub struct AwsApi {
     home_region: String,
     /// The regions in which the cluster may have machines; empty if none is known.
     expected_regions: BTreeSet<String>,
-    memory: AccountCache,
+    cache: AccountCache,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
@@ -106,7 +106,7 @@ impl VendorApi for AwsApi {
          AWS_ENDPOINT_URL) is an EC2-compatible API, or leave it out";
     const IMAGE_FIX: &'static str = "specify an image ID (ami-...), its owner and name (099720109477/ubuntu/images/...), or \
          a public parameter (resolve:ssm:/aws/service/...)";
-    /// `RunInstances` is limited to two requests per second, so the last of these calls waits for less than a minute.
+    /// `RunInstances` is limited to two requests per second, so the last of 100 calls waits for less than a minute.
     const IN_FLIGHT: u32 = 100;
     const PER_PAGE: &'static str = "1000";
     const UNIQUE_NAMES: bool = true;
@@ -140,7 +140,7 @@ impl VendorApi for AwsApi {
             tags: instance.provider.tags.clone(),
             home_region,
             expected_regions: instance.regions.clone(),
-            memory: AccountCache::default(),
+            cache: AccountCache::default(),
         };
         Ok((vendor, client))
     }
@@ -182,7 +182,7 @@ impl VendorApi for AwsApi {
         body: &Value,
     ) -> Result<Value, ApiError> {
         let api = cloud.vendor();
-        api.memory
+        api.cache
             .use_region(body["region"].as_str().unwrap_or_default());
         match *collection {
             Self::MACHINES => api.run_instance(body).await,
@@ -206,9 +206,9 @@ impl VendorApi for AwsApi {
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
         let (api, id) = (cloud.vendor(), object.id.as_str());
-        api.memory.record_deleted(id);
+        api.cache.record_deleted(id);
         let region = &object.read::<CommonFields>()?.region;
-        let (action, name) = match *collection {
+        let (action, id_parameter) = match *collection {
             Self::MACHINES => ("TerminateInstances", "InstanceId.1"),
             Self::FIREWALLS => ("DeleteSecurityGroup", "GroupId"),
             PLACEMENT_GROUPS => ("DeletePlacementGroup", "GroupName"),
@@ -219,7 +219,7 @@ impl VendorApi for AwsApi {
                     .await;
             }
         };
-        let parameters = Parameters::default().with(name, id);
+        let parameters = Parameters::default().with(id_parameter, id);
         api.clients.change(region, action, &parameters).await
     }
 
@@ -279,8 +279,8 @@ impl VendorApi for AwsApi {
             .await
     }
 
-    fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        vec![listing::query(owner, search)]
+    fn queries(_: &ApiCollection, owner: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
+        vec![listing::query(owner, filter)]
     }
 
     fn labels_of(body: &Value) -> LabelMap {
@@ -384,9 +384,9 @@ impl VendorApi for AwsApi {
         _: &Owner,
         instance: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
-        changes::role_change(instance, firewall, member)
+        changes::role_change(instance, firewall, is_member)
     }
 
     async fn in_use(

@@ -62,7 +62,7 @@ pub type AzureAdapter = CloudAdapter<AzureApi>;
 /// The Azure-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct AzureApi {
-    /// `/subscriptions/...`.
+    /// The path of the subscription: `/subscriptions/ID`.
     subscription_path: String,
     /// SSH keys as `authorized_keys` lines. The API requires a key for each machine.
     ssh_keys: Vec<String>,
@@ -246,9 +246,9 @@ impl VendorApi for AzureApi {
     fn queries(
         collection: &ApiCollection,
         owner: &Owner,
-        search: ObjectFilter<'_>,
+        filter: ObjectFilter<'_>,
     ) -> Vec<QueryPairs> {
-        vec![resources::query(collection, owner, search)]
+        vec![resources::query(collection, owner, filter)]
     }
 
     fn labels_of(body: &Value) -> LabelMap {
@@ -278,8 +278,8 @@ impl VendorApi for AzureApi {
     fn role_rules(
         firewall: &CloudObject,
     ) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
-        let all = rules::read_role_rules(&SecurityGroup::read(&firewall.body)?).into_iter();
-        Ok(all
+        let by_role = rules::read_role_rules(&SecurityGroup::read(&firewall.body)?).into_iter();
+        Ok(by_role
             .filter_map(|(role, rules)| Some((role?, rules)))
             .collect())
     }

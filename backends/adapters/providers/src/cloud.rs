@@ -145,7 +145,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self.vendor
     }
 
-    /// Returns the zones that offer each machine type, for vendors whose zones differ in that.
+    /// Returns the cache of the zones that offer each machine type. Only some vendors fill it.
     #[must_use]
     pub fn offered_zones(&self) -> &OfferedZones {
         &self.zones

@@ -49,7 +49,7 @@ pub struct CloudRiftApi {
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     offline_problems: |_, desired| crate::cloud::offline_problems::<CloudRiftApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(CloudRiftAdapter::new(instance, endpoint)?)),
-    credentials: |named, user| Ok(named.or_else(|| login::from_environment(user))),
+    credentials: |secret, user| Ok(secret.or_else(|| login::from_environment(user))),
     endpoint_variables: &["CLOUDRIFT_API_URL"],
 };
 
@@ -175,8 +175,8 @@ impl VendorApi for CloudRiftApi {
         cloud: &CloudAdapter<Self>,
         order: &MachineOrder<'_>,
     ) -> Result<Value, ApiError> {
-        let offered = Offers::read(cloud.api()).await?;
-        offered.require_public_address(order.machine_type, order.region)?;
+        let catalog = Offers::read(cloud.api()).await?;
+        catalog.require_public_address(order.machine_type, order.region)?;
         let Some(image) = offers::image(cloud.api(), order.image).await? else {
             let detail = format!(
                 "CloudRift has no image {}; {}",

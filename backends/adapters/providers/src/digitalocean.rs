@@ -60,7 +60,7 @@ pub struct DigitalOceanApi;
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     offline_problems: |_, desired| crate::cloud::offline_problems::<DigitalOceanApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(DigitalOceanAdapter::new(instance, endpoint)?)),
-    credentials: |named, user| Ok(token(named, user)),
+    credentials: |secret, user| Ok(token(secret, user)),
     endpoint_variables: &["DIGITALOCEAN_API_URL"],
 };
 
@@ -99,7 +99,7 @@ impl VendorApi for DigitalOceanApi {
         ))
     }
 
-    /// The limits are 5,000 an hour and 250 a minute. The burst leaves space for the 83 that refill within a minute.
+    /// The limits are 5,000 requests an hour and 250 a minute. The burst leaves a margin for a minute's refill of 83.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         Some(ApiRequestLimit::global(160, Duration::from_millis(720)))
     }
@@ -121,13 +121,13 @@ impl VendorApi for DigitalOceanApi {
     }
 
     /// A search by name is fast. A renamed droplet is found by the second query, which lists all droplets.
-    fn queries(collection: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        let named = |name: &str| vec![("name".to_owned(), name.to_owned())];
-        match search {
+    fn queries(collection: &ApiCollection, _: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
+        let by_name = |name: &str| vec![("name".to_owned(), name.to_owned())];
+        match filter {
             ObjectFilter::Id(id) if *collection == Self::MACHINES => {
-                vec![named(&labels::object_name(id)), QueryPairs::new()]
+                vec![by_name(&labels::object_name(id)), QueryPairs::new()]
             }
-            ObjectFilter::Name(name) if *collection == Self::MACHINES => vec![named(name)],
+            ObjectFilter::Name(name) if *collection == Self::MACHINES => vec![by_name(name)],
             _ => vec![QueryPairs::new()],
         }
     }
@@ -135,10 +135,14 @@ impl VendorApi for DigitalOceanApi {
     fn labels_of(body: &Value) -> LabelMap {
         let words = tags(body).filter_map(labels::decode_word);
         // Ignores the tag that a firewall shares with its droplets: it belongs to the network.
-        let mut own = words.filter(|label_map| label_map[labels::KIND] != "network");
-        let texts = ["description", "name"].into_iter();
-        let mut texts = texts.filter_map(|field| labels::decode_word(body[field].as_str()?));
-        let label_map = own.next().or_else(|| texts.next()).unwrap_or_default();
+        let mut from_tags = words.filter(|label_map| label_map[labels::KIND] != "network");
+        let from_fields = ["description", "name"].into_iter();
+        let mut from_fields =
+            from_fields.filter_map(|field| labels::decode_word(body[field].as_str()?));
+        let label_map = from_tags
+            .next()
+            .or_else(|| from_fields.next())
+            .unwrap_or_default();
         if body["id"].is_null() {
             network_labels(label_map)
         } else {
@@ -231,8 +235,8 @@ impl VendorApi for DigitalOceanApi {
         json!({"name": labels::encode_word(label_map), "public_key": public_key})
     }
 
-    /// The first VPC of a region becomes its default, which cannot be deleted. So the default is
-    /// created first, as the vendor does for the first droplet.
+    /// The first VPC of a region becomes its default, which cannot be deleted. So if the region has no default VPC,
+    /// this first creates one, as the vendor does for the first droplet.
     async fn network_body(
         cloud: &CloudAdapter<Self>,
         desired: DesiredObject<'_>,
@@ -284,17 +288,17 @@ impl VendorApi for DigitalOceanApi {
             .keys
             .iter()
             .map(|key| key.read().map(|it: Identified<u64>| it.id));
-        let id = order.image.parse::<u64>();
-        let own = [
+        let image_id = order.image.parse::<u64>();
+        let base_tags = [
             labels::encode_word(&label_map),
             shared_tag(cloud.owner(), order.region),
         ];
         Ok(json!({
             "name": order.machine.name,
-            "tags": own.into_iter().chain(role_tags(cloud.owner(), order)).collect::<Vec<_>>(),
+            "tags": base_tags.into_iter().chain(role_tags(cloud.owner(), order)).collect::<Vec<_>>(),
             "region": order.region,
             "size": order.machine_type,
-            "image": id.map_or_else(|_| json!(order.image), |id| json!(id)),
+            "image": image_id.map_or_else(|_| json!(order.image), |image_id| json!(image_id)),
             "vpc_uuid": order.network.id,
             "ssh_keys": keys.collect::<Result<Vec<_>, _>>()?,
             "user_data": order.user_data.reveal(),
@@ -328,24 +332,27 @@ impl VendorApi for DigitalOceanApi {
         desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        let shared = firewall_tag(cloud.owner(), &desired.resource.id);
-        let (old, new) = (
+        let selector = firewall_tag(cloud.owner(), &desired.resource.id);
+        let (old_labels, new_labels) = (
             labels::encode_word(&firewall.all_labels),
             labels::encode_word(desired.labels),
         );
         let Firewall { tags, .. } = firewall.read()?;
-        if tags.contains(&shared) && old == new && Self::rules(firewall)? == *rules {
+        if tags.contains(&selector) && old_labels == new_labels && Self::rules(firewall)? == *rules
+        {
             return Ok(Vec::new());
         }
-        let others = tags.into_iter().filter(|tag| *tag != shared && *tag != old);
-        let new_tags = others.chain([shared.clone()]).collect();
+        let others = tags
+            .into_iter()
+            .filter(|tag| *tag != selector && *tag != old_labels);
+        let new_tags = others.chain([selector.clone()]).collect();
         let mut body = firewall_request(cloud, desired, rules, new_tags).await?;
         // The API would detach droplets that the request omits.
         let droplet_ids: Option<Vec<u64>> = firewall.field("droplet_ids")?;
         body["droplet_ids"] = json!(droplet_ids.unwrap_or_default());
         let mut changes = vec![change(Method::PUT, &Self::FIREWALLS, &firewall.id, body)];
-        if old != new {
-            changes.push(change(Method::DELETE, &TAGS, &old, Value::Null));
+        if old_labels != new_labels {
+            changes.push(change(Method::DELETE, &TAGS, &old_labels, Value::Null));
         }
         Ok(changes)
     }
@@ -384,9 +391,9 @@ impl VendorApi for DigitalOceanApi {
             .as_ref()
             .expect("it was found by its labels");
         let shared = shared_tag(cloud.owner(), labels::region_of(&labels.id));
-        let (path, many) = (Self::MACHINES.path, Self::MACHINES.plural);
+        let (path, field) = (Self::MACHINES.path, Self::MACHINES.plural);
         let query = [("tag_name", shared.as_str())];
-        let droplets: Vec<Value> = cloud.api().list(path, &query, many).await?;
+        let droplets: Vec<Value> = cloud.api().list(path, &query, field).await?;
         if !droplets.is_empty() || *collection == Self::FIREWALLS {
             return Ok(!droplets.is_empty());
         }

@@ -91,8 +91,8 @@ impl VendorApi for ExoscaleApi {
     }
 
     /// The query is not sent to the API. It only makes a list of all our machines include their firewalls.
-    fn queries(_: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        match search {
+    fn queries(_: &ApiCollection, _: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
+        match filter {
             ObjectFilter::Ours => vec![vec![("with".to_owned(), "firewalls".to_owned())]],
             _ => vec![Vec::new()],
         }
@@ -159,9 +159,9 @@ impl VendorApi for ExoscaleApi {
 
     fn add_disk_fields(
         extras: &[(ApiCollection, CloudObject)],
-        listed: &mut [ProviderResource],
+        resources: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
-        volumes::add_fields::<Self>(extras, listed)
+        volumes::add_fields::<Self>(extras, resources)
     }
 
     async fn mark_disks(cloud: &Cloud, machine: &CloudObject, call: &Call) -> ApiResult<()> {

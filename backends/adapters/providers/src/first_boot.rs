@@ -43,7 +43,7 @@ pub fn commands(image_script: Option<&str>, longhorn_bytes: Option<u64>) -> Vec<
 pub fn user_data(
     user: &str,
     authorized_keys: &[String],
-    key: &HostKey,
+    host_key: &HostKey,
     commands: &[BootCommand],
 ) -> Secret {
     let mut account = json!({
@@ -63,8 +63,8 @@ pub fn user_data(
         "manage_etc_hosts": "localhost",
         "ssh_deletekeys": true,
         "ssh_keys": {
-            "ed25519_private": key.private.reveal(),
-            "ed25519_public": key.public,
+            "ed25519_private": host_key.private.reveal(),
+            "ed25519_public": host_key.public,
         },
         // The guest agent in Google's images starts after cloud-init, and would replace the host key. Other images do
         // not read this file.

@@ -68,11 +68,11 @@ pub struct GoogleApi {
     project: String,
     /// The client for paths that include their project: images, existing subnets and firewall rules.
     root_client: ApiClient,
-    /// The client for requests that respond only when an operation has finished.
+    /// The client for requests that block until an operation has finished.
     long_poll_client: ApiClient,
     /// The client for the project's organization policies.
     policy_client: ApiClient,
-    /// The host project of a Shared VPC that the manifest no longer names, if the cluster has rules there.
+    /// The host project of a Shared VPC that the manifest no longer names, if the cluster has firewall rules there.
     former_host: OnceCell<Option<String>>,
 }
 
@@ -268,15 +268,15 @@ impl VendorApi for GoogleApi {
     ) -> Vec<QueryPairs> {
         let label =
             |name: &str, value: &str| format!("(labels.{} = \"{value}\")", vendor_label(name));
-        let ours = label(labels::UID, &format!("{:016x}", owner.uid));
+        let uid_filter = label(labels::UID, &format!("{:016x}", owner.uid));
         let filter = match (*collection, search) {
             (Self::MACHINES, ObjectFilter::Id(id)) => {
                 let id = id.as_str().replace('/', "_");
-                Some(format!("{ours} {}", label(labels::ID, &id)))
+                Some(format!("{uid_filter} {}", label(labels::ID, &id)))
             }
             (Self::MACHINES, ObjectFilter::Ours) => {
                 let provider = label(labels::PROVIDER, &owner.provider);
-                Some(format!("{ours} {provider}"))
+                Some(format!("{uid_filter} {provider}"))
             }
             (Self::MACHINES, ObjectFilter::Owned) => {
                 Some(format!("labels.{}:*", vendor_label(labels::UID)))

@@ -54,7 +54,7 @@ pub struct HetznerApi;
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
     offline_problems: |_, desired| crate::cloud::offline_problems::<HetznerApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(HetznerAdapter::new(instance, endpoint)?)),
-    credentials: |named, user| Ok(token(named, user)),
+    credentials: |secret, user| Ok(token(secret, user)),
     endpoint_variables: &["HCLOUD_ENDPOINT"],
 };
 
@@ -95,8 +95,8 @@ impl VendorApi for HetznerApi {
         ))
     }
 
-    /// A project's bucket holds 3,600 requests and refills by one per second. Three quarters are left to other
-    /// programs.
+    /// A project's token bucket holds 3,600 requests and refills by one per second. Quorate uses a quarter of it, and
+    /// leaves the rest to other programs.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         Some(ApiRequestLimit::global(900, Duration::from_secs(1)))
     }
@@ -114,9 +114,9 @@ impl VendorApi for HetznerApi {
 
     fn add_disk_fields(
         extras: &[(ApiCollection, CloudObject)],
-        listed: &mut [ProviderResource],
+        resources: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
-        disks::add_fields::<Self>(extras, listed)
+        disks::add_fields::<Self>(extras, resources)
     }
 
     async fn mark_disks(
@@ -148,8 +148,8 @@ impl VendorApi for HetznerApi {
             .await
     }
 
-    fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        let selector = match search {
+    fn queries(_: &ApiCollection, owner: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
+        let selector = match filter {
             ObjectFilter::Id(id) => {
                 let text = id.as_str().replace('/', "_");
                 format!("{},{}=={text}", cluster_selector(owner), labels::ID)
@@ -279,7 +279,7 @@ impl VendorApi for HetznerApi {
         collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
-        // If somebody has deleted the network, `object` is one of its extras.
+        // If somebody has deleted the network, `object` is one of its `REGION_EXTRAS`.
         let is_extra = |it: &&OwnershipLabels| *collection == Self::NETWORKS && it.fingerprint == 0;
         if let Some(extra) = object.ownership.as_ref().filter(is_extra) {
             return servers::any_in(cloud, &extra.id).await;

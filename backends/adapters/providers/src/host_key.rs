@@ -46,11 +46,11 @@ impl HostKey {
 
     /// Creates a key from its private and public text. Returns `None` if the public key is not an Ed25519 key.
     pub(crate) fn from_texts(private: &str, public: &str) -> Option<Self> {
-        let read = PublicKey::from_openssh(public).ok()?;
+        let parsed = PublicKey::from_openssh(public).ok()?;
         Some(Self {
             private: Secret::new(private),
             public: public.to_owned(),
-            raw: read.key_data().ed25519()?.0,
+            raw: parsed.key_data().ed25519()?.0,
         })
     }
 

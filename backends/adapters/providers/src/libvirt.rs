@@ -87,13 +87,13 @@ fn error_while(what: &str) -> impl Fn(RpcError) -> ApiError + '_ {
 }
 
 /// Returns the error for a name that another owner's object already has.
-fn name_taken(name: &str, what: &str) -> ApiError {
-    let message = format!("there is a {what} called {name} that this cluster did not create");
+fn name_taken(name: &str, kind: &str) -> ApiError {
+    let message = format!("there is a {kind} called {name} that this cluster did not create");
     ApiError::new(ErrorClass::Exists, message)
 }
 
 impl LibvirtAdapter {
-    /// Never fails: [`ProviderAdapter::preflight`] and every call report a wrong endpoint.
+    /// Creates the adapter. An invalid endpoint is reported later, by [`ProviderAdapter::preflight`] and every call.
     #[must_use]
     pub fn new(instance: ProviderInstance) -> Self {
         let endpoint = instance.provider.endpoint.as_deref();
@@ -113,12 +113,14 @@ impl LibvirtAdapter {
         self.target.as_ref().map_err(bad)
     }
 
-    /// The current connection; a new one if it ended or a call on it was cancelled. Calls that
-    /// still wait keep the old one.
+    /// Returns the current connection, or a new one if it has closed or one of its calls was cancelled. Calls in
+    /// progress keep the old connection.
     async fn session(&self) -> Result<Arc<HypervisorSession>, ApiError> {
         let target = self.target()?;
-        let doing = format!("connecting to {}", target.uri);
-        self.session_with(target).await.map_err(error_while(&doing))
+        let action = format!("connecting to {}", target.uri);
+        self.session_with(target)
+            .await
+            .map_err(error_while(&action))
     }
 
     async fn session_with(&self, target: &LibvirtUri) -> Result<Arc<HypervisorSession>, RpcError> {
@@ -201,15 +203,15 @@ impl LibvirtAdapter {
     }
 
     fn resource_of(call: &Call) -> Result<&Resource, ApiError> {
-        let bad = |why: &str| {
+        let invalid = |why: &str| {
             let message = format!("{} {}: {why}", call.verb, call.target);
             Err(ApiError::new(ErrorClass::Invalid, message))
         };
         let Some(desired) = call.resource.as_deref() else {
-            return bad("the spec is missing");
+            return invalid("the spec is missing");
         };
         if desired.id != call.target || desired.spec.kind() != call.kind {
-            return bad("the spec belongs to another resource");
+            return invalid("the spec belongs to another resource");
         }
         Ok(desired)
     }

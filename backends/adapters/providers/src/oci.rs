@@ -1,7 +1,7 @@
 //! Oracle Cloud Infrastructure (OCI): VCNs, network security groups and instances in one compartment.
 //!
-//! An object's ownership labels are encoded as one word in a free-form tag. Creating a VCN or a group takes several
-//! requests; its fingerprint is 0 until the last one. Source: the vendor's SDK for Python.
+//! An object's ownership labels are packed into a single free-form tag. Creating a VCN or a group takes several
+//! requests, and its fingerprint label is 0 until the last request. Source: the vendor's SDK for Python.
 
 mod firewalls;
 mod instances;
@@ -22,7 +22,7 @@ use crate::cloud::{
 use futures_util::future::try_join_all;
 use instances::image_id;
 use ipnet::Ipv4Net;
-use objects::{add_details, change, list_in, new_body, region_of, relabel};
+use objects::{add_details, change, create_request, list_in, region_of, relabel};
 use quorate_adapter_contract::{
     Owner, PreflightProblem, PreflightReport, ProviderInstance, labels,
 };
@@ -52,10 +52,10 @@ pub struct OciApi {
 struct OciCache {
     /// The regions in which objects are listed.
     regions: BTreeSet<String>,
-    /// The primary VNIC of each instance, and when it was read.
+    /// The time of the last read and the primary VNIC, by instance OCID.
     vnics: BTreeMap<String, (Instant, Value)>,
     /// The OCID of each of the cluster's firewalls, by resource ID.
-    groups: BTreeMap<String, String>,
+    group_ids: BTreeMap<String, String>,
     /// The shapes of each region, by name.
     shapes: BTreeMap<String, BTreeMap<String, shapes::Shape>>,
 }
@@ -119,9 +119,9 @@ impl VendorApi for OciApi {
         Ok(Some(format!("compartment {compartment}")))
     }
 
-    /// List requests cannot filter by tags. The query only selects whether one or all of our objects need details.
-    fn queries(_: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        let name = match search {
+    /// List requests cannot filter by tags, so the query only tells `list_objects` which objects need details.
+    fn queries(_: &ApiCollection, _: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
+        let name = match filter {
             ObjectFilter::Id(id) => labels::object_name(id),
             ObjectFilter::Name(name) => name.to_owned(),
             ObjectFilter::Ours => String::new(),
@@ -138,41 +138,41 @@ impl VendorApi for OciApi {
         if *collection == Self::REGIONS {
             return objects::regions(cloud).await;
         }
-        let (regions, mut all) = (cloud.oci_cache().regions.clone(), Vec::new());
+        let (regions, mut objects) = (cloud.oci_cache().regions.clone(), Vec::new());
         for region in regions {
-            all.extend(list_in(cloud, collection, &region).await?);
+            objects.extend(list_in(cloud, collection, &region).await?);
         }
         let mut reads = Vec::new();
-        for object in &mut all {
-            if let (Some(ours), Some((_, name))) = (cloud.our_labels(object), query.first())
-                && (name.is_empty() || *name == labels::object_name(&ours.id))
+        for object in &mut objects {
+            if let (Some(ownership), Some((_, name))) = (cloud.our_labels(object), query.first())
+                && (name.is_empty() || *name == labels::object_name(&ownership.id))
             {
                 reads.push(add_details(cloud, collection, object));
             }
         }
         try_join_all(reads).await?;
-        Ok(all.into_iter().map(|object| object.body).collect())
+        Ok(objects.into_iter().map(|object| object.body).collect())
     }
 
     async fn create_object(
         cloud: &OciAdapter,
         collection: &ApiCollection,
-        order: &Value,
+        request: &Value,
     ) -> ApiResult<Value> {
-        let mut object = objects::find_or_create(cloud, collection, order).await?;
+        let mut object = objects::find_or_create(cloud, collection, request).await?;
         if matches!(&object.ownership, Some(it) if it.fingerprint == 0) {
             let mut changes = match *collection {
                 Self::NETWORKS => networks::complete(cloud, &object).await?,
-                _ => firewalls::changes(&object, &typed_field::<Vec<_>>(order, "rules")?)?,
+                _ => firewalls::changes(&object, &typed_field::<Vec<_>>(request, "rules")?)?,
             };
-            let label_map: LabelMap = typed_field(order, "labels")?;
+            let label_map: LabelMap = typed_field(request, "labels")?;
             changes.extend(relabel(collection, &object, &label_map));
             for change in &changes {
                 let sent = cloud.send_change(change).await;
                 sent.map_err(objects::retry_404)?;
             }
             object.body["freeformTags"][TAG] = labels::encode_word(&label_map).into();
-            object.body["rules"] = order["rules"].clone();
+            object.body["rules"] = request["rules"].clone();
         }
         Ok(json!({ collection.singular: object.body }))
     }
@@ -184,8 +184,8 @@ impl VendorApi for OciApi {
         };
         let (api, method) = (cloud.iaas(region)?, change.method.clone());
         let response = api.send(method, path, &change.body).await;
-        let is_other = |vnic: &Value| vnic["id"] != path.trim_start_matches("/vnics/");
-        cloud.oci_cache().vnics.retain(|_, it| is_other(&it.1));
+        let is_unaffected = |vnic: &Value| vnic["id"] != path.trim_start_matches("/vnics/");
+        cloud.oci_cache().vnics.retain(|_, it| is_unaffected(&it.1));
         response
     }
 
@@ -223,23 +223,23 @@ impl VendorApi for OciApi {
         Self::send_change(cloud, &change(Method::DELETE, object, &path, Value::Null)).await
     }
 
-    /// Lists in each network the volumes whose instance was preempted, or terminated outside Quorate.
+    /// Finds volumes whose instance was preempted or terminated outside Quorate, and lists them in their network.
     fn add_disk_fields(
         volumes: &[(ApiCollection, CloudObject)],
-        listed: &mut [ProviderResource],
+        resources: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
         for (_, volume) in volumes {
-            let key = volume.all_labels.get(labels::HOST_KEY);
-            let key = key.and_then(|label| crate::host_key::public_key_from_label(label));
-            if let Some(ours) = &volume.ownership
+            let host_key = volume.all_labels.get(labels::HOST_KEY);
+            let host_key = host_key.and_then(|label| crate::host_key::public_key_from_label(label));
+            if let Some(ownership) = &volume.ownership
                 && volume.body["lifecycleState"] == "AVAILABLE"
-                && listed.iter().all(|it| it.host_key != key)
-                && let Some(network) = listed.iter_mut().find(|it| it.id == ours.id)
+                && resources.iter().all(|it| it.host_key != host_key)
+                && let Some(network) = resources.iter_mut().find(|it| it.id == ownership.id)
             {
                 let field = ProviderResource::KEPT_DISKS.to_owned();
-                let names = network.fields.entry(field).or_default();
-                let comma = if names.is_empty() { "" } else { ", " };
-                names.extend([comma, volume.id.as_str()]);
+                let volume_ids = network.fields.entry(field).or_default();
+                let comma = if volume_ids.is_empty() { "" } else { ", " };
+                volume_ids.extend([comma, volume.id.as_str()]);
             }
         }
         Ok(())
@@ -250,8 +250,8 @@ impl VendorApi for OciApi {
         if body["sizeInMBs"].is_null() && body["sizeInGBs"].is_null() {
             return tags::read(body);
         }
-        let word = body["displayName"].as_str();
-        word.and_then(labels::decode_word).unwrap_or_default()
+        let name = body["displayName"].as_str();
+        name.and_then(labels::decode_word).unwrap_or_default()
     }
 
     fn has_tags(collection: &ApiCollection) -> bool {
@@ -299,8 +299,8 @@ impl VendorApi for OciApi {
     }
 
     fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
-        let all: Vec<Value> = typed_field(&group.body, "rules")?;
-        firewalls::parse_rules(&all).map(FirewallRule::with_merged_peers)
+        let rules: Vec<Value> = typed_field(&group.body, "rules")?;
+        firewalls::parse_rules(&rules).map(FirewallRule::with_merged_peers)
     }
 
     async fn machine_types(
@@ -340,7 +340,7 @@ impl VendorApi for OciApi {
         cidr: Ipv4Net,
     ) -> ApiResult<Value> {
         let body = json!({"cidrBlocks": [cidr], "isIpv6Enabled": true});
-        Ok(new_body(desired, region, &body))
+        Ok(create_request(desired, region, &body))
     }
 
     async fn firewall_body(
@@ -348,14 +348,15 @@ impl VendorApi for OciApi {
         desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> ApiResult<Value> {
-        let mut order = new_body(desired, labels::region_of(&desired.resource.id), &json!({}));
-        order["rules"] = firewalls::rule_bodies(rules).into();
-        Ok(order)
+        let mut request =
+            create_request(desired, labels::region_of(&desired.resource.id), &json!({}));
+        request["rules"] = firewalls::rule_bodies(rules).into();
+        Ok(request)
     }
 
     async fn machine_body(cloud: &OciAdapter, order: &MachineOrder<'_>) -> ApiResult<Value> {
         let body = instances::launch_body(cloud, order).await?;
-        Ok(new_body(order.machine, order.region, &body))
+        Ok(create_request(order.machine, order.region, &body))
     }
 
     async fn network_changes(
@@ -365,10 +366,10 @@ impl VendorApi for OciApi {
         _: &str,
         _: Ipv4Net,
     ) -> ApiResult<Vec<ApiChange>> {
-        let Some(last) = relabel(&Self::NETWORKS, vcn, desired.labels) else {
+        let Some(relabeling) = relabel(&Self::NETWORKS, vcn, desired.labels) else {
             return Ok(Vec::new());
         };
-        Ok([networks::complete(cloud, vcn).await?, vec![last]].concat())
+        Ok([networks::complete(cloud, vcn).await?, vec![relabeling]].concat())
     }
 
     async fn firewall_changes(
@@ -388,10 +389,10 @@ impl VendorApi for OciApi {
         _: &Owner,
         instance: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        should_join: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
         let group = typed_field(&instance.body["groups"], firewall.as_str())?;
-        firewalls::membership_change(instance, group, member)
+        firewalls::membership_change(instance, group, should_join)
     }
 
     async fn in_use(cloud: &OciAdapter, _: &ApiCollection, it: &CloudObject) -> ApiResult<bool> {

@@ -67,8 +67,8 @@ pub fn offline_problems(
     (access(instance.provider.kind).offline_problems)(instance, desired)
 }
 
-/// Returns a provider's credentials. `configured` is the text that the manifest refers to. Without it, they are read
-/// from where the vendor's own tools read them, if there are any.
+/// Returns a provider's credentials. `configured` is the secret that the manifest refers to. If it is `None`, the
+/// credentials are looked up as the vendor's own tools would look them up.
 ///
 /// # Errors
 /// The credentials are incomplete.

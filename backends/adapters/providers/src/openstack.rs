@@ -70,7 +70,7 @@ pub(crate) const ACCESS: VendorAccess = VendorAccess {
     offline_problems: |_, desired| crate::cloud::offline_problems::<OpenStackApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(OpenStackAdapter::new(instance, endpoint)?)),
     credentials: account::credentials,
-    // OS_AUTH_URL is part of the account. As an override, it would receive the password of a clouds.yaml account.
+    // OS_AUTH_URL belongs to the account. As an override, it could be sent the password from a clouds.yaml file.
     endpoint_variables: &[],
 };
 
@@ -114,7 +114,7 @@ impl VendorApi for OpenStackApi {
         let endpoint = endpoint.ok_or_else(|| missing("auth_url"))?;
         let request = account.token_request();
         let request = request.map_err(|setting| missing(&setting))?;
-        let (token, api) = services::identity(&account, &endpoint, request, timeouts)?;
+        let (token, api) = services::keystone_client(&account, &endpoint, request, timeouts)?;
         let is_key = |line: &&String| line.starts_with("ssh-") || line.starts_with("ecdsa-");
         let vendor = Self {
             account,
@@ -133,7 +133,7 @@ impl VendorApi for OpenStackApi {
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
-        let id = services::project(cloud).await?;
+        let id = services::project_id(cloud).await?;
         Ok(Some(format!("project {id}")))
     }
 
@@ -240,13 +240,13 @@ impl VendorApi for OpenStackApi {
     }
 
     /// Searching by name is fast. A renamed server is found by listing all servers.
-    fn queries(collection: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
+    fn queries(collection: &ApiCollection, _: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let named = |name: &str| vec![("name".to_owned(), name.to_owned())];
-        match search {
+        match filter {
             ObjectFilter::Id(id) if *collection == Self::MACHINES => {
                 vec![named(&labels::object_name(id)), QueryPairs::new()]
             }
-            // Dependent objects are searched by ID when their network is deleted.
+            // When a network is deleted, its dependent objects are searched for by the network's resource ID.
             ObjectFilter::Id(id) if DEPENDENTS.contains(collection) => vec![named(id.as_str())],
             ObjectFilter::Name(name) => vec![named(name)],
             _ => vec![QueryPairs::new()],
@@ -350,7 +350,7 @@ impl VendorApi for OpenStackApi {
         _: &str,
         _: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        let body = networks::new_description(network, desired)?;
+        let body = networks::description_update(network, desired)?;
         let change = body.map(|body| ApiChange {
             method: Method::PUT,
             path: format!("{}/{}", Self::NETWORKS.path, network.id),
@@ -373,14 +373,14 @@ impl VendorApi for OpenStackApi {
         _: &Owner,
         server: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        should_join: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
         let name = labels::object_name(firewall);
         let groups = server.read::<Server>()?.security_groups;
-        if groups.iter().any(|group| group.name == name) == member {
+        if groups.iter().any(|group| group.name == name) == should_join {
             return Ok(None);
         }
-        let action = if member {
+        let action = if should_join {
             "addSecurityGroup"
         } else {
             "removeSecurityGroup"
@@ -398,8 +398,8 @@ impl VendorApi for OpenStackApi {
         _: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
-        let labels = object.ownership.as_ref();
-        let region = labels::region_of(&labels.expect("it was found by its labels").id);
+        let ownership = object.ownership.as_ref();
+        let region = labels::region_of(&ownership.expect("it was found by its labels").id);
         let machines = cloud.search(&Self::MACHINES, ObjectFilter::Ours).await?;
         let is_in_region = |machine: &CloudObject| {
             let location = machine.all_labels.get(labels::REGION);

@@ -25,7 +25,7 @@ pub async fn list_prices(
     query: &PriceQuery,
 ) -> Result<Option<ListedPrices>, PreflightProblem> {
     let endpoint = instance.provider.endpoint.clone().or(endpoint);
-    let listed = match instance.provider.kind {
+    let prices = match instance.provider.kind {
         ProviderKind::Aws => aws::list_prices(instance, endpoint, query).await,
         ProviderKind::Azure => azure::list_prices(instance, endpoint, query).await,
         ProviderKind::Digitalocean => digitalocean::list_prices(instance, endpoint, query).await,
@@ -37,5 +37,5 @@ pub async fn list_prices(
         ProviderKind::Verda => verda::list_prices(instance, endpoint, query).await,
         _ => return Ok(None),
     };
-    listed.map(Some)
+    prices.map(Some)
 }

@@ -1,8 +1,8 @@
 //! Verda, a GPU cloud. Its instances have a public address, and neither a network nor a firewall.
 //!
-//! Host names are not unique and there is no idempotency key, so the adapter searches before it creates.
-//! The labels of an instance are encoded as one word, which is split over two tags. Startup scripts,
-//! SSH keys and the volumes of a new instance take no tags, so their names identify their owner.
+//! Host names are not unique and there is no idempotency key, so the adapter searches before it creates. The labels of
+//! an instance are packed into one string, which is split over two tags. Startup scripts, SSH keys and the volumes of a
+//! new instance take no tags, so their names identify their owner.
 //!
 //! Sources: the vendor's SDKs for Go and Python, its CLI, and its cluster autoscaler.
 
@@ -41,7 +41,7 @@ pub type VerdaAdapter = CloudAdapter<VerdaApi>;
 pub struct VerdaApi {
     /// The public key that the vendor installs. It lets the user inspect a failed first boot.
     ssh_key: String,
-    /// Creations hold this lock shared. The cleanup holds it exclusively, because the scripts and keys of a creation in
+    /// Creations take the read lock. The cleanup takes the write lock, because the scripts and keys of a creation in
     /// progress look unused.
     creation_lock: RwLock<()>,
 }

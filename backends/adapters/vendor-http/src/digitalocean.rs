@@ -56,8 +56,8 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     } else if refusal.code == "forbidden" && mentions(&["default"]) {
         return Some(RefusalMeaning::Fix(ErrorClass::Invalid, DEFAULT_VPC_FIX));
     } else if mentions(&["pending event", "with members", "key identifiers"]) {
-        // An ssh key was deleted with its network between its lookup and its use. The next attempt
-        // creates it again.
+        // For "key identifiers": an SSH key was deleted with its network between its lookup and its use. The next
+        // attempt creates the key again.
         ErrorClass::Busy
     } else if mentions(&["already powered on"]) {
         // The droplet has started since it was read. The next attempt finds it running.

@@ -18,11 +18,11 @@ impl UserEnvironment {
     /// Returns the environment of this process.
     #[must_use]
     pub fn of_process() -> Self {
-        let text = |(name, value): (OsString, OsString)| {
+        let to_strings = |(name, value): (OsString, OsString)| {
             Some((name.into_string().ok()?, value.into_string().ok()?))
         };
         Self {
-            variables: env::vars_os().filter_map(text).collect(),
+            variables: env::vars_os().filter_map(to_strings).collect(),
             home: env::home_dir(),
         }
     }

@@ -22,7 +22,7 @@ use std::time::Duration;
 /// The default address of the API.
 pub const ENDPOINT: &str = "https://api-ch-gva-2.exoscale.com/v2";
 
-/// Zones that are known to have an API. The vendor's list decides which zones are valid.
+/// Zones that are known to have an API endpoint. Used only to choose an endpoint, not to validate zones.
 const ZONES: &str = "at-vie-1 at-vie-2 bg-sof-1 ch-dk-2 ch-gva-2 de-fra-1 de-muc-1 hr-zag-1";
 
 /// The vendor does not document its out-of-capacity message, so these phrases are assumptions.
@@ -91,7 +91,7 @@ pub fn connect(
 /// Sends a change, waits for its operation to succeed, and returns the operation. A null body is not sent.
 ///
 /// # Errors
-/// The request or the operation failed. The class is unknown if the result cannot be read.
+/// The request or the operation failed. The class is `Unknown` if the result cannot be read.
 pub async fn run_operation(
     api: &ApiClient,
     method: Method,

@@ -30,7 +30,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
                 LOCATION_CLOSED_FIX,
             ))
         } else {
-            meaning(&refusal.code)
+            meaning_of_code(&refusal.code)
         }
     },
     next_page,
@@ -53,7 +53,7 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 /// Classifies an error by its code, regardless of the HTTP status. For other codes, the status decides.
-fn meaning(code: &str) -> Option<RefusalMeaning> {
+fn meaning_of_code(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable};
     let class = match code {
         "rate_limit_exceeded" => return Some(RefusalMeaning::Throttled),
@@ -83,12 +83,12 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
 
 /// Returns the command and the error of a failed action in a successful response.
 pub fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
-    let listed = ["actions", "next_actions"].into_iter();
-    let listed = listed
+    let others = ["actions", "next_actions"].into_iter();
+    let others = others
         .filter_map(|field| response[field].as_array())
         .flatten();
-    let mut all = response.get("action").into_iter().chain(listed);
-    all.find_map(|action| {
+    let mut actions = response.get("action").into_iter().chain(others);
+    actions.find_map(|action| {
         let why = refusal(action).filter(|_| action["status"] == "error")?;
         let command = action["command"].as_str().unwrap_or_default();
         Some((command.to_owned(), why))
@@ -145,11 +145,11 @@ mod tests {
             ("service_error", Retryable, Unknown),
         ];
         for (code, reading, changing) in table {
-            let meaning = meaning(code).unwrap_or_else(|| panic!("{code} is known"));
+            let meaning = meaning_of_code(code).unwrap_or_else(|| panic!("{code} is known"));
             assert_eq!(meaning.class(false), reading, "{code}, reading");
             assert_eq!(meaning.class(true), changing, "{code}, changing");
         }
-        assert_eq!(meaning("something_new"), None);
+        assert_eq!(meaning_of_code("something_new"), None);
     }
 
     #[test]

@@ -70,7 +70,7 @@ pub struct ApiDialect {
     pub token_fix: &'static str,
     /// The format of responses, including error responses.
     pub response_format: ResponseFormat,
-    /// Parses the code and the message of an error response. A body in another format is passed as a string.
+    /// Parses an error response (a refusal) into its code and message. A body in another format is passed as a string.
     pub refusal: fn(&Value) -> Option<ApiRefusal>,
     /// Classifies a refusal, or returns `None` to let the HTTP status decide.
     pub meaning: fn(&ApiRefusal) -> Option<RefusalMeaning>,
@@ -112,7 +112,7 @@ pub struct ApiClient {
     base_url: String,
     authorization: Arc<dyn Authorize>,
     dialect: ApiDialect,
-    limit: LimitOfRequest,
+    limit_for: LimitOfRequest,
     throttle: RequestThrottle,
     max_slot_wait: Duration,
     last_rate_limit: Mutex<Option<ApiRateLimit>>,
@@ -173,17 +173,17 @@ impl ApiClient {
             base_url,
             authorization,
             dialect,
-            limit: |_| None,
+            limit_for: |_| None,
             throttle: RequestThrottle::default(),
             max_slot_wait: timeouts.slot_wait,
             last_rate_limit: Mutex::new(None),
         })
     }
 
-    /// Makes the client delay requests to stay within the rate limits that `limit` returns.
+    /// Makes the client delay requests to stay within the rate limits that `limit_for` returns.
     #[must_use]
-    pub fn with_rate_limit(self, limit: LimitOfRequest) -> Self {
-        Self { limit, ..self }
+    pub fn with_rate_limit(self, limit_for: LimitOfRequest) -> Self {
+        Self { limit_for, ..self }
     }
 
     /// Returns the rate limit that a response last reported.
@@ -222,7 +222,7 @@ impl ApiClient {
     #[must_use]
     pub fn unreadable(&self, path: &str, error: FieldError) -> ApiError {
         let error = ApiError::from(error.within(&format!("GET {path}")));
-        let detail = self.detail(&error.detail);
+        let detail = self.format_detail(&error.detail);
         ApiError { detail, ..error }
     }
 
@@ -260,8 +260,8 @@ impl ApiClient {
         next_page: impl Fn(&ApiResponse) -> Option<QueryPairs>,
     ) -> Result<Vec<T>, ApiError> {
         let initial_query = to_query_pairs(query);
-        let (mut all, mut query) = (Vec::new(), initial_query.clone());
-        let mut sent = BTreeSet::from([query.clone()]);
+        let (mut entries, mut query) = (Vec::new(), initial_query.clone());
+        let mut seen_queries = BTreeSet::from([query.clone()]);
         loop {
             let mut page = self.read(path, &query).await?;
             let next = next_page(&page);
@@ -272,19 +272,27 @@ impl ApiClient {
             let Some(items) = items.and_then(|items| self.dialect.response_format.entries(items))
             else {
                 let message = format!("the response to GET {path} has no `{field}`");
-                return Err(ApiError::new(ErrorClass::Invalid, self.detail(&message)));
+                return Err(ApiError::new(
+                    ErrorClass::Invalid,
+                    self.format_detail(&message),
+                ));
             };
             for item in items {
-                all.push(typed(&item).map_err(|error| self.unreadable(path, error.within(field)))?);
+                entries.push(
+                    typed(&item).map_err(|error| self.unreadable(path, error.within(field)))?,
+                );
             }
-            let Some(next) = next else { return Ok(all) };
+            let Some(next) = next else { return Ok(entries) };
             // The parameters that selected this page may not apply to the next one.
             query.clone_from(&initial_query);
             query.retain(|(name, _)| next.iter().all(|(new, _)| new != name));
             query.extend(next);
-            if sent.len() >= PAGES_MAX || !sent.insert(query.clone()) {
+            if seen_queries.len() >= PAGES_MAX || !seen_queries.insert(query.clone()) {
                 let message = format!("GET {path} returned too many pages");
-                return Err(ApiError::new(ErrorClass::Invalid, self.detail(&message)));
+                return Err(ApiError::new(
+                    ErrorClass::Invalid,
+                    self.format_detail(&message),
+                ));
             }
         }
     }

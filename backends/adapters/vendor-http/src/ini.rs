@@ -38,26 +38,26 @@ pub(crate) fn expand_path(path: &str, user: &UserEnvironment) -> PathBuf {
     }
 }
 
-/// Returns the settings of the sections whose headers `is_wanted` accepts, including those inherited from `[DEFAULT]`.
+/// Returns the settings of the sections whose headers `is_match` accepts, including those inherited from `[DEFAULT]`.
 /// Returns `None` if there is no such section.
 pub fn section(text: &str, is_match: impl Fn(&str) -> bool) -> Option<Settings> {
     let (mut own, mut inherited) = (Settings::new(), Settings::new());
     let (mut header, mut exists) = ("", false);
     // The indentation and name of the last setting. A line with deeper indentation continues its value.
-    let mut last: Option<(usize, String)> = None;
+    let mut last_setting: Option<(usize, String)> = None;
     for raw_line in text.trim_start_matches('\u{feff}').lines() {
         let line = raw_line.trim();
         if line.is_empty() || line.starts_with(['#', ';']) {
             continue;
         }
         let indent = raw_line.len() - raw_line.trim_start().len();
-        let mut others = Settings::new();
+        let mut ignored = Settings::new();
         let settings = match header {
             "DEFAULT" => &mut inherited,
             _ if is_match(header) => &mut own,
-            _ => &mut others,
+            _ => &mut ignored,
         };
-        if let Some((_, name)) = last
+        if let Some((_, name)) = last_setting
             .as_ref()
             .filter(|(last_indent, _)| indent > *last_indent)
         {
@@ -66,11 +66,11 @@ pub fn section(text: &str, is_match: impl Fn(&str) -> bool) -> Option<Settings> 
         } else if let Some((inner, _)) = line.strip_prefix('[').and_then(|it| it.rsplit_once(']')) {
             header = inner.trim();
             exists |= is_match(header);
-            last = None;
+            last_setting = None;
         } else if let Some((name, value)) = line.split_once(['=', ':']) {
             let name = name.trim().to_ascii_lowercase();
             settings.insert(name.clone(), value.trim().to_owned());
-            last = Some((indent, name));
+            last_setting = Some((indent, name));
         }
     }
     inherited.extend(own);

@@ -94,9 +94,13 @@ impl OciAccount {
     ///
     /// # Errors
     /// The endpoint is not a URL.
-    pub fn open(&self, name: &str, region: Option<&str>) -> Result<OciService, PreflightProblem> {
+    pub fn open(
+        &self,
+        service: &str,
+        region: Option<&str>,
+    ) -> Result<OciService, PreflightProblem> {
         let region = region.or(self.region.as_deref()).unwrap_or("us-ashburn-1");
-        let (label, version) = match name {
+        let (label, version) = match service {
             "iaas" => ("", "20160918"),
             "identity" => ("oci.", "20160918"),
             "limits" => ("oci.", "20190729"),
@@ -104,7 +108,7 @@ impl OciAccount {
         };
         let endpoint = self.endpoint.trim_end_matches('/');
         let url = match endpoint.strip_prefix("https://") {
-            Some(realm) => format!("https://{name}.{region}.{label}{realm}/{version}"),
+            Some(realm) => format!("https://{service}.{region}.{label}{realm}/{version}"),
             // A simulation serves all services and regions at one address.
             None => format!("{endpoint}/{region}/{version}"),
         };
@@ -156,17 +160,18 @@ impl OciService {
         field: &str,
     ) -> ApiResult<Vec<T>> {
         let next_page = |page: &ApiResponse| page.next_page("opc-next-page", "page");
-        let all = self.api.list_with(path, query, field, next_page).await;
-        all.map_err(not_found_as_invalid)
+        let items = self.api.list_with(path, query, field, next_page).await;
+        items.map_err(not_found_as_invalid)
     }
 
     /// Lists the objects of the compartment, except the deleted ones that OCI still shows.
     pub async fn list(&self, path: &str, query: &[(&str, &str)]) -> ApiResult<Vec<Value>> {
         let mut query = query.to_vec();
         query.push(("compartmentId", &self.compartment));
-        let mut all: Vec<Value> = self.pages(path, &query, "").await?;
-        all.retain(|it| it["lifecycleState"] != "TERMINATED" && it["lifecycleState"] != "DELETED");
-        Ok(all)
+        let mut objects: Vec<Value> = self.pages(path, &query, "").await?;
+        objects
+            .retain(|it| it["lifecycleState"] != "TERMINATED" && it["lifecycleState"] != "DELETED");
+        Ok(objects)
     }
 
     /// Sends a mutating request. A null body is omitted.

@@ -8,9 +8,9 @@ use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 
 /// Reads an unencrypted PKCS #1 or PKCS #8 key, in PEM format or as bare base64. Ignores text around a PEM block.
 pub(crate) fn private_key(text: &str) -> Option<RsaKeyPair> {
-    let inner = text.split("-----").nth(2).unwrap_or(text);
-    let inner: String = inner.split_whitespace().collect();
-    let der = STANDARD.decode(inner).ok()?;
+    let encoded = text.split("-----").nth(2).unwrap_or(text);
+    let encoded: String = encoded.split_whitespace().collect();
+    let der = STANDARD.decode(encoded).ok()?;
     let key = RsaKeyPair::from_pkcs8(&der);
     key.or_else(|_| RsaKeyPair::from_der(&der)).ok()
 }

@@ -55,7 +55,7 @@ impl XmlElement {
     /// Returns the value of an attribute.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
-        let found = self.attributes.iter().find(|(known, _)| known == name);
+        let found = self.attributes.iter().find(|(key, _)| key == name);
         found.map(|(_, value)| value.as_str())
     }
 
@@ -105,34 +105,34 @@ impl XmlElement {
     #[must_use]
     pub fn parse(document: &str) -> Option<Self> {
         let mut reader = Reader::from_str(document);
-        let mut open: Vec<Self> = Vec::new();
+        let mut stack: Vec<Self> = Vec::new();
         loop {
             match reader.read_event().ok()? {
-                Event::Start(_) if open.len() >= DEPTH_MAX => return None,
-                Event::Start(start) => open.push(Self::from_start_tag(&start)?),
+                Event::Start(_) if stack.len() >= DEPTH_MAX => return None,
+                Event::Start(start) => stack.push(Self::from_start_tag(&start)?),
                 Event::Empty(start) => {
                     let whole = Self::from_start_tag(&start)?;
-                    match open.last_mut() {
+                    match stack.last_mut() {
                         Some(parent) => parent.children.push(whole),
                         None => return Some(whole),
                     }
                 }
                 Event::End(_) => {
-                    let mut whole = open.pop()?;
+                    let mut whole = stack.pop()?;
                     whole.text = whole.text.trim().to_owned();
-                    match open.last_mut() {
+                    match stack.last_mut() {
                         Some(parent) => parent.children.push(whole),
                         None => return Some(whole),
                     }
                 }
                 Event::Text(text) => {
-                    if let Some(parent) = open.last_mut() {
+                    if let Some(parent) = stack.last_mut() {
                         parent
                             .text
                             .push_str(&text.xml_content(XmlVersion::Explicit1_0));
                     }
                 }
-                Event::CData(text) => open
+                Event::CData(text) => stack
                     .last_mut()?
                     .text
                     .push_str(&text.xml_content(XmlVersion::Explicit1_0)),
@@ -143,7 +143,7 @@ impl XmlElement {
                         Some(letter) => letter.to_string(),
                         None => quick_xml::escape::unescape(&whole).ok()?.into_owned(),
                     };
-                    open.last_mut()?.text.push_str(&text);
+                    stack.last_mut()?.text.push_str(&text);
                 }
                 Event::Eof => return None,
                 Event::Comment(_) | Event::Decl(_) | Event::PI(_) | Event::DocType(_) => {}
@@ -152,13 +152,13 @@ impl XmlElement {
     }
 
     fn from_start_tag(start: &BytesStart<'_>) -> Option<Self> {
-        let mut new = element(start.name().as_ref());
+        let mut parsed = element(start.name().as_ref());
         for attribute in start.attributes() {
             let attribute = attribute.ok()?;
             let value = attribute.normalized_value(XmlVersion::Explicit1_0).ok()?;
-            new = new.with_attribute(attribute.key.as_ref(), value);
+            parsed = parsed.with_attribute(attribute.key.as_ref(), value);
         }
-        Some(new)
+        Some(parsed)
     }
 }
 

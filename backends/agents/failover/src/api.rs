@@ -16,11 +16,11 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Quorate renews this file with the other certificates of a control plane node. Only `identity` can read it.
+/// Quorate renews this file with the other certificates of a control plane node. The confined agent cannot read it.
 const ADMIN_KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
 
-/// `identity` writes this file, and the agent can only read it.
-pub(crate) const CREDENTIALS: &str = "/var/lib/quorate/failover-identity.json";
+/// The privileged helper process (`identity`) writes this file, and the agent can only read it.
+pub(crate) const TOKEN_FILE: &str = "/var/lib/quorate/failover-identity.json";
 
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(7);
 
@@ -59,46 +59,51 @@ pub(crate) struct ServiceAccountToken {
 
 impl ServiceAccountToken {
     pub(crate) fn read() -> io::Result<Self> {
-        let text = std::fs::read(CREDENTIALS).ok();
+        let text = std::fs::read(TOKEN_FILE).ok();
         let found = text.and_then(|text| serde_json::from_slice(&text).ok());
         let missing = "the agent has no token yet: see `journalctl -u quorate-failover-identity`";
         found.ok_or_else(|| io::Error::other(missing))
     }
 
     pub(crate) fn store(&self) -> io::Result<()> {
-        let new = format!("{CREDENTIALS}.new");
+        let temp_path = format!("{TOKEN_FILE}.new");
         let mut options = std::fs::File::options();
         options.write(true).create(true).truncate(true).mode(0o600);
-        let file = options.open(&new)?;
+        let file = options.open(&temp_path)?;
         serde_json::to_writer(&file, self)?;
         file.sync_all()?;
-        std::fs::rename(new, CREDENTIALS)
+        std::fs::rename(temp_path, TOKEN_FILE)
     }
 }
 
 /// Returns a client with the agent's own identity.
-pub(crate) async fn connect(own: Ipv4Addr) -> io::Result<Client> {
+pub(crate) async fn connect(own_ip: Ipv4Addr) -> io::Result<Client> {
     let ServiceAccountToken { token, ca } = ServiceAccountToken::read()?;
-    let cluster = json!({"server": server(own), "certificate-authority-data": BASE64.encode(ca)});
+    let cluster =
+        json!({"server": server_url(own_ip), "certificate-authority-data": BASE64.encode(ca)});
     let kubeconfig = serde_json::from_value(json!({
         "clusters": [{"name": "own", "cluster": cluster}],
         "users": [{"name": "own", "user": {"token": token}}],
         "contexts": [{"name": "own", "context": {"cluster": "own", "user": "own"}}],
         "current-context": "own",
     }));
-    client(own, kubeconfig.ok(), CREDENTIALS).await
+    client(own_ip, kubeconfig.ok(), TOKEN_FILE).await
 }
 
-pub(crate) async fn connect_as_admin(own: Ipv4Addr) -> io::Result<Client> {
+pub(crate) async fn connect_as_admin(own_ip: Ipv4Addr) -> io::Result<Client> {
     let kubeconfig = Kubeconfig::read_from(ADMIN_KUBECONFIG);
-    client(own, kubeconfig.ok(), ADMIN_KUBECONFIG).await
+    client(own_ip, kubeconfig.ok(), ADMIN_KUBECONFIG).await
 }
 
-fn server(own: Ipv4Addr) -> String {
-    format!("https://{own}:{API_PORT}")
+fn server_url(own_ip: Ipv4Addr) -> String {
+    format!("https://{own_ip}:{API_PORT}")
 }
 
-async fn client(own: Ipv4Addr, kubeconfig: Option<Kubeconfig>, file: &str) -> io::Result<Client> {
+async fn client(
+    own_ip: Ipv4Addr,
+    kubeconfig: Option<Kubeconfig>,
+    file: &str,
+) -> io::Result<Client> {
     let _ = rustls::crypto::ring::default_provider().install_default();
     // The parser's error would quote the key.
     let unusable = || io::Error::other(format!("{file} cannot be used"));
@@ -108,7 +113,7 @@ async fn client(own: Ipv4Addr, kubeconfig: Option<Kubeconfig>, file: &str) -> io
     );
     let config = Config::from_custom_kubeconfig(kubeconfig, &options).await;
     let mut config = config.map_err(|_| unusable())?;
-    config.cluster_url = server(own).parse().expect("it is a URL");
+    config.cluster_url = server_url(own_ip).parse().expect("it is a URL");
     config.proxy_url = None;
     Client::try_from(config).map_err(io::Error::other)
 }

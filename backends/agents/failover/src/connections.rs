@@ -3,7 +3,7 @@
 //! A connection that is still being opened loses its conntrack entry, so that its next SYN reaches another pod. An open
 //! connection gets a reset, so that its client reconnects instead of waiting for minutes, and then loses its entry too.
 //!
-//! Connections to an avoided API server are ended in the same way.
+//! Connections to an avoided API server, one on a machine with a degraded network, are ended in the same way.
 
 mod api_servers;
 pub(crate) mod tracked;
@@ -32,7 +32,7 @@ const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(8);
 const RESETS_TTL: Duration = Duration::from_secs(5);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How many times idle clients are probed after a loss.
+/// How many times after a loss idle clients get a probe: a packet that makes them send one, which can then be reset.
 const PROBE_ROUNDS: u32 = 3;
 
 const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
@@ -42,7 +42,7 @@ const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failo
 pub(crate) struct DeadEnds {
     /// Lost machines, and their pods that were removed from the endpoints.
     pub(crate) lost: BTreeSet<Ipv4Addr>,
-    /// The removed pods whose open connections are reset.
+    /// The removed pods of machines that are gone (lost for a long time). Their open connections are reset.
     pub(crate) gone_pods: BTreeSet<Ipv4Addr>,
     /// The machines to which connections are reset if they come from HAProxy or through the API's Service.
     pub(crate) gone_machines: BTreeSet<Ipv4Addr>,
@@ -52,12 +52,12 @@ pub(crate) struct DeadEnds {
 
 pub(crate) async fn run_loop(
     desired: watch::Receiver<DeadEnds>,
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
 ) -> Infallible {
     let blocked = watch::Sender::default();
     tokio::select! {
-        never = api_servers::run_loop(stored, avoidance, &blocked) => never,
+        never = api_servers::run_loop(config, avoidance, &blocked) => never,
         never = reset_loop(desired.clone(), blocked.subscribe()) => never,
         never = cleanup_loop(desired) => never,
     }
@@ -71,7 +71,7 @@ async fn reset_loop(
     mut desired: watch::Receiver<DeadEnds>,
     mut blocked: watch::Receiver<BTreeSet<Ipv4Addr>>,
 ) -> Infallible {
-    let (mut errors, mut has_rules, mut probes) = (ErrorLog::default(), false, PROBE_ROUNDS);
+    let (mut errors, mut has_rules, mut probes_left) = (ErrorLog::default(), false, PROBE_ROUNDS);
     loop {
         let ends = desired.borrow_and_update().clone();
         let api_servers = blocked.borrow_and_update().clone();
@@ -79,17 +79,17 @@ async fn reset_loop(
             has_rules = true;
             errors.check(
                 "reset connections",
-                reset(&ends, &api_servers, probes > 0).await,
+                reset(&ends, &api_servers, probes_left > 0).await,
             );
         } else if has_rules {
             has_rules = errors
                 .check("stop resetting connections", undo().await)
                 .is_none();
         }
-        probes = tokio::select! {
+        probes_left = tokio::select! {
             _ = desired.changed() => PROBE_ROUNDS,
             _ = blocked.changed() => PROBE_ROUNDS,
-            () = tokio::time::sleep(RENEWAL_INTERVAL) => probes.saturating_sub(1),
+            () = tokio::time::sleep(RENEWAL_INTERVAL) => probes_left.saturating_sub(1),
         };
     }
 }
@@ -120,7 +120,7 @@ fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
     let probes = probes_chain(ends.marks_probes);
     // A client would treat a reset of its SYN as a refusal, and not retry. That is right only if it has connected to
     // the pod directly, as operators and gateways do, and not to a Service.
-    let reset = "tcp flags & syn == 0 goto end";
+    let reset_unless_syn = "tcp flags & syn == 0 goto end";
     // HAProxy tries another server after a refusal. A SYN for the Service is dropped before the kernel has stored its
     // translation, so the next one chooses an endpoint again.
     let to_blocked = format!("ip daddr @api_servers tcp dport {API_PORT}");
@@ -135,10 +135,10 @@ fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
         meta l4proto tcp reject with tcp reset
     }}
     chain resets {{
-        ip daddr @pods {reset}
+        ip daddr @pods {reset_unless_syn}
         ip daddr @pods ct status & dnat == 0 meta l4proto tcp goto end
-        ip daddr @machines tcp dport {API_PORT} ct status dnat {reset}
-        {to_blocked} ct status dnat {reset}
+        ip daddr @machines tcp dport {API_PORT} ct status dnat {reset_unless_syn}
+        {to_blocked} ct status dnat {reset_unless_syn}
         {to_blocked} ct status dnat drop
     }}
     {probes}
@@ -149,7 +149,7 @@ fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
     chain own {{
         type filter hook output priority -20;
         jump resets
-        ip daddr @machines meta skuid haproxy {reset}
+        ip daddr @machines meta skuid haproxy {reset_unless_syn}
         {to_blocked} meta skuid haproxy goto end
     }}
 }}

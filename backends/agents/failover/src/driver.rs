@@ -1,4 +1,4 @@
-//! The loop around the agent's decisions.
+//! The agent's event loop: feeds ticks, pings and reports to `FailoverAgent`, and publishes its decisions to the tasks.
 
 use crate::connections::{self, DeadEnds};
 use crate::exchange::{self, AgentMessage, Fences, RemovedPods};
@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
-/// How often the stored files are read.
+/// How often the configuration files are read.
 const RELOAD_INTERVAL: Duration = Duration::from_millis(300);
 
 /// How long connections to a machine are reset after it has left the mesh.
@@ -36,16 +36,16 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 struct Driver {
     started: Instant,
     agent: FailoverAgent,
-    stored: StoredConfig,
-    /// Publishes `stored` to the tasks.
-    stored_sender: watch::Sender<StoredConfig>,
+    config: StoredConfig,
+    /// Publishes `config` to the tasks.
+    config_sender: watch::Sender<StoredConfig>,
     /// The machines that have left the mesh, and when.
     removed_machines: BTreeMap<Ipv4Addr, Instant>,
     /// The lost machines that were last published and logged.
     lost: Vec<Ipv4Addr>,
     /// The pods that each other witness last reported as removed from the endpoints, during the current loss.
     removed_by_others: BTreeMap<Ipv4Addr, RemovedPods>,
-    /// The pods that `endpoints` and `leaders` have removed.
+    /// The pods that the tasks `endpoints` and `leaders` have removed from the endpoints.
     removed_pods: [watch::Receiver<RemovedPods>; 2],
     situation: watch::Sender<Situation>,
     avoidance: watch::Sender<Avoidance>,
@@ -59,15 +59,15 @@ struct Driver {
 /// # Errors
 /// If Quorate has not set up the agent on this machine, or the agent cannot open its sockets.
 pub async fn run() -> io::Result<Infallible> {
-    let stored = StoredConfig::read()?;
-    let listener = exchange::listen(stored.settings.address, FAILOVER_PORT).await?;
+    let config = StoredConfig::read()?;
+    let listener = exchange::listen(config.settings.address, FAILOVER_PORT).await?;
     let pinger = Pinger::open()?;
-    let polls = PollSocket::open(stored.settings.address).await?;
+    let polls = PollSocket::open(config.settings.address).await?;
     let mut tasks = JoinSet::new();
-    let mut driver = Driver::start(stored, &mut tasks);
+    let mut driver = Driver::start(config, &mut tasks);
     let (pods_sender, mut pods) = watch::channel(NodePods::default());
     tasks.spawn(node_pods::run_loop(
-        driver.stored_sender.subscribe(),
+        driver.config_sender.subscribe(),
         pods_sender,
     ));
     let mut avoidance = driver.avoidance.subscribe();
@@ -87,9 +87,9 @@ pub async fn run() -> io::Result<Infallible> {
                 driver.publish();
             }
             _ = reloads.tick() => {
-                let stored = errors.check("read the settings", StoredConfig::read());
-                if let Some(stored) = stored.filter(|it| *it != driver.stored) {
-                    driver.configure(stored);
+                let config = errors.check("read the settings", StoredConfig::read());
+                if let Some(config) = config.filter(|it| *it != driver.config) {
+                    driver.configure(config);
                 }
             }
             _ = statuses.tick() => {
@@ -136,13 +136,13 @@ fn timer(period: Duration) -> tokio::time::Interval {
 }
 
 impl Driver {
-    fn start(stored: StoredConfig, tasks: &mut JoinSet<Infallible>) -> Self {
+    fn start(config: StoredConfig, tasks: &mut JoinSet<Infallible>) -> Self {
         let (from_endpoints, from_leaders) = (watch::Sender::default(), watch::Sender::default());
         let mut driver = Self {
             started: Instant::now(),
-            agent: FailoverAgent::new(stored.settings.clone()),
-            stored: stored.clone(),
-            stored_sender: watch::Sender::new(stored.clone()),
+            agent: FailoverAgent::new(config.settings.clone()),
+            config: config.clone(),
+            config_sender: watch::Sender::new(config.clone()),
             removed_machines: BTreeMap::new(),
             lost: Vec::new(),
             removed_by_others: BTreeMap::new(),
@@ -153,71 +153,71 @@ impl Driver {
             dead_ends: watch::Sender::default(),
             fences: watch::Sender::default(),
         };
-        let own = stored.settings.address;
-        driver.configure(stored);
+        let own_ip = config.settings.address;
+        driver.configure(config);
         driver.publish();
-        let (stored, situation) = (
-            driver.stored_sender.subscribe(),
+        let (config, situation) = (
+            driver.config_sender.subscribe(),
             driver.situation.subscribe(),
         );
         tasks.spawn(endpoints::run_loop(
-            own,
-            stored.clone(),
+            own_ip,
+            config.clone(),
             situation.clone(),
             from_endpoints,
         ));
         tasks.spawn(leaders::run_loop(
-            stored.clone(),
+            config.clone(),
             situation.clone(),
             from_leaders,
         ));
         tasks.spawn(leaders::switchovers::run_loop(
-            stored.clone(),
+            config.clone(),
             situation.clone(),
             driver.avoidance.subscribe(),
             driver.fences.clone(),
         ));
         tasks.spawn(fences::run_loop(
-            stored.clone(),
+            config.clone(),
             driver.avoidance.subscribe(),
             driver.fences.clone(),
         ));
-        tasks.spawn(respread::run_loop(stored.clone(), situation.clone()));
-        tasks.spawn(evictions::run_loop(stored, situation));
+        tasks.spawn(respread::run_loop(config.clone(), situation.clone()));
+        tasks.spawn(evictions::run_loop(config, situation));
         tasks.spawn(services::run_loop(
-            driver.stored_sender.subscribe(),
+            driver.config_sender.subscribe(),
             driver.avoidance.subscribe(),
         ));
         tasks.spawn(tunnels::run_loop(driver.relays.subscribe()));
         tasks.spawn(connections::run_loop(
             driver.dead_ends.subscribe(),
-            driver.stored_sender.subscribe(),
+            driver.config_sender.subscribe(),
             driver.avoidance.subscribe(),
         ));
         driver
     }
 
-    fn configure(&mut self, stored: StoredConfig) {
-        self.agent.set_settings(stored.settings.clone());
-        self.agent.set_peers(stored.routes.machines());
-        let default_relays = stored.routes.relay_nodes();
-        let returns = stored.duties.returns_to_relay_nodes;
+    fn configure(&mut self, config: StoredConfig) {
+        self.agent.set_settings(config.settings.clone());
+        self.agent.set_peers(config.routes.machines());
+        let default_relays = config.routes.relay_nodes();
+        let uses_defaults = config.duties.returns_to_relay_nodes;
         self.agent
-            .set_default_relays(default_relays.filter(|_| returns));
+            .set_default_relays(default_relays.filter(|_| uses_defaults));
         let previous_peers: Vec<_> = self.peers().map(|it| (it, Instant::now())).collect();
         self.removed_machines.extend(previous_peers);
-        for (address, _) in stored.routes.machines() {
+        for (address, _) in config.routes.machines() {
             self.removed_machines.remove(&address);
         }
-        self.stored_sender.send_replace(stored.clone());
-        self.stored = stored;
-        // Setting new links has removed all relays, so wake the task that sets them.
+        self.config_sender.send_replace(config.clone());
+        self.config = config;
+        // New settings may have replaced the mesh links, which removes all relays, so wake the task that sets them.
         self.relays.send_if_modified(|it| !it.is_empty());
     }
 
     /// Without failover, an agent only serves load balancers, once it has undone its earlier changes.
     fn has_failover(&self) -> bool {
-        let settings = &self.stored.settings;
+        let settings = &self.config.settings;
         !(settings.witnesses.is_empty()
             && settings.relay_nodes.is_empty()
             && self.removed_machines.is_empty()
@@ -228,7 +228,7 @@ impl Driver {
     }
 
     fn peers(&self) -> impl Iterator<Item = Ipv4Addr> {
-        self.stored.routes.machines().map(|(address, _)| address)
+        self.config.routes.machines().map(|(address, _)| address)
     }
 
     fn respond(&mut self, stream: TcpStream, from: SocketAddr) {
@@ -244,7 +244,7 @@ impl Driver {
 
     fn on_report(&mut self, from: Ipv4Addr, report: AgentMessage) {
         self.agent.record_report(from, report.machines);
-        if self.stored.settings.witnesses.contains(&from) {
+        if self.config.settings.witnesses.contains(&from) {
             self.removed_by_others.insert(from, report.removed_pods);
             self.publish();
         }
@@ -270,47 +270,49 @@ impl Driver {
     }
 
     fn find_situation(&self) -> Situation {
-        let (agent, by_manifest) = (&self.agent, &self.stored.duties.avoided);
+        let (agent, manifest_avoided) = (&self.agent, &self.config.duties.avoided);
         let degraded = agent.avoidance();
-        let avoided: BTreeSet<_> = degraded.machines.keys().chain(by_manifest).collect();
+        let avoided: BTreeSet<_> = degraded.machines.keys().chain(manifest_avoided).collect();
         let unreachable: BTreeSet<_> = agent.unreachable().collect();
-        let is_new = self.started.elapsed() < STARTUP_GRACE;
-        if !agent.is_witness() || (unreachable.is_empty() && avoided.is_empty() && !is_new) {
+        let is_starting = self.started.elapsed() < STARTUP_GRACE;
+        if !agent.is_witness() || (unreachable.is_empty() && avoided.is_empty() && !is_starting) {
             return Situation::default();
         }
-        // Each change costs the API server a round of list requests. Without a loss, a late ping decides nothing.
+        // Each new situation causes a round of list requests, so late pings are ignored unless a machine is lost.
         let state = |it| {
             if !self.lost.is_empty() {
                 agent.state_of(it)
-            } else if is_new || unreachable.contains(&it) {
+            } else if is_starting || unreachable.contains(&it) {
                 PeerHealth::Unknown
             } else {
                 PeerHealth::Responds
             }
         };
-        let machines = self.peers().chain([self.stored.settings.address]);
+        let machines = self.peers().chain([self.config.settings.address]);
         let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
         let draining = degraded.draining.iter().copied();
         Situation {
             states: states.collect(),
-            draining: draining.filter(|it| !by_manifest.contains(it)).collect(),
+            draining: draining
+                .filter(|it| !manifest_avoided.contains(it))
+                .collect(),
             witnesses: agent.working_witnesses(),
         }
     }
 
     fn own_removed_pods(&self) -> RemovedPods {
-        let mut all = RemovedPods::new();
+        let mut merged = RemovedPods::new();
         for list in &self.removed_pods {
             for (node, pods) in &*list.borrow() {
-                all.entry(*node).or_default().extend(pods);
+                merged.entry(*node).or_default().extend(pods);
             }
         }
-        all
+        merged
     }
 
     fn find_dead_ends(&self) -> DeadEnds {
         let (own, mut ends) = (self.own_removed_pods(), DeadEnds::default());
-        ends.marks_probes = self.stored.duties.marks_probes;
+        ends.marks_probes = self.config.duties.marks_probes;
         ends.gone_machines.extend(self.removed_machines.keys());
         for machine in &self.lost {
             let lists = self.removed_by_others.values().chain([&own]);
@@ -328,5 +330,5 @@ impl Driver {
 
 /// Wakes the receivers only if the value has changed.
 fn update<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
-    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
+    sender.send_if_modified(|current| std::mem::replace(current, value) != *current);
 }

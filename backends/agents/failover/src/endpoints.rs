@@ -1,8 +1,8 @@
-//! A witness removes the pods of lost and avoided nodes from the endpoints of their Services, and restores them.
+//! A witness removes the pods of lost and avoided (degraded) nodes from their Services' endpoints, and restores them.
 //!
 //! It changes EndpointSlices and not pods, so that a Service costs one write, and controllers that watch pods see
 //! nothing. Each slice records the removals (`slice`), and a webhook keeps Kubernetes' controller from undoing them
-//! (`webhook`). Only the removed pods of a node that is gone are also marked as not ready, afterwards.
+//! (`webhook`). Once a node is *gone* (lost for a long time), its removed pods are also marked as not ready.
 //!
 //! The same writes set the topology hints that keep traffic at its provider (`policy`). Control plane nodes set them
 //! even if they are not witnesses.
@@ -46,7 +46,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// The pause while machines are avoided, because a Service may need its avoided pods back.
 const AVOIDING_PAUSE: Duration = Duration::from_secs(2);
 
-/// How long a round starts new writes to slices, and then to pods. After that, its lists are out of date.
+/// How long a round may start new writes to slices, and then to pods. After that, the listed objects are out of date.
 const SLICES_BUDGET: Duration = Duration::from_secs(8);
 const PODS_BUDGET: Duration = Duration::from_secs(2);
 
@@ -54,45 +54,45 @@ const PODS_BUDGET: Duration = Duration::from_secs(2);
 const UNDO_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Witness {
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
     situation: watch::Receiver<Situation>,
     removed_pods: watch::Sender<RemovedPods>,
     /// The client of the last round, if that round could read its lists.
     client: Option<Client>,
     writer: Writer,
-    share: WorkShare,
-    /// The expected shares of callers, if Services get hints.
+    work_share: WorkShare,
+    /// The expected share of requests from each provider, if Services get topology hints.
     caller_shares: Option<BTreeMap<String, u32>>,
     /// `None` while the agent shuts down, because the shutdown has a deadline.
     pacing: Option<Pacing>,
     /// The pods that this witness has marked as not ready, by UID, with their nodes.
-    marked: BTreeMap<String, Ipv4Addr>,
+    marked_pods: BTreeMap<String, Ipv4Addr>,
     /// How many Services had patches pending in the last round, if any.
-    pending: Option<usize>,
-    /// How long the lists of the last round took.
+    pending_services: Option<usize>,
+    /// How long the list requests of the last round took.
     list_duration: Duration,
 }
 
 pub(crate) async fn run_loop(
-    own: Ipv4Addr,
-    stored: watch::Receiver<StoredConfig>,
+    own_ip: Ipv4Addr,
+    config: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
     removed_pods: watch::Sender<RemovedPods>,
 ) -> Infallible {
     let (mut errors, mut pause) = (ErrorLog::default(), PAUSE_MIN);
-    let mut witness = Witness::new(own, situation, removed_pods);
+    let mut witness = Witness::new(own_ip, situation, removed_pods);
     witness.pacing = Some(Pacing::default());
     loop {
-        let hints = stored.borrow().duties.hints.clone();
+        let hints = config.borrow().duties.hints.clone();
         witness.caller_shares = hints.map(|it| it.caller_shares);
         let had_work = errors.check("update Service endpoints", witness.round().await);
-        let avoids = witness
+        let has_avoided = witness
             .situation
             .borrow()
             .has(|it| it == PeerHealth::Avoided);
         pause = match had_work {
             Some(true) => PAUSE_MIN,
-            Some(false) | None if avoids => AVOIDING_PAUSE,
+            Some(false) | None if has_avoided => AVOIDING_PAUSE,
             Some(false) | None if witness.caller_shares.is_some() => {
                 pacing::INTERVAL.min(pause * 2)
             }
@@ -107,9 +107,9 @@ pub(crate) async fn run_loop(
 }
 
 /// Restores all pods to the endpoints, and removes all hints.
-pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
+pub(crate) async fn undo(own_ip: Ipv4Addr) -> io::Result<()> {
     let all_healthy = watch::Sender::default();
-    let mut witness = Witness::new(own, all_healthy.subscribe(), watch::Sender::default());
+    let mut witness = Witness::new(own_ip, all_healthy.subscribe(), watch::Sender::default());
     let rounds = async {
         while witness.round().await? {
             sleep(PAUSE_MIN).await;
@@ -121,21 +121,21 @@ pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
 
 impl Witness {
     fn new(
-        own: Ipv4Addr,
+        own_ip: Ipv4Addr,
         situation: watch::Receiver<Situation>,
         removed_pods: watch::Sender<RemovedPods>,
     ) -> Self {
         Self {
-            own,
+            own_ip,
             situation,
             removed_pods,
             client: None,
             writer: Writer::default(),
-            share: WorkShare::default(),
+            work_share: WorkShare::default(),
             caller_shares: None,
             pacing: None,
-            marked: BTreeMap::new(),
-            pending: None,
+            marked_pods: BTreeMap::new(),
+            pending_services: None,
             list_duration: Duration::ZERO,
         }
     }
@@ -152,7 +152,7 @@ impl Witness {
         }
         let client = match client {
             Some(client) => client,
-            None => api::connect(self.own).await?,
+            None => api::connect(self.own_ip).await?,
         };
         let started = Instant::now();
         let lists = read_lists(&client, self.caller_shares.clone()).await;
@@ -162,27 +162,27 @@ impl Witness {
         let current = self.situation.borrow_and_update().clone();
         let changes = lists.changes(&current);
         self.removed_pods.send_replace(changes.removed_pods);
-        let has_slices = !changes.services.is_empty();
+        let has_patches = !changes.services.is_empty();
         let has_hints = self.caller_shares.is_some() || !changes.hints.is_empty();
-        if !has_slices && !has_hints && current.states.is_empty() {
+        if !has_patches && !has_hints && current.states.is_empty() {
             UNDO_MARKER.remove()?;
         }
         // Marking a pod makes Kubernetes' controllers write too. This must not delay the slices, unless they are stuck.
         let count = changes.services.len();
-        let previous = std::mem::replace(&mut self.pending, has_slices.then_some(count));
-        let slices_go_first = has_slices && previous.is_none_or(|previous| count < previous);
+        let previous = std::mem::replace(&mut self.pending_services, has_patches.then_some(count));
+        let slices_go_first = has_patches && previous.is_none_or(|previous| count < previous);
         let services = changes.services.into_iter();
         let services =
-            services.map(|(name, patches)| (current.is_assigned_to(self.own, &name), patches));
-        let mut services = self.share.select(services);
+            services.map(|(name, patches)| (current.is_assigned_to(self.own_ip, &name), patches));
+        let mut services = self.work_share.select(services);
         services.extend(match &mut self.pacing {
-            Some(pacing) => pacing.select_due(self.own, changes.hints),
+            Some(pacing) => pacing.select_due(self.own_ip, changes.hints),
             None => changes.hints.into_iter().map(|(_, it)| it).collect(),
         });
         let is_undoing = has_hints && self.pacing.is_none();
         let slices = self.change_slices(&client, services).await;
-        let has_pods = !slices_go_first && self.mark_pods(&client, &changes.gone_pods).await?;
-        slices.map(|()| has_slices || has_pods || is_undoing)
+        let has_marked = !slices_go_first && self.mark_pods(&client, &changes.gone_pods).await?;
+        slices.map(|()| has_patches || has_marked || is_undoing)
     }
 
     async fn change_slices(
@@ -203,16 +203,16 @@ impl Witness {
         written.error.map_or(has_leader, Err)
     }
 
-    /// Marks pods as not ready, and returns whether there were any. A failed witness's part is left to Kubernetes.
+    /// Marks pods as not ready, and returns whether there were any. Kubernetes marks a failed witness's pods.
     async fn mark_pods(&mut self, client: &Client, pods: &[PodRef<'_>]) -> io::Result<bool> {
         let current = self.situation.borrow().clone();
         let state = |node: Ipv4Addr| current.state_of(Some(node));
-        self.marked
+        self.marked_pods
             .retain(|_, node| state(*node) >= PeerHealth::Unknown);
         let pods = pods.iter().filter(|it| {
             state(it.node) == PeerHealth::Gone
-                && current.is_assigned_to(self.own, it.uid)
-                && !self.marked.contains_key(it.uid)
+                && current.is_assigned_to(self.own_ip, it.uid)
+                && !self.marked_pods.contains_key(it.uid)
         });
         let pods: Vec<_> = pods.collect();
         let patches = pods
@@ -224,7 +224,7 @@ impl Witness {
             .send_all(client, patches.collect(), deadline)
             .await;
         let marked = written.finished.iter().map(|at| pods[*at]);
-        self.marked
+        self.marked_pods
             .extend(marked.map(|it| (it.uid.to_owned(), it.node)));
         written.error.map_or(Ok(!pods.is_empty()), Err)
     }

@@ -1,4 +1,4 @@
-//! Moves the etcd leader away from an avoided machine. It runs in the identity helper, which can read etcd's keys.
+//! Moves the etcd leader off an avoided (degraded) machine. Runs in the `identity` helper, which can read etcd's keys.
 //!
 //! No request crosses a bad link: the leader's helper talks to its own member, and the other helpers to healthy ones.
 
@@ -52,10 +52,10 @@ fn read_status() -> Option<AgentStatus> {
     (written.elapsed().unwrap_or_default() < STATUS_AGE_MAX).then_some(status)
 }
 
-/// Counts an attempt before it requests a change from etcd, so that a pause follows whatever the result is.
+/// Counts an attempt before requesting a change from etcd, so that a pause follows even if the request fails.
 async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
-    let own = StoredConfig::read()?.settings.address;
-    let local = Member::connect(own)?;
+    let own_ip = StoredConfig::read()?.settings.address;
+    let local = Member::connect(own_ip)?;
     let (leader, members) = (local.status().await?.leader, local.voters().await?);
     let voters: Vec<_> = members
         .iter()
@@ -65,13 +65,13 @@ async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
         return Ok(());
     };
     let successors = etcd_successors(leader, &voters);
-    if leader.address == own && !successors.is_empty() {
+    if leader.address == own_ip && !successors.is_empty() {
         // etcd brings the successor up to date before it hands over.
         let successor = successors[*attempts as usize % successors.len()];
         *attempts += 1;
         eprintln!("transferring the etcd leadership to {}", successor.address);
         local.transfer_to(successor).await?;
-    } else if let Some(slot) = successors.iter().position(|it| it.address == own) {
+    } else if let Some(slot) = successors.iter().position(|it| it.address == own_ip) {
         sleep(Duration::from_millis(TRANSFER_WAIT_MS) + SLOT_DURATION * slot as u32).await;
         if local.status().await?.follows_no_other_than(leader) {
             let candidates = candidates(leader, voters).await?;
@@ -95,21 +95,21 @@ fn voter_with_state(member: Voter, status: &AgentStatus) -> EtcdVoter<Voter> {
     }
 }
 
-/// Returns the successors among the members that respond.
+/// Queries the healthy members, and returns those that respond and can succeed the leader.
 async fn candidates(leader: Voter, mut voters: Vec<EtcdVoter<Voter>>) -> io::Result<Vec<Member>> {
     let (mut requests, mut members) = (JoinSet::new(), BTreeMap::new());
-    for (at, voter) in voters.iter().enumerate() {
+    for (index, voter) in voters.iter().enumerate() {
         if voter.state == PeerHealth::Responds {
             let member = Member::connect(voter.member.address)?;
-            requests.spawn(async move { (at, member.status().await, member) });
+            requests.spawn(async move { (index, member.status().await, member) });
         }
     }
-    for (at, status, member) in requests.join_all().await {
+    for (index, status, member) in requests.join_all().await {
         match status {
-            Ok(status) => voters[at].index = status.index,
-            Err(_) => voters[at].state = PeerHealth::Unknown,
+            Ok(status) => voters[index].index = status.raft_index,
+            Err(_) => voters[index].state = PeerHealth::Unknown,
         }
-        members.insert(voters[at].member, member);
+        members.insert(voters[index].member, member);
     }
     let successors = etcd_successors(leader, &voters);
     if successors.is_empty() {

@@ -7,7 +7,7 @@ use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 use std::io;
 
-/// Creates an Event with a type and a reason. Its name is a hash of its content, so several witnesses create only one.
+/// Creates an Event. Its name is a hash of its content and the ten-minute period, so several witnesses create only one.
 pub(crate) async fn record(
     client: &Client,
     object: &Value,

@@ -1,4 +1,4 @@
-//! A witness deletes the stateless pods of nodes that are gone, as Kubernetes does five minutes later.
+//! A witness deletes the stateless pods of gone (long lost) nodes, as Kubernetes does five minutes later.
 
 use crate::api;
 use crate::situation::Situation;
@@ -19,23 +19,23 @@ const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 const INTERVAL: Duration = Duration::from_secs(3);
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
-    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let (evicts, current) = (stored.borrow().duties.evicts, situation.borrow().clone());
+        let (evicts, current) = (config.borrow().duties.evicts, situation.borrow().clone());
         if let Some(toleration) = evicts
             && current.has(|it| it == PeerHealth::Gone)
         {
-            errors.check("evict pods", round(own, &current, toleration).await);
+            errors.check("evict pods", round(own_ip, &current, toleration).await);
         }
     }
 }
 
-async fn round(own: Ipv4Addr, situation: &Situation, toleration: u64) -> io::Result<()> {
-    let client = api::connect(own).await?;
+async fn round(own_ip: Ipv4Addr, situation: &Situation, toleration_s: u64) -> io::Result<()> {
+    let client = api::connect(own_ip).await?;
     let nodes: Vec<Node> = api::list_cached(&client, "/api/v1/nodes").await?;
     let states: Vec<_> = nodes
         .iter()
@@ -45,7 +45,7 @@ async fn round(own: Ipv4Addr, situation: &Situation, toleration: u64) -> io::Res
     let mut result = Ok(());
     for node in nodes_to_evict(&states) {
         let mut pods = api::pods_on(&client, node).await?;
-        pods.retain(|pod| is_stateless(pod, toleration));
+        pods.retain(|pod| is_stateless(pod, toleration_s));
         for pod in pods {
             result = evict(&client, &pod).await.and(result);
         }
@@ -78,8 +78,8 @@ pub(crate) fn node_state<'a>(
     })
 }
 
-/// Whether another pod will replace this pod, it writes nothing that outlasts it, and its author has not specified how
-/// long it stays on a lost node.
+/// Whether a ReplicaSet will replace this pod, all its volumes are ephemeral, and its author has neither forbidden its
+/// eviction nor specified how long it stays on a lost node.
 pub(crate) fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
     let is_ephemeral = |it: &Volume| {
         it.config_map.is_some()

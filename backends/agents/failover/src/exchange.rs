@@ -42,15 +42,15 @@ pub(crate) struct Fences {
     pub(crate) confirmed: BTreeSet<Ipv4Addr>,
 }
 
-pub(crate) async fn listen(own: Ipv4Addr, port: u16) -> io::Result<TcpListener> {
-    let failed = |error| io::Error::other(format!("cannot listen on {own}:{port}: {error}"));
-    TcpListener::bind((own, port)).await.map_err(failed)
+pub(crate) async fn listen(own_ip: Ipv4Addr, port: u16) -> io::Result<TcpListener> {
+    let failed = |error| io::Error::other(format!("cannot listen on {own_ip}:{port}: {error}"));
+    TcpListener::bind((own_ip, port)).await.map_err(failed)
 }
 
-pub(crate) async fn send(mut to: TcpStream, report: impl Serialize) {
+pub(crate) async fn send(mut stream: TcpStream, report: impl Serialize) {
     let text = serde_json::to_vec(&report).expect("a report is plain data");
     // If this fails, the other agent repeats its request.
-    let _ = timeout(REPORT_TIMEOUT, to.write_all(&text)).await;
+    let _ = timeout(REPORT_TIMEOUT, stream.write_all(&text)).await;
 }
 
 pub(crate) async fn query<T: DeserializeOwned>(

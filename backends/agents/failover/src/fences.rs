@@ -1,6 +1,6 @@
-//! Disconnects the pods of this node from a PostgreSQL primary while the witnesses switch over from it.
+//! Fences a PostgreSQL primary: disconnects this node's pods from it while the witnesses switch over to a replica.
 //!
-//! A node confirms a fence only after it has stopped a packet, because a network plugin can bypass netfilter.
+//! A node confirms a fence only after the fence has stopped a packet, because a network plugin can bypass netfilter.
 
 use crate::connections::tracked::{list_tracked, probe, probes_chain};
 use crate::exchange::{self, AgentMessage, Fences};
@@ -29,7 +29,7 @@ pub(crate) async fn query(agent: Ipv4Addr) -> Option<(Ipv4Addr, Fences)> {
 }
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
     fences: watch::Sender<Fences>,
 ) -> Infallible {
@@ -37,15 +37,15 @@ pub(crate) async fn run_loop(
     let mut requested = BTreeMap::new();
     loop {
         sleep(POLL_INTERVAL).await;
-        let (own, avoided) = (
-            stored.borrow().settings.address,
+        let (own_ip, avoided) = (
+            config.borrow().settings.address,
             avoidance.borrow().machines.clone(),
         );
-        if installed.is_empty() && (avoided.is_empty() || avoided.contains_key(&own)) {
+        if installed.is_empty() && (avoided.is_empty() || avoided.contains_key(&own_ip)) {
             continue;
         }
-        let mut witnesses = stored.borrow().settings.witnesses.clone();
-        witnesses.retain(|it| *it != own && !avoided.contains_key(it));
+        let mut witnesses = config.borrow().settings.witnesses.clone();
+        witnesses.retain(|it| *it != own_ip && !avoided.contains_key(it));
         let responses = JoinSet::from_iter(witnesses.into_iter().map(query))
             .join_all()
             .await;
@@ -55,7 +55,7 @@ pub(crate) async fn run_loop(
         requested.retain(|_, (at, _)| at.elapsed() < FENCE_TTL);
         let mut desired = fences.borrow().desired.clone();
         desired.extend(requested.values().flat_map(|it| &it.1));
-        let marks_probes = stored.borrow().duties.marks_probes;
+        let marks_probes = config.borrow().duties.marks_probes;
         let result = enforce(&mut installed, desired, marks_probes).await;
         let effective = errors.check("fence a database primary", result);
         fences.send_modify(|it| {
@@ -66,7 +66,7 @@ pub(crate) async fn run_loop(
 }
 
 pub(crate) async fn undo() -> io::Result<()> {
-    run("nft -f -", &no_rules()).await.map(drop)
+    run("nft -f -", &delete_rules()).await.map(drop)
 }
 
 /// Returns the fences that have stopped a packet. After an error, no fence counts as installed.
@@ -81,7 +81,7 @@ async fn enforce(
     }
     if desired == previous {
         if !desired.is_empty() {
-            run("nft -f -", &renewal(&desired)).await?;
+            run("nft -f -", &renewal_rules(&desired)).await?;
         }
     } else if desired.is_empty() {
         undo().await?;
@@ -104,11 +104,11 @@ fn parse_effective_fence(rule: &str) -> Option<Ipv4Addr> {
     address.parse().ok().filter(|_| !packets.starts_with('0'))
 }
 
-fn no_rules() -> String {
+fn delete_rules() -> String {
     format!("table {TABLE}\ndelete table {TABLE}\n")
 }
 
-fn renewal(primaries: &BTreeSet<Ipv4Addr>) -> String {
+fn renewal_rules(primaries: &BTreeSet<Ipv4Addr>) -> String {
     let primaries = list(primaries);
     format!("flush set {TABLE} primaries\nadd element {TABLE} primaries {{ {primaries} }}\n")
 }
@@ -116,7 +116,11 @@ fn renewal(primaries: &BTreeSet<Ipv4Addr>) -> String {
 /// TCP resets pass the fence, so that a primary that shuts down does not wait for its replicas. The hook precedes the
 /// hook of `connections`, which would hide the packets for a lost node from the counters.
 fn rules(primaries: &BTreeSet<Ipv4Addr>, marks_probes: bool) -> String {
-    let (no_rules, renewal, ttl) = (no_rules(), renewal(primaries), FENCE_TTL.as_secs());
+    let (no_rules, renewal, ttl) = (
+        delete_rules(),
+        renewal_rules(primaries),
+        FENCE_TTL.as_secs(),
+    );
     let probes = probes_chain(marks_probes);
     let counters = primaries.iter().map(|it| format!("ip daddr {it} counter"));
     let counters = Vec::from_iter(counters).join("\n");

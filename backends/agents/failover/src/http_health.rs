@@ -16,16 +16,19 @@ pub(crate) enum Health {
     Unreachable,
 }
 
-pub(crate) async fn health(address: SocketAddrV4, path: &str, limit: Duration) -> Health {
+pub(crate) async fn check_health(address: SocketAddrV4, path: &str, limit: Duration) -> Health {
     let request = async {
-        let (mut stream, mut head) = (TcpStream::connect(address).await?, [0; 12]);
+        let (mut stream, mut status_line) = (TcpStream::connect(address).await?, [0; 12]);
         stream
             .write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())
             .await?;
-        stream.read_exact(&mut head).await.map(|_| head)
+        stream
+            .read_exact(&mut status_line)
+            .await
+            .map(|_| status_line)
     };
     match timeout(limit, request).await {
-        Ok(Ok(head)) if head.ends_with(b" 200") => Health::Serves,
+        Ok(Ok(status_line)) if status_line.ends_with(b" 200") => Health::Serves,
         Ok(Ok(_)) => Health::Refuses,
         Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => Health::Refuses,
         Ok(Err(_)) | Err(_) => Health::Unreachable,

@@ -61,39 +61,40 @@ async fn credentials_loop() -> Infallible {
     }
 }
 
-/// `last_setup` records when everything was last set up, and whether that was for a witness.
+/// `last_setup` records when everything was last set up, and whether that included the webhook.
 async fn round(last_setup: &mut Option<(Instant, bool)>) -> io::Result<()> {
-    let stored = StoredConfig::read()?;
-    let own = stored.settings.address;
+    let config = StoredConfig::read()?;
+    let own_ip = config.settings.address;
     // An agent that only sets topology hints needs the same webhook as a witness.
-    let is_witness = stored.settings.witnesses.contains(&own) || stored.duties.hints.is_some();
+    let needs_webhook =
+        config.settings.witnesses.contains(&own_ip) || config.duties.hints.is_some();
     let ca = std::fs::read_to_string(webhook::CA)?;
-    if last_setup.is_some_and(|(at, was_witness)| {
-        at.elapsed() < RENEWAL_INTERVAL && was_witness == is_witness
+    if last_setup.is_some_and(|(at, had_webhook)| {
+        at.elapsed() < RENEWAL_INTERVAL && had_webhook == needs_webhook
     }) && ServiceAccountToken::read().is_ok_and(|it| it.ca == ca)
-        && !is_refused(&api::connect(own).await?, is_witness).await
+        && !is_refused(&api::connect(own_ip).await?, needs_webhook).await
     {
         return Ok(());
     }
-    let admin = api::connect_as_admin(own).await?;
+    let admin = api::connect_as_admin(own_ip).await?;
     writes::send(admin.clone(), objects()).await?;
-    if is_witness {
+    if needs_webhook {
         writes::send(admin.clone(), vec![webhook::registration(&ca)]).await?
     } else {
         webhook::unregister(&admin).await?
     }
     let token = new_token(&admin).await?;
     ServiceAccountToken { token, ca }.store()?;
-    if is_witness {
+    if needs_webhook {
         writes::send(admin, vec![ledger::creation_patch()]).await?;
     }
-    *last_setup = Some((Instant::now(), is_witness));
+    *last_setup = Some((Instant::now(), needs_webhook));
     Ok(())
 }
 
-/// Whether the API server reports that the token, the role or the webhook is gone. No response means false.
-async fn is_refused(agent: &Client, is_witness: bool) -> bool {
-    let path = if is_witness {
+/// Whether the API server reports that the token, the role or the webhook is gone. False if it does not respond.
+async fn is_refused(agent: &Client, needs_webhook: bool) -> bool {
+    let path = if needs_webhook {
         webhook::path()
     } else {
         "/api/v1/nodes".to_owned()

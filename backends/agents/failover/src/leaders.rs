@@ -1,9 +1,9 @@
 //! A witness lets databases and controllers fail over sooner than Kubernetes would.
 //!
-//! It marks the pods of a node that is gone as not ready if they opt in with a label, even if a Service has no other
-//! pod. When the Lease of such a pod has expired, it releases the Lease, so that a successor does not wait for it
-//! again. With `failover.pods` it does the same for a stateless controller, and evicts its pod. When CloudNativePG has
-//! promoted a successor, it adds the successor to the Service for writes.
+//! If pods opt in with a label, it marks them as not ready once their node is *gone* (lost for a long time), even if a
+//! Service has no other pod. When such a pod's Lease has expired, it releases the Lease, so that a successor does not
+//! wait for it again. With `failover.pods` it does the same for a stateless controller, and evicts its pod. When
+//! CloudNativePG has promoted a successor, it adds the successor to the Service for writes.
 
 mod leases;
 mod primaries;
@@ -38,27 +38,27 @@ const PAUSE: Duration = Duration::from_secs(1);
 const LATE_PAUSE: Duration = Duration::from_secs(10);
 const KUBERNETES_DETECTION_TIME: Duration = Duration::from_secs(90);
 
-/// How long a round starts new writes to pods.
+/// How long a round may start new writes to pods.
 const PODS_BUDGET: Duration = Duration::from_secs(2);
 
 struct Witness {
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
     removed_pods: watch::Sender<RemovedPods>,
     /// The client of the last round, if that round succeeded.
     client: Option<Client>,
     writer: Writer,
-    share: WorkShare,
+    work_share: WorkShare,
     leases: LeaseWatch,
     /// The failovers that the last round found.
     failovers: Vec<primaries::DatabaseFailover>,
 }
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     mut situation: watch::Receiver<Situation>,
     removed_pods: watch::Sender<RemovedPods>,
 ) -> Infallible {
-    let mut witness = Witness::new(stored.borrow().settings.address, removed_pods);
+    let mut witness = Witness::new(config.borrow().settings.address, removed_pods);
     let lost = |now: &Situation| {
         let lost = now.states.iter().filter(|(_, state)| state.is_lost());
         lost.map(|(machine, state)| (*machine, *state))
@@ -67,16 +67,16 @@ pub(crate) async fn run_loop(
     let (mut errors, mut last_change) = (ErrorLog::default(), Instant::now());
     let mut label_errors = ErrorLog::default();
     loop {
-        let (evicts, known) = (stored.borrow().duties.evicts, lost(&situation.borrow()));
+        let (toleration_s, last_lost) = (config.borrow().duties.evicts, lost(&situation.borrow()));
         let started = Instant::now();
         errors.check(
             "fail over from lost pods",
-            witness.round(&situation, evicts).await,
+            witness.round(&situation, toleration_s).await,
         );
         // A slow API server gets fewer requests.
         sleep(started.elapsed().saturating_sub(PAUSE)).await;
         let is_recent = last_change.elapsed() < KUBERNETES_DETECTION_TIME;
-        let change = situation.wait_for(|now| lost(now) != known);
+        let change = situation.wait_for(|now| lost(now) != last_lost);
         let pause = if is_recent { PAUSE } else { LATE_PAUSE };
         let change = async { timeout(pause, change).await.is_ok() };
         let (has_changed, labelled) = tokio::join!(change, witness.label_primaries());
@@ -88,33 +88,33 @@ pub(crate) async fn run_loop(
 }
 
 /// Removes the taints of lost nodes.
-pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
+pub(crate) async fn undo(own_ip: Ipv4Addr) -> io::Result<()> {
     if !UNDO_MARKER.exists() {
         return Ok(());
     }
-    let client = api::connect(own).await?;
+    let client = api::connect(own_ip).await?;
     let nodes = list_cached(&client, "/api/v1/nodes").await?;
     taints::remove(&client, &nodes, &Situation::default()).await
 }
 
 impl Witness {
-    fn new(own: Ipv4Addr, removed_pods: watch::Sender<RemovedPods>) -> Self {
+    fn new(own_ip: Ipv4Addr, removed_pods: watch::Sender<RemovedPods>) -> Self {
         Self {
-            own,
+            own_ip,
             removed_pods,
             client: None,
             writer: Writer::default(),
-            share: WorkShare::default(),
+            work_share: WorkShare::default(),
             leases: LeaseWatch::default(),
             failovers: Vec::new(),
         }
     }
 
-    /// `evicts` is the default toleration of pods, if stateless pods may be evicted.
+    /// `toleration_s` is the pods' default toleration of an unreachable node, or `None` if no pods may be evicted.
     async fn round(
         &mut self,
         situation: &watch::Receiver<Situation>,
-        evicts: Option<u64>,
+        toleration_s: Option<u64>,
     ) -> io::Result<()> {
         let client = self.client.take();
         if !situation.borrow().has(PeerHealth::is_lost) {
@@ -126,17 +126,17 @@ impl Witness {
         }
         let client = match client {
             Some(client) => client,
-            None => api::connect(self.own).await?,
+            None => api::connect(self.own_ip).await?,
         };
         let (nodes, pods, leases) = tokio::try_join!(
             list_cached::<Node>(&client, "/api/v1/nodes"),
             labelled_pods(&client),
-            api::list::<Lease>(&client, leases::LIST),
+            api::list::<Lease>(&client, leases::LIST_URL),
         )?;
         self.leases.observe(leases);
         let (current, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
         let marked = self.mark_pods(&client, &pods, &addresses, &current).await;
-        self.failovers = primaries::failovers(&pods, &addresses, &current, self.own);
+        self.failovers = primaries::failovers(&pods, &addresses, &current, self.own_ip);
         let mut result = taints::remove(&client, &nodes, &current).await.and(marked);
         let expired = self.leases.expired();
         if !expired.is_empty() && current.has(|it| it == PeerHealth::Gone) {
@@ -145,7 +145,7 @@ impl Witness {
         for lease in expired {
             let current = situation.borrow().clone();
             if current.has(|it| it == PeerHealth::Gone) {
-                match hand_over(&client, &lease, &nodes, &current, evicts).await {
+                match hand_over(&client, &lease, &nodes, &current, toleration_s).await {
                     Ok(()) => self.leases.finish(&lease),
                     Err(error) => result = Err(error),
                 }
@@ -155,8 +155,8 @@ impl Witness {
         result
     }
 
-    /// The lost node may have been the etcd leader. A write that is forwarded to it gets no response, even after the
-    /// election, and would delay the failover by its whole timeout.
+    /// Waits until etcd has a leader, which the lost node may have been. A write that is forwarded to a lost leader
+    /// gets no response, even after the election, and would delay the failover by its whole timeout.
     async fn await_etcd(&mut self, client: &Client) {
         // The writes that follow report their own errors.
         let _ = self.writer.await_leader(client, &webhook::path()).await;
@@ -168,7 +168,7 @@ impl Witness {
         let Some(client) = &self.client else {
             return Ok(());
         };
-        primaries::label(client, failovers, PAUSE).await
+        primaries::label_successors(client, failovers, PAUSE).await
     }
 
     async fn mark_pods(
@@ -196,11 +196,11 @@ impl Witness {
             if state == PeerHealth::Gone && is_ready(pod) {
                 let [namespace, uid] = [pod.namespace(), pod.uid()].map(Option::unwrap_or_default);
                 let patch = not_ready_patch(&namespace, &pod.name_any(), &uid);
-                pending.push((situation.is_assigned_to(self.own, &uid), vec![patch]));
+                pending.push((situation.is_assigned_to(self.own_ip, &uid), vec![patch]));
             }
         }
         self.removed_pods.send_replace(removed_pods);
-        let patches = self.share.select(pending.into_iter());
+        let patches = self.work_share.select(pending.into_iter());
         if !patches.is_empty() {
             self.await_etcd(client).await;
         }
@@ -240,7 +240,7 @@ fn choose_handover(
     pod: &Pod,
     nodes: &[Node],
     situation: &Situation,
-    evicts: Option<u64>,
+    toleration_s: Option<u64>,
 ) -> Handover {
     // The expired Lease stands in for Kubernetes' own verdict on the node.
     let states = nodes
@@ -254,7 +254,9 @@ fn choose_handover(
     let is_gone = states
         .iter()
         .any(|it| it.node == node && it.state == PeerHealth::Gone);
-    if evicts.is_some_and(|it| is_stateless(pod, it)) && nodes_to_evict(&states).contains(&node) {
+    if toleration_s.is_some_and(|it| is_stateless(pod, it))
+        && nodes_to_evict(&states).contains(&node)
+    {
         Handover::EvictAndRelease
     } else if is_gone
         && pod
@@ -273,12 +275,12 @@ async fn hand_over(
     lease: &Lease,
     nodes: &[Node],
     situation: &Situation,
-    evicts: Option<u64>,
+    toleration_s: Option<u64>,
 ) -> io::Result<()> {
     let Some(pod) = leases::holder(client, lease).await? else {
         return Ok(());
     };
-    let handover = choose_handover(&pod, nodes, situation, evicts);
+    let handover = choose_handover(&pod, nodes, situation, toleration_s);
     if handover == Handover::EvictAndRelease {
         taints::add(client, nodes, situation).await?;
         evictions::evict(client, &pod).await?;
@@ -355,7 +357,7 @@ mod tests {
 
     #[test]
     fn only_a_stateless_or_labelled_holder_on_a_node_that_is_gone_hands_over() {
-        for (owner, label, states, evicts, expected) in [
+        for (owner, label, states, toleration_s, expected) in [
             (
                 "ReplicaSet",
                 "",
@@ -395,8 +397,11 @@ mod tests {
                 "spec": {"nodeName": "node-0", "tolerations": [toleration]},
             });
             let (nodes, now) = taints::tests::nodes(&states, &json!([]));
-            let found = choose_handover(&from_value(pod).unwrap(), &nodes, &now, evicts);
-            assert_eq!(found, expected, "{owner} {label} {states:?} {evicts:?}");
+            let found = choose_handover(&from_value(pod).unwrap(), &nodes, &now, toleration_s);
+            assert_eq!(
+                found, expected,
+                "{owner} {label} {states:?} {toleration_s:?}"
+            );
         }
     }
 }

@@ -51,15 +51,15 @@ pub async fn undo() -> std::io::Result<()> {
 }
 
 async fn undo_in_cluster() -> std::io::Result<()> {
-    if !std::path::Path::new(api::CREDENTIALS).exists() {
+    if !std::path::Path::new(api::TOKEN_FILE).exists() {
         return Ok(());
     }
-    let stored = system::StoredConfig::read()?;
-    let (settings, hints) = (stored.settings, stored.duties.hints);
+    let config = system::StoredConfig::read()?;
+    let (settings, hints) = (config.settings, config.duties.hints);
     let agents = hints.map_or(settings.witnesses, |it| it.agents);
-    for witness in agents.iter().filter(|it| **it != settings.address) {
+    for agent in agents.iter().filter(|it| **it != settings.address) {
         let port = quorate_model::graph::FAILOVER_PORT;
-        if exchange::query::<exchange::AgentMessage>(*witness, port)
+        if exchange::query::<exchange::AgentMessage>(*agent, port)
             .await
             .is_some()
         {

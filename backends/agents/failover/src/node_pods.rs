@@ -20,7 +20,7 @@ const DNS_SLICES: &str = "/apis/discovery.k8s.io/v1/namespaces/kube-system/endpo
     ?resourceVersion=0&labelSelector=kubernetes.io%2Fservice-name%3Dkube-dns";
 const WORKLOAD_SLICES: &str = "/apis/discovery.k8s.io/v1/endpointslices?resourceVersion=0&fieldSelector=metadata.namespace!%3Dkube-system";
 
-/// A deleted pod must be dropped before its missing replies lead to a vote, which takes three seconds.
+/// A deleted pod must be dropped from the pings within three seconds, before its missing replies lead to a vote.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Nodes and workloads are listed once in this many rounds.
@@ -36,17 +36,17 @@ pub(crate) struct NodePods {
 type NodeAddresses = BTreeMap<String, Ipv4Addr>;
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     pods: watch::Sender<NodePods>,
 ) -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
-        let (own, measures) = {
-            let settings = &stored.borrow().settings;
+        let (own_ip, is_measuring) = {
+            let settings = &config.borrow().settings;
             (settings.address, settings.measures())
         };
-        let result = if measures {
-            errors.check("list the pods to ping", rounds(own, &pods).await)
+        let result = if is_measuring {
+            errors.check("list the pods to ping", rounds(own_ip, &pods).await)
         } else {
             None
         };
@@ -57,15 +57,15 @@ pub(crate) async fn run_loop(
     }
 }
 
-async fn rounds(own: Ipv4Addr, pods: &watch::Sender<NodePods>) -> io::Result<()> {
-    let client = api::connect(own).await?;
+async fn rounds(own_ip: Ipv4Addr, pods: &watch::Sender<NodePods>) -> io::Result<()> {
+    let client = api::connect(own_ip).await?;
     let nodes = api::mesh_addresses(&list_cached::<Node>(&client, "/api/v1/nodes").await?);
-    let count = async {
+    let count_ready = async {
         let ready = ready_pods(&list(&client, WORKLOAD_SLICES).await?, &nodes);
         pods.send_modify(|it| it.ready = ready);
         Ok(())
     };
-    tokio::try_join!(count, follow_dns_pods(&client, &nodes, pods)).map(drop)
+    tokio::try_join!(count_ready, follow_dns_pods(&client, &nodes, pods)).map(drop)
 }
 
 async fn follow_dns_pods(
@@ -81,7 +81,7 @@ async fn follow_dns_pods(
     Ok(())
 }
 
-/// Returns the addresses of each serving pod's node and of the pod. The pods of an avoided node are still serving.
+/// Returns the node address and pod address of each serving pod. Pods removed from a degraded node still count.
 fn serving_pods(slices: &[EndpointSlice], nodes: &NodeAddresses) -> BTreeSet<(Ipv4Addr, Ipv4Addr)> {
     let addresses = |endpoint: &Endpoint| {
         let is_serving = endpoint.conditions.as_ref()?.serving != Some(false);

@@ -31,13 +31,13 @@ pub(crate) struct Ping {
     pub(crate) kind: PingKind,
     pub(crate) sequence: u16,
     /// When it was sent, according to [`Pinger::micros`].
-    sent: u32,
+    sent_micros: u32,
 }
 
 /// A raw socket, which supports the same calls as a UDP socket.
 struct EchoSocket {
     socket: UdpSocket,
-    /// A pod learns the token of its pings, so pings to machines use a different token.
+    /// Random bytes that a reply must repeat. A pod learns the token of its pings, so machines get a different one.
     token: Token,
 }
 
@@ -66,12 +66,12 @@ impl Pinger {
         {
             return;
         }
-        let (sequence, sent) = (messages.sequence, self.micros());
+        let (sequence, sent_micros) = (messages.sequence, self.micros());
         let ping = |machine, kind| Ping {
             machine,
             kind,
             sequence,
-            sent,
+            sent_micros,
         };
         let mtu = messages.large_pings.first().and_then(|_| mesh_mtu());
         for machine in messages.large_pings.iter().copied() {
@@ -107,7 +107,7 @@ impl Pinger {
             ping = self.pods.reply(|ping, _| ping.kind == PingKind::Pod) => ping?,
             ping = self.machines.reply(is_from_machine) => ping?,
         };
-        Ok((ping, self.micros().wrapping_sub(ping.sent)))
+        Ok((ping, self.micros().wrapping_sub(ping.sent_micros)))
     }
 
     /// A clock that wraps around after 71 minutes.
@@ -151,13 +151,13 @@ fn mesh_mtu() -> Option<usize> {
     text.ok()?.trim().parse().ok()
 }
 
-/// The message is padded to fill an IP packet of `packet_bytes`. Its token starts in the header's identifier field.
+/// Builds an echo request, padded to an IP packet of `packet_bytes`. The token starts in the header's identifier field.
 fn request(token: Token, ping: Ping, packet_bytes: usize) -> Vec<u8> {
     let mut message = [
         &[ECHO_REQUEST, 0, 0, 0][..],
         &token,
         &ping.machine.octets(),
-        &ping.sent.to_be_bytes(),
+        &ping.sent_micros.to_be_bytes(),
         &ping.sequence.to_be_bytes(),
         &[ping.kind as u8, 0],
     ]
@@ -188,7 +188,7 @@ fn parse_reply(packet: &[u8], token: Token) -> Option<(Ping, Ipv4Addr)> {
         machine: (*machine).into(),
         kind: KINDS.into_iter().find(|it| *it as u8 == kind)?,
         sequence: u16::from_be_bytes(*sequence),
-        sent: u32::from_be_bytes(*sent),
+        sent_micros: u32::from_be_bytes(*sent),
     };
     (message[0] == ECHO_REPLY).then(|| (ping, sender.into()))
 }
@@ -205,7 +205,7 @@ mod tests {
         machine: Ipv4Addr::new(10, 88, 0, 7),
         kind: PingKind::Large,
         sequence: 2,
-        sent: 3,
+        sent_micros: 3,
     };
 
     #[test]

@@ -1,4 +1,4 @@
-//! Polls for the ballots of witnesses, over UDP: under heavy loss, a TCP handshake hardly ever completes.
+//! Polls for the witnesses' ballots (their votes), over UDP: under heavy loss, a TCP handshake hardly ever completes.
 //!
 //! A poll is a random token, and its response is that token followed by a ballot as JSON. Pods send with the address
 //! of their node, but they never see the token, so they cannot forge a ballot.
@@ -24,14 +24,14 @@ pub(crate) struct PollSocket {
 }
 
 impl PollSocket {
-    pub(crate) async fn open(own: Ipv4Addr) -> io::Result<Self> {
+    pub(crate) async fn open(own_ip: Ipv4Addr) -> io::Result<Self> {
         let failed = |error| {
             io::Error::other(format!(
                 "cannot listen on UDP port {FAILOVER_PORT}: {error}"
             ))
         };
         Ok(Self {
-            socket: UdpSocket::bind((own, FAILOVER_PORT))
+            socket: UdpSocket::bind((own_ip, FAILOVER_PORT))
                 .await
                 .map_err(failed)?,
             token: random_token()?,

@@ -1,5 +1,5 @@
-//! Marks a pod of a node that is gone as not ready, as Kubernetes does almost a minute later. The kubelet reverts this
-//! when it reaches the API server again.
+//! Marks a pod of a gone (long lost) node as not ready, as Kubernetes does almost a minute later. The kubelet reverts
+//! this when it reaches the API server again.
 
 use crate::writes::ObjectPatch;
 use k8s_openapi::api::core::v1::Pod;
@@ -11,7 +11,7 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
     conditions.any(|it| it.type_ == "Ready" && it.status == "True")
 }
 
-/// Returns a patch that the API server refuses for another pod with the same name.
+/// Returns the patch. It includes the UID, so the API server refuses it for another pod with the same name.
 pub(crate) fn not_ready_patch(namespace: &str, name: &str, uid: &str) -> ObjectPatch {
     let condition = json!({
         "type": "Ready",

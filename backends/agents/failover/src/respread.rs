@@ -1,7 +1,7 @@
 //! Spreads the pods of Deployments again after an outage has moved them to fewer providers.
 //!
-//! The witnesses record which Deployments had pods on a node that is gone. When all machines are healthy again, they
-//! evict the replacements one at a time, and check where the scheduler has put each new pod.
+//! The witnesses record in a ConfigMap, the *ledger*, which Deployments had pods on a gone (long lost) node. When all
+//! machines are healthy again, they evict the replacements one at a time, and check where each new pod is scheduled.
 
 pub(crate) mod ledger;
 #[cfg(test)]
@@ -38,33 +38,33 @@ const REPLACEMENT_SECONDS: i64 = 600;
 const RETRY_SECONDS: i64 = 30;
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
-    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     let (mut last_incident, mut recorded) = (Instant::now(), BTreeSet::new());
     let mut gone_since = None;
     loop {
         sleep(INTERVAL).await;
-        let (evicts, current) = (stored.borrow().duties.evicts, situation.borrow().clone());
+        let (evicts, current) = (config.borrow().duties.evicts, situation.borrow().clone());
         let Some(toleration) = evicts else { continue };
         if current.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
             last_incident = Instant::now();
         }
         let gone = current.states.iter().filter(|it| *it.1 == PeerHealth::Gone);
         let gone: BTreeSet<_> = gone.map(|it| *it.0).collect();
-        let time = jiff::Timestamp::now().as_second();
+        let now = jiff::Timestamp::now().as_second();
         gone_since = gone_since
-            .or(Some(time - DETECTION_SECONDS))
+            .or(Some(now - DETECTION_SECONDS))
             .filter(|_| !gone.is_empty());
         recorded.retain(|it| gone.contains(it));
         let work = async {
             if let Some(since) = gone_since.filter(|_| gone != recorded) {
-                if record(&api::connect(own).await?, &gone, since).await? {
+                if record_displaced(&api::connect(own_ip).await?, &gone, since).await? {
                     recorded = gone;
                 }
             } else if last_incident.elapsed().as_secs() >= RESPREAD_CALM_SECONDS {
-                round(&api::connect(own).await?, toleration, time).await?;
+                round(&api::connect(own_ip).await?, toleration, now).await?;
             }
             Ok(())
         };
@@ -73,7 +73,11 @@ pub(crate) async fn run_loop(
 }
 
 /// Records the Deployments on these machines, whose pods stay listed after an eviction. Returns false after a conflict.
-async fn record(client: &Client, gone: &BTreeSet<Ipv4Addr>, since: i64) -> io::Result<bool> {
+async fn record_displaced(
+    client: &Client,
+    gone: &BTreeSet<Ipv4Addr>,
+    since: i64,
+) -> io::Result<bool> {
     let mut displaced = BTreeMap::<String, Vec<String>>::new();
     for node in api::list_cached::<Node>(client, "/api/v1/nodes").await? {
         if let Some((name, _)) = api::mesh_node(&node).filter(|it| gone.contains(&it.1))
@@ -97,7 +101,7 @@ async fn record(client: &Client, gone: &BTreeSet<Ipv4Addr>, since: i64) -> io::R
 }
 
 /// Evaluates the last eviction, or else starts at most one.
-async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
+async fn round(client: &Client, toleration_s: u64, now: i64) -> io::Result<()> {
     let mut ledger = Ledger::read(client).await?;
     let due = ledger.due(now);
     if due.is_empty() {
@@ -111,8 +115,8 @@ async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
             if !workload.is_settled() && now < eviction.at + REPLACEMENT_SECONDS {
                 return Ok(());
             }
-            let has_improved =
-                workload.is_settled() && concentration(&workload.counts()) < eviction.concentration;
+            let has_improved = workload.is_settled()
+                && concentration(&workload.pod_counts()) < eviction.concentration;
             let pause = entry.budget.record(has_improved);
             if let Some(pause) = pause {
                 entry.not_before = now + pause as i64;
@@ -123,10 +127,10 @@ async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
             }
             return Ok(());
         }
-        match workload.choose(&entry, toleration) {
+        match workload.choose(&entry, toleration_s) {
             Choice::Done => {}
             Choice::Evict(pod) if may_evict(client, pod).await => {
-                let concentration = concentration(&workload.counts());
+                let concentration = concentration(&workload.pod_counts());
                 entry.eviction = Some(Eviction {
                     at: now,
                     concentration,
@@ -147,7 +151,7 @@ async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
             Choice::Evict(_) | Choice::Wait => {
                 entry.not_before = now + RETRY_SECONDS;
                 ledger.entries.insert(key, entry);
-                // A refusal takes seconds, after which the machines may no longer be healthy.
+                // A refused eviction takes seconds, after which the machines may no longer be healthy.
                 break;
             }
         }
@@ -155,7 +159,7 @@ async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
     ledger.store(client).await.map(drop)
 }
 
-/// A refusal by a PodDisruptionBudget or a webhook must not count as a failed eviction.
+/// Tries a dry run, because a refusal by a PodDisruptionBudget or a webhook must not count as a failed eviction.
 async fn may_evict(client: &Client, pod: &Pod) -> bool {
     let result = evict(client, pod, "?dryRun=All").await;
     ErrorLog::default().check(&format!("evict {} yet", pod.name_any()), result) == Some(true)

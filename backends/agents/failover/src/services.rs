@@ -2,8 +2,8 @@
 //!
 //! Each control plane node builds a table of which Service has which port (`claims`), and writes the Services' status
 //! (`controller`). All reach the same result, so they need no leader. Each load balancer, which has no API credentials,
-//! fetches a table and sets up HAProxy (`forwarder`) and the kernel (`udp`). `weights` keeps all listeners away from
-//! avoided machines.
+//! fetches a table and sets up HAProxy (`forwarder`) and the kernel (`udp`). `weights` keeps new connections away from
+//! *avoided* machines: those that are not lost, but should get no traffic, such as at a degraded provider.
 
 mod claims;
 mod controller;
@@ -29,7 +29,7 @@ type Port = (u16, Protocol);
 /// The pause between two rounds of a controller or a forwarder.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Agents of different releases exchange these types and store the table, so new fields need a default.
+/// One agent's report. Agents of different releases exchange it and store the table, so new fields need a default.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct ServiceReport {
     /// Set by a control plane node while its API server has a quorum.

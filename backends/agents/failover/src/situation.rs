@@ -14,7 +14,7 @@ const STALL_TIMEOUT: Duration = Duration::from_millis(900);
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Situation {
     pub(crate) states: BTreeMap<Ipv4Addr, PeerHealth>,
-    /// The machines of an automatically avoided provider, while clients may still connect to its load balancers.
+    /// The machines of a degraded provider that traffic avoids, while clients may still connect to its load balancers.
     pub(crate) draining: BTreeSet<Ipv4Addr>,
     /// The witnesses that share the work. An avoided witness is not among them.
     pub(crate) witnesses: Vec<Ipv4Addr>,
@@ -26,7 +26,7 @@ impl Situation {
         self.states.values().any(|it| test(*it))
     }
 
-    /// The state of a machine, or of a node without a known address.
+    /// Returns the state of a machine. Pass `None` for a node whose address is unknown.
     pub(crate) fn state_of(&self, machine: Option<Ipv4Addr>) -> PeerHealth {
         match machine.and_then(|it| self.states.get(&it)) {
             Some(state) => *state,
@@ -45,12 +45,12 @@ impl Situation {
 /// One witness's share of urgent work, which must be done even if another witness cannot do its share.
 #[derive(Debug, Default)]
 pub(crate) struct WorkShare {
-    /// The number of items that the other witnesses have left, and since when it has been unchanged.
+    /// The number of the other witnesses' pending items, and when that number last changed.
     others_pending: Option<(usize, Instant)>,
 }
 
 impl WorkShare {
-    /// Selects the items that this witness handles now. Each pending item comes with whether it is assigned to it.
+    /// Selects the items that this witness handles now. An item's flag is true if the item is assigned to this witness.
     pub(crate) fn select<T>(&mut self, pending: impl Iterator<Item = (bool, T)>) -> Vec<T> {
         let (own, others): (Vec<_>, Vec<_>) = pending.partition(|it| it.0);
         let unchanged = self
@@ -59,8 +59,8 @@ impl WorkShare {
         let since = unchanged.map_or_else(Instant::now, |(_, since)| since);
         self.others_pending = (!others.is_empty()).then_some((others.len(), since));
         let has_stalled = own.is_empty() && since.elapsed() >= STALL_TIMEOUT;
-        let taken = if has_stalled { others } else { own };
-        taken.into_iter().map(|(_, item)| item).collect()
+        let selected = if has_stalled { others } else { own };
+        selected.into_iter().map(|(_, item)| item).collect()
     }
 }
 

@@ -121,10 +121,10 @@ pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
 pub(crate) struct ErrorLog(Option<String>);
 
 impl ErrorLog {
-    pub(crate) fn check<T>(&mut self, what: &str, result: io::Result<T>) -> Option<T> {
+    pub(crate) fn check<T>(&mut self, action: &str, result: io::Result<T>) -> Option<T> {
         let error = result.as_ref().err().map(ToString::to_string);
         if let Some(new) = error.as_ref().filter(|_| error != self.0) {
-            eprintln!("cannot {what}: {new}");
+            eprintln!("cannot {action}: {new}");
         }
         self.0 = error;
         result.ok()

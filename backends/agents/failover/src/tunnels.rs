@@ -11,7 +11,7 @@ use tokio::sync::watch;
 /// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
 const RELAYS_FILE: &str = "/run/quorate-failover/detours";
 
-/// Marks the agent's routes. They are in the table `local`, because the links own the interface's routes in `main`.
+/// Marks the agent's routes. They are in the table `local`, because the stored mesh links define the routes in `main`.
 const OWN_ROUTES: &str = "table local proto 113";
 
 /// A restart of the mesh removes all relays, so they are set again at this interval.
@@ -44,19 +44,19 @@ async fn set(relays: &Relays) -> io::Result<()> {
         routes += &format!("route replace {to} dev {INTERFACE} src {own} {OWN_ROUTES}\n");
     }
     run("ip -batch -", &routes).await?;
-    set_allowed(&stored, relays).await
+    set_allowed_ips(&stored, relays).await
 }
 
 pub(crate) async fn undo() -> io::Result<()> {
     if !Path::new(RELAYS_FILE).exists() {
         return Ok(());
     }
-    set_allowed(&StoredConfig::read()?, &Relays::new()).await?;
+    set_allowed_ips(&StoredConfig::read()?, &Relays::new()).await?;
     run(&format!("ip route flush {OWN_ROUTES}"), "").await?;
     std::fs::remove_file(RELAYS_FILE)
 }
 
-async fn set_allowed(stored: &StoredConfig, relays: &Relays) -> io::Result<()> {
+async fn set_allowed_ips(stored: &StoredConfig, relays: &Relays) -> io::Result<()> {
     let live = run(&format!("wg show {INTERFACE} allowed-ips"), "").await?;
     let changes = changes(&live, &stored.routes.allowed(relays))?;
     if !changes.is_empty() {

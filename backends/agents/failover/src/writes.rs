@@ -45,7 +45,7 @@ impl ObjectPatch {
     }
 }
 
-/// Patches in order. If one finds its object changed or deleted, the remaining patches are not sent.
+/// Patches that are sent in order. If an object has changed or was deleted, the remaining patches are not sent.
 pub(crate) type PatchSequence = Vec<ObjectPatch>;
 
 /// The outcome of a list of sequences.
@@ -80,7 +80,8 @@ impl Writer {
                 Err(error) if api::status_code(&error) != Some(404) => Err(error),
                 Ok(_) | Err(_) => Ok(()),
             };
-        self.repeat(|| read(client.clone(), path.to_owned())).await
+        self.send_hedged(|| read(client.clone(), path.to_owned()))
+            .await
     }
 
     /// Sends the sequences, but starts none after the deadline: the caller then reads the objects again.
@@ -94,7 +95,7 @@ impl Writer {
         self.pace(sequences.len(), write, deadline).await
     }
 
-    async fn repeat<F>(&mut self, attempt: impl Fn() -> F) -> io::Result<()>
+    async fn send_hedged<F>(&mut self, attempt: impl Fn() -> F) -> io::Result<()>
     where
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
@@ -109,8 +110,8 @@ impl Writer {
         result
     }
 
-    /// An etcd leader that transfers its leadership still serves reads, but drops writes without an error. So the oldest
-    /// write is repeated while no response arrives. If a repetition overtakes it, the other writes are sent again, too.
+    /// Runs `count` writes. While an etcd leader transfers leadership, it serves reads but silently drops writes. So
+    /// the oldest write is resent while no response arrives. If the resent write finishes first, all others are resent.
     async fn pace<F>(
         &mut self,
         count: usize,
@@ -121,7 +122,7 @@ impl Writer {
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
         let (mut unsent, mut pending) = (BTreeSet::from_iter(0..count), BTreeSet::new());
-        let (mut running, mut written) = (JoinSet::new(), WriteOutcome::default());
+        let (mut running, mut outcome) = (JoinSet::new(), WriteOutcome::default());
         loop {
             while pending.len() < self.window
                 && Instant::now() < deadline
@@ -132,7 +133,7 @@ impl Writer {
                 pending.insert(index);
             }
             let Some(oldest) = pending.first().copied() else {
-                return written;
+                return outcome;
             };
             let repeated = async {
                 sleep(self.write_latency).await;
@@ -153,8 +154,8 @@ impl Writer {
             }
             self.adjust_window(took, &result);
             match result {
-                Ok(()) => written.finished.push(index),
-                Err(error) => drop(written.error.get_or_insert(error)),
+                Ok(()) => outcome.finished.push(index),
+                Err(error) => drop(outcome.error.get_or_insert(error)),
             }
         }
     }
@@ -236,7 +237,7 @@ mod tests {
                 }
             };
             let attempt = || write(Arc::default(), takes);
-            Writer::default().repeat(attempt).await.unwrap();
+            Writer::default().send_hedged(attempt).await.unwrap();
             assert_eq!(started.elapsed().as_millis(), expected_ms);
         }
     }
@@ -268,7 +269,7 @@ mod tests {
             let written = writer.pace(1_000, |_| attempt(), deadline).await;
             assert_eq!(written.finished.len() + repeated, count.swap(0, Relaxed));
             assert!(expected.contains(&written.finished.len()), "{written:?}");
-            writer.repeat(attempt).await.unwrap();
+            writer.send_hedged(attempt).await.unwrap();
             assert_eq!(count.load(Relaxed), 1);
         }
     }

@@ -22,7 +22,7 @@ pub const SOCKET_DIR: &str = "/var/run/wireguard";
 /// The overhead over IPv6 is 80 bytes: 1,500 − 80. Also the default of `wg-quick`.
 pub const DEFAULT_MTU: u16 = 1420;
 
-/// The limit of the default worker count. One worker serves a peer at a time, so more help only with more peers.
+/// Caps the default worker count. One worker serves a peer at a time, so more workers help only with more peers.
 const WORKERS_MAX: usize = 8;
 
 /// The settings of an agent.
@@ -173,8 +173,8 @@ async fn start(settings: &AgentSettings) -> Result<(), AgentError> {
         started: Instant::now(),
     });
     let mut pool = WorkerPool::default();
-    for (number, queue) in queues.into_iter().enumerate() {
-        pool.spawn(number, queue, &shared)?;
+    for (index, queue) in queues.into_iter().enumerate() {
+        pool.spawn(index, queue, &shared)?;
     }
     let reason = control::serve(&shared, &mut pool, &listener, signals).await;
     let failure = pool.stop();
@@ -201,14 +201,14 @@ struct WorkerHandle {
 /// The workers' threads, and the pipes that wake them.
 #[derive(Default)]
 struct WorkerPool {
-    members: Vec<WorkerHandle>,
+    workers: Vec<WorkerHandle>,
     exits: Vec<oneshot::Receiver<()>>,
 }
 
 impl WorkerPool {
     fn spawn(
         &mut self,
-        number: usize,
+        index: usize,
         queue: interface::TunQueue,
         shared: &Arc<AgentState>,
     ) -> Result<(), AgentError> {
@@ -217,15 +217,15 @@ impl WorkerPool {
         let (exit_sender, exit_receiver) = oneshot::channel();
         let shared = shared.clone();
         let thread = std::thread::Builder::new()
-            .name(format!("mesh-{number}"))
+            .name(format!("mesh-{index}"))
             .spawn(move || {
-                let result = worker::PacketWorker::new(number, queue, wake, &shared).run();
+                let result = worker::PacketWorker::new(index, queue, wake, &shared).run();
                 // Also dropped in a panic, so the controlling thread is always notified.
                 drop(exit_sender);
                 result
             })
             .map_err(system_error("cannot start a worker thread"))?;
-        self.members.push(WorkerHandle {
+        self.workers.push(WorkerHandle {
             thread,
             wake: writer,
         });
@@ -236,9 +236,9 @@ impl WorkerPool {
     /// Makes every worker use the current sockets.
     fn notify(&mut self) {
         use io::Write;
-        for member in &mut self.members {
+        for worker in &mut self.workers {
             // A worker that has exited cannot read the pipe; `any_exited` reports that.
-            let _gone = member.wake.write_all(&[1]);
+            let _gone = worker.wake.write_all(&[1]);
         }
     }
 
@@ -262,7 +262,7 @@ impl WorkerPool {
         for WorkerHandle {
             thread,
             wake: writer,
-        } in self.members
+        } in self.workers
         {
             drop(writer);
             match thread.join() {

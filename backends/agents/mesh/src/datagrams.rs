@@ -1,4 +1,4 @@
-//! Datagrams to send, arranged so that consecutive ones to one endpoint need one system call.
+//! Datagrams to send, arranged so that consecutive datagrams to one endpoint need only one system call.
 //!
 //! UDP segmentation offload takes one buffer and a segment size; only the last datagram may be shorter. So datagrams
 //! are written one after another, and a *train* is the longest run that this rule allows. This module knows neither
@@ -31,16 +31,16 @@ impl From<SocketAddr> for PeerEndpoint {
 struct DatagramTrain {
     to: PeerEndpoint,
     bytes: Range<usize>,
-    segment: usize,
+    stride: usize,
     count: usize,
 }
 
 impl DatagramTrain {
     fn can_append(&self, to: PeerEndpoint, len: usize) -> bool {
-        let full_segments = self.bytes.len() == self.segment * self.count;
+        let full_segments = self.bytes.len() == self.stride * self.count;
         self.to == to
             && full_segments
-            && len <= self.segment
+            && len <= self.stride
             && self.count < TRAIN_DATAGRAMS
             && self.bytes.len() + len <= TRAIN_BYTES
     }
@@ -64,7 +64,7 @@ impl DatagramBatch {
         &mut self.bytes[self.len..]
     }
 
-    /// Adds the first `len` bytes of that buffer to the batch as a datagram.
+    /// Adds the first `len` bytes of the buffer from [`Self::next_buffer`] to the batch as a datagram.
     pub(crate) fn commit(&mut self, to: PeerEndpoint, len: usize) {
         assert!(
             self.len + len <= self.bytes.len(),
@@ -84,7 +84,7 @@ impl DatagramBatch {
             None => self.trains.push(DatagramTrain {
                 to,
                 bytes,
-                segment: len,
+                stride: len,
                 count: 1,
             }),
         }
@@ -104,8 +104,8 @@ impl DatagramBatch {
     /// The trains: endpoint, bytes, and the size of each datagram except the last, which may be
     /// shorter.
     pub fn trains(&self) -> impl Iterator<Item = (PeerEndpoint, &[u8], usize)> {
-        let show = |train: &DatagramTrain| (train.to, train.bytes.clone(), train.segment);
-        let trains = self.trains.iter().map(show);
+        let parts = |train: &DatagramTrain| (train.to, train.bytes.clone(), train.stride);
+        let trains = self.trains.iter().map(parts);
         trains.map(|(to, bytes, segment)| (to, &self.bytes[bytes], segment))
     }
 

@@ -32,7 +32,7 @@ impl PeerCell {
 
 /// A WireGuard device.
 pub struct Device {
-    private: Option<PrivateKey>,
+    private_key: Option<PrivateKey>,
     identity: Option<DeviceIdentity>,
     peers: BTreeMap<MeshKey, Arc<PeerCell>>,
     by_index: HashMap<u32, Arc<PeerCell>>,
@@ -48,7 +48,7 @@ impl Device {
     #[must_use]
     pub fn new(seed: u32) -> Self {
         Self {
-            private: None,
+            private_key: None,
             identity: None,
             peers: BTreeMap::new(),
             by_index: HashMap::new(),
@@ -59,7 +59,7 @@ impl Device {
         }
     }
 
-    /// The port that it listens on, as configured or as the host chose it.
+    /// The device's UDP port, as configured or as the host chose it.
     #[must_use]
     pub fn listen_port(&self) -> u16 {
         self.listen_port
@@ -70,7 +70,7 @@ impl Device {
         self.listen_port = port;
     }
 
-    /// The fwmark of its datagrams; 0 for none.
+    /// The fwmark of the device's datagrams; 0 for none.
     #[must_use]
     pub fn fwmark(&self) -> u32 {
         self.fwmark
@@ -80,7 +80,7 @@ impl Device {
     #[must_use]
     pub fn view(&self) -> DeviceView {
         DeviceView {
-            private_key: self.private.clone(),
+            private_key: self.private_key.clone(),
             listen_port: self.listen_port,
             fwmark: self.fwmark,
             peers: self

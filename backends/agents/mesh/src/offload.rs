@@ -89,21 +89,20 @@ impl Offload {
     }
 }
 
-/// Completes a packet, and passes the resulting packets to `each`, in order. Overwrites the
-/// packet's bytes.
+/// Completes a packet, and passes the resulting packets to `emit`, in order. Overwrites the packet's bytes.
 ///
 /// # Errors
-/// If the packet contradicts its header. Then `each` was not called.
+/// If the packet contradicts its header. Then `emit` was not called.
 pub fn split(
     packet: &mut [u8],
     offload: Offload,
-    mut each: impl FnMut(&[u8]),
+    mut emit: impl FnMut(&[u8]),
 ) -> Result<(), MalformedPacket> {
     match offload {
-        Offload::None => each(packet),
+        Offload::None => emit(packet),
         Offload::Checksum { start, offset } => {
             finish_checksum(packet, start, offset)?;
-            each(packet);
+            emit(packet);
         }
         Offload::Segments {
             protocol,
@@ -112,7 +111,7 @@ pub fn split(
         } => {
             let segmenter = Segmenter::new(packet, protocol, start, size)?;
             for index in 0..segmenter.count {
-                each(segmenter.segment(packet, index));
+                emit(segmenter.segment(packet, index));
             }
         }
     }
@@ -134,6 +133,7 @@ fn finish_checksum(packet: &mut [u8], start: usize, offset: usize) -> Result<(),
     Ok(())
 }
 
+/// Splits one packet. `start` and `size` are those of [`Offload::Segments`], and `end` is the length of the packet.
 struct Segmenter {
     headers: [u8; HEADERS_MAX],
     headers_len: usize,
@@ -223,7 +223,7 @@ impl Segmenter {
 
     /// Sets the fields that differ between segments in the transport header; returns the position
     /// of its checksum.
-    fn update_transport(&self, segment: &mut [u8], index: usize, len: u16, last: bool) -> usize {
+    fn update_transport(&self, segment: &mut [u8], index: usize, len: u16, is_last: bool) -> usize {
         let start = self.start;
         if self.protocol == PROTOCOL_UDP {
             put_u16(segment, start + 4, len);
@@ -237,7 +237,7 @@ impl Segmenter {
             // RFC 3168: the sender announces once that it reduced its window.
             segment[start + TCP_FLAGS] &= !TCP_CWR;
         }
-        if !last {
+        if !is_last {
             segment[start + TCP_FLAGS] &= !(TCP_FIN | TCP_PSH);
         }
         TCP_CHECKSUM
@@ -246,8 +246,8 @@ impl Segmenter {
 
 /// Returns the sum over the pseudo header: source, destination, protocol and transport length.
 pub(crate) fn pseudo_header(addresses: &[u8], protocol: u8, len: u16) -> u64 {
-    let rest = u64::from(protocol) + u64::from(len);
-    u64::from(checksum(addresses, rest))
+    let initial = u64::from(protocol) + u64::from(len);
+    u64::from(checksum(addresses, initial))
 }
 
 pub(crate) fn put_u16(bytes: &mut [u8], at: usize, value: u16) {

@@ -24,9 +24,9 @@ const SEARCH_DEPTH: usize = 16;
 /// The fields that decide whether a segment may follow another one.
 #[derive(Clone, Copy)]
 struct TcpSegment {
-    start: usize,
-    headers: usize,
-    payload: usize,
+    ip_len: usize,
+    headers_len: usize,
+    payload_len: usize,
     sequence: u32,
     push: bool,
     /// Whether the segment can be joined. If not, it still keeps its position in its flow.
@@ -36,7 +36,7 @@ struct TcpSegment {
 struct PacketFrame {
     pieces: Vec<Range<usize>>,
     len: usize,
-    /// The first segment and, while the frame can grow, the next expected one.
+    /// The TCP flow of the frame. `None` if the packet was not parsed as a TCP segment.
     flow: Option<TcpFlow>,
 }
 
@@ -54,7 +54,7 @@ pub struct PacketBatch {
     bytes: Vec<u8>,
     len: usize,
     frames: Vec<PacketFrame>,
-    used: usize,
+    frame_count: usize,
 }
 
 impl PacketBatch {
@@ -66,7 +66,7 @@ impl PacketBatch {
             bytes: Vec::new(),
             len: 0,
             frames: Vec::new(),
-            used: 0,
+            frame_count: 0,
         }
     }
 
@@ -79,7 +79,7 @@ impl PacketBatch {
         &mut self.bytes[self.len..]
     }
 
-    /// Adds the first `len` bytes of that buffer to the batch as a packet.
+    /// Adds the first `len` bytes of the buffer from [`Self::next_buffer`] to the batch as a packet.
     pub(crate) fn commit(&mut self, len: usize) {
         assert!(
             self.len + len <= self.bytes.len(),
@@ -93,11 +93,11 @@ impl PacketBatch {
         };
         let at = range.start;
         match self.frame_of(at, segment) {
-            Some(index) if self.follows(index, at, segment) => self.append(index, at, segment),
+            Some(index) if self.can_append(index, at, segment) => self.append(index, at, segment),
             Some(_) | None => {
                 let flow = TcpFlow {
                     first: segment,
-                    next_sequence: segment.sequence.wrapping_add(segment.payload as u32),
+                    next_sequence: segment.sequence.wrapping_add(segment.payload_len as u32),
                     closed: segment.push || !segment.is_joinable,
                 };
                 self.start_frame(range, Some(flow));
@@ -106,33 +106,33 @@ impl PacketBatch {
     }
 
     fn start_frame(&mut self, range: Range<usize>, flow: Option<TcpFlow>) {
-        if self.used == self.frames.len() {
+        if self.frame_count == self.frames.len() {
             self.frames.push(PacketFrame {
                 pieces: Vec::with_capacity(FRAME_PIECES),
                 len: 0,
                 flow: None,
             });
         }
-        let frame = &mut self.frames[self.used];
+        let frame = &mut self.frames[self.frame_count];
         frame.pieces.clear();
         frame.len = range.len();
         frame.pieces.push(range);
         frame.flow = flow;
-        self.used += 1;
+        self.frame_count += 1;
     }
 
-    /// Returns the newest frame of the segment's flow, which is the only one that keeps the segment in order.
+    /// Returns the newest frame in the flow of the segment at offset `at`. Joining an older one would reorder the flow.
     fn frame_of(&self, at: usize, segment: TcpSegment) -> Option<usize> {
-        let oldest = self.used.saturating_sub(SEARCH_DEPTH);
-        let mut newest = (oldest..self.used).rev();
+        let oldest = self.frame_count.saturating_sub(SEARCH_DEPTH);
+        let mut newest = (oldest..self.frame_count).rev();
         newest.find(|index| {
             let first = self.frames[*index].pieces[0].start;
-            let known = self.frames[*index].flow.is_some();
-            known && same_flow(&self.bytes[first..], &self.bytes[at..], segment.start)
+            let is_tcp = self.frames[*index].flow.is_some();
+            is_tcp && same_flow(&self.bytes[first..], &self.bytes[at..], segment.ip_len)
         })
     }
 
-    fn follows(&self, index: usize, at: usize, segment: TcpSegment) -> bool {
+    fn can_append(&self, index: usize, at: usize, segment: TcpSegment) -> bool {
         let frame = &self.frames[index];
         let Some(flow) = frame.flow else {
             return false;
@@ -141,31 +141,31 @@ impl PacketBatch {
         !flow.closed
             && segment.is_joinable
             && segment.sequence == flow.next_sequence
-            && segment.headers == flow.first.headers
-            && segment.payload <= flow.first.payload
+            && segment.headers_len == flow.first.headers_len
+            && segment.payload_len <= flow.first.payload_len
             && frame.pieces.len() < FRAME_PIECES
-            && frame.len + segment.payload <= usize::from(u16::MAX)
+            && frame.len + segment.payload_len <= usize::from(u16::MAX)
             && same_headers(&self.bytes[first..], &self.bytes[at..], segment)
     }
 
     fn append(&mut self, index: usize, at: usize, segment: TcpSegment) {
         let frame = &mut self.frames[index];
-        let payload = at + segment.headers..at + segment.headers + segment.payload;
+        let payload = at + segment.headers_len..at + segment.headers_len + segment.payload_len;
         frame.len += payload.len();
         frame.pieces.push(payload);
         let flow = frame.flow.as_mut().expect("appended to a flow");
-        flow.next_sequence = segment.sequence.wrapping_add(segment.payload as u32);
-        flow.closed = segment.push || segment.payload < flow.first.payload;
+        flow.next_sequence = segment.sequence.wrapping_add(segment.payload_len as u32);
+        flow.closed = segment.push || segment.payload_len < flow.first.payload_len;
         if segment.push {
             let first = frame.pieces[0].start;
-            self.bytes[first + flow.first.start + TCP_FLAGS] |= TCP_PSH;
+            self.bytes[first + flow.first.ip_len + TCP_FLAGS] |= TCP_PSH;
         }
     }
 
     /// The number of frames.
     #[must_use]
     pub fn frames(&self) -> usize {
-        self.used
+        self.frame_count
     }
 
     /// A frame's interface header, and its pieces in order.
@@ -173,7 +173,11 @@ impl PacketBatch {
     /// # Panics
     /// If there is no such frame.
     pub fn frame(&mut self, index: usize) -> ([u8; HEADER_BYTES], impl Iterator<Item = &[u8]>) {
-        assert!(index < self.used, "frame {index} of {}", self.used);
+        assert!(
+            index < self.frame_count,
+            "frame {index} of {}",
+            self.frame_count
+        );
         let frame = &self.frames[index];
         let mut header = [0; HEADER_BYTES];
         if let Some(flow) = frame.flow.filter(|_| frame.pieces.len() > 1) {
@@ -189,18 +193,22 @@ impl PacketBatch {
     /// Empties the batch after writing.
     pub fn clear(&mut self) {
         self.len = 0;
-        self.used = 0;
+        self.frame_count = 0;
     }
 }
 
 /// Turns the headers of the first segment into those of the joined packet.
 fn join_headers(first: &mut [u8], segment: TcpSegment, len: usize) -> VirtioNetHdr {
-    let TcpSegment { start, headers, .. } = segment;
-    let transport_len = (len - start) as u16;
+    let TcpSegment {
+        ip_len,
+        headers_len,
+        ..
+    } = segment;
+    let transport_len = (len - ip_len) as u16;
     let (gso_type, addresses) = if first[0] >> 4 == 4 {
         put_u16(first, 2, len as u16);
         put_u16(first, 10, 0);
-        let sum = !checksum(&first[..start], 0);
+        let sum = !checksum(&first[..ip_len], 0);
         put_u16(first, 10, sum);
         (GSO_TCP4, 12..20)
     } else {
@@ -208,13 +216,13 @@ fn join_headers(first: &mut [u8], segment: TcpSegment, len: usize) -> VirtioNetH
         (GSO_TCP6, 8..40)
     };
     let pseudo = pseudo_header(&first[addresses], PROTOCOL_TCP, transport_len);
-    put_u16(first, start + TCP_CHECKSUM, checksum(&[], pseudo));
+    put_u16(first, ip_len + TCP_CHECKSUM, checksum(&[], pseudo));
     VirtioNetHdr {
         flags: NEEDS_CHECKSUM,
         gso_type,
-        hdr_len: headers as u16,
-        gso_size: segment.payload as u16,
-        csum_start: start as u16,
+        hdr_len: headers_len as u16,
+        gso_size: segment.payload_len as u16,
+        csum_start: ip_len as u16,
         csum_offset: TCP_CHECKSUM as u16,
     }
 }
@@ -223,7 +231,7 @@ fn join_headers(first: &mut [u8], segment: TcpSegment, len: usize) -> VirtioNetH
 /// if it has a payload, and no flags but ACK and PSH.
 fn parse_segment(packet: &[u8]) -> Option<TcpSegment> {
     let version = packet.first()? >> 4;
-    let (start, len) = match version {
+    let (ip_len, len) = match version {
         4 if packet.len() >= 40 && packet[0] == 0x45 => {
             // More fragments, or an offset.
             let fragment = packet[6] & 0x3f != 0 || packet[7] != 0;
@@ -236,19 +244,19 @@ fn parse_segment(packet: &[u8]) -> Option<TcpSegment> {
         }
         _ => return None,
     };
-    let transport = &packet[start..];
-    let headers = start + usize::from(transport[12] >> 4) * 4;
+    let transport = &packet[ip_len..];
+    let headers_len = ip_len + usize::from(transport[12] >> 4) * 4;
     let flags = transport[TCP_FLAGS];
-    if len != packet.len() || headers < start + 20 || headers > len {
+    if len != packet.len() || headers_len < ip_len + 20 || headers_len > len {
         return None;
     }
     Some(TcpSegment {
-        start,
-        headers,
-        payload: len - headers,
+        ip_len,
+        headers_len,
+        payload_len: len - headers_len,
         sequence: u32::from_be_bytes(transport[4..8].try_into().expect("four bytes")),
         push: flags & TCP_PSH != 0,
-        is_joinable: headers < len && flags & !TCP_PSH == TCP_ACK,
+        is_joinable: headers_len < len && flags & !TCP_PSH == TCP_ACK,
     })
 }
 
@@ -261,8 +269,12 @@ fn same_flow(a: &[u8], b: &[u8], start: usize) -> bool {
 
 /// Whether the headers agree in all fields that the joined packet has only once.
 fn same_headers(a: &[u8], b: &[u8], segment: TcpSegment) -> bool {
-    let TcpSegment { start, headers, .. } = segment;
-    let network = if start == 20 {
+    let TcpSegment {
+        ip_len,
+        headers_len,
+        ..
+    } = segment;
+    let network = if ip_len == 20 {
         // Type of service, fragment flags, time to live.
         a[1] == b[1] && a[6] == b[6] && a[8] == b[8]
     } else {
@@ -270,8 +282,8 @@ fn same_headers(a: &[u8], b: &[u8], segment: TcpSegment) -> bool {
         a[..4] == b[..4] && a[7] == b[7]
     };
     // The acknowledgement number, and the options after the fixed header.
-    let acknowledged = start + 8..start + 12;
-    let options = start + 20..headers;
+    let acknowledged = ip_len + 8..ip_len + 12;
+    let options = ip_len + 20..headers_len;
     network && a[acknowledged.clone()] == b[acknowledged] && a[options.clone()] == b[options]
 }
 

@@ -163,7 +163,7 @@ impl TunnelPeer {
         }
     }
 
-    /// Sends the first `len` bytes of the buffer.
+    /// Sends the first `len` bytes of `out`'s next buffer, and updates the counters and timers.
     fn send(&mut self, to: PeerEndpoint, len: usize, now: &ClockReading, out: &mut DatagramBatch) {
         self.tx_bytes += len as u64;
         self.last_activity = now.steady;
@@ -183,7 +183,7 @@ impl TunnelPeer {
     ) {
         let (net, host) = out;
         let mut former = self.former.as_mut();
-        former = former.filter(|former| receiver(datagram) == Some(former.index));
+        former = former.filter(|former| receiver_index(datagram) == Some(former.index));
         let is_for_former = former.is_some();
         let tunnel = match former {
             Some(former) => Some(&mut former.tunnel),
@@ -193,7 +193,7 @@ impl TunnelPeer {
             return;
         };
         let buffer = host.next_buffer(datagram.len().max(MESSAGE_BYTES));
-        let (mut reply, mut flush, mut is_data) = (None, false, false);
+        let (mut response_index, mut flush, mut is_data) = (None, false, false);
         match tunnel.decapsulate(Some(from.remote.ip()), datagram, buffer) {
             TunnResult::Err(_) => return,
             TunnResult::Done => flush = true,
@@ -206,7 +206,7 @@ impl TunnelPeer {
                 }
                 self.owing_reply_since = None;
                 flush = true;
-                reply = message[4..8].try_into().ok().map(u32::from_le_bytes);
+                response_index = message[4..8].try_into().ok().map(u32::from_le_bytes);
             }
             TunnResult::WriteToTunnelV4(packet, source) => {
                 let len = packet.len();
@@ -223,7 +223,7 @@ impl TunnelPeer {
                 }
             }
         }
-        self.on_authenticated(datagram, reply, from, now);
+        self.on_authenticated(datagram, response_index, from, now);
         if is_data {
             self.owing_reply_since.get_or_insert(now.steady);
         }
@@ -240,11 +240,11 @@ impl TunnelPeer {
         }
     }
 
-    /// Updates the peer after an authenticated datagram.
+    /// Updates the peer after an authenticated datagram. `response_index` is the session of our handshake response.
     fn on_authenticated(
         &mut self,
         datagram: &[u8],
-        reply: Option<u32>,
+        response_index: Option<u32>,
         from: PeerEndpoint,
         now: &ClockReading,
     ) {
@@ -252,7 +252,7 @@ impl TunnelPeer {
         match Tunn::parse_incoming_packet(datagram).expect("it was parsed before") {
             Packet::PacketCookieReply(_) => return,
             // Our response starts a new session, which the peer confirms by using it.
-            Packet::HandshakeInit(_) => self.unconfirmed = reply,
+            Packet::HandshakeInit(_) => self.unconfirmed = response_index,
             Packet::HandshakeResponse(_) => self.last_handshake = Some(now.wall),
             Packet::PacketData(data) => {
                 if self.unconfirmed == Some(data.receiver_idx) {
@@ -283,7 +283,7 @@ impl TunnelPeer {
 }
 
 /// Returns the index of our tunnel that a datagram addresses. An initiation has none.
-fn receiver(datagram: &[u8]) -> Option<u32> {
+fn receiver_index(datagram: &[u8]) -> Option<u32> {
     let index = match Tunn::parse_incoming_packet(datagram).ok()? {
         Packet::HandshakeInit(_) => return None,
         Packet::HandshakeResponse(message) => message.receiver_idx,

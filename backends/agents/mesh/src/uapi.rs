@@ -163,27 +163,27 @@ pub fn parse(text: &str) -> Result<UapiRequest, UapiError> {
 
 fn device_line(
     change: &mut DeviceChange,
-    at: usize,
+    line: usize,
     key: &str,
     value: &str,
 ) -> Result<(), UapiError> {
     match key {
         "private_key" => {
-            let bytes = parse_hex_key(at, "private_key", value)?;
+            let bytes = parse_hex_key(line, "private_key", value)?;
             let key = (bytes != [0; 32]).then(|| PrivateKey::from_bytes(bytes));
             change.private_key = Some(key);
         }
-        "listen_port" => change.listen_port = Some(parse_number(at, "listen_port", value)?),
+        "listen_port" => change.listen_port = Some(parse_number(line, "listen_port", value)?),
         "fwmark" => {
             // `wg` writes it in decimal; hexadecimal is accepted, too.
             let mark = match value.strip_prefix("0x") {
                 Some(hex) => u32::from_str_radix(hex, 16).ok(),
                 None => value.parse().ok(),
             };
-            change.fwmark = Some(mark.ok_or(UapiError::Value(at, "fwmark"))?);
+            change.fwmark = Some(mark.ok_or(UapiError::Value(line, "fwmark"))?);
         }
-        "replace_peers" => change.replace_peers = parse_true(at, "replace_peers", value)?,
-        _ => return Err(UapiError::Key(at)),
+        "replace_peers" => change.replace_peers = parse_true(line, "replace_peers", value)?,
+        _ => return Err(UapiError::Key(line)),
     }
     Ok(())
 }
@@ -224,16 +224,16 @@ fn peer_line(peer: &mut PeerChange, at: usize, key: &str, value: &str) -> Result
     Ok(())
 }
 
-fn parse_true(at: usize, key: &'static str, value: &str) -> Result<bool, UapiError> {
+fn parse_true(line: usize, key: &'static str, value: &str) -> Result<bool, UapiError> {
     if value == "true" {
         Ok(true)
     } else {
-        Err(UapiError::Value(at, key))
+        Err(UapiError::Value(line, key))
     }
 }
 
-fn parse_number(at: usize, key: &'static str, value: &str) -> Result<u16, UapiError> {
-    value.parse().map_err(|_| UapiError::Value(at, key))
+fn parse_number(line: usize, key: &'static str, value: &str) -> Result<u16, UapiError> {
+    value.parse().map_err(|_| UapiError::Value(line, key))
 }
 
 fn parse_hex_key(at: usize, key: &'static str, value: &str) -> Result<[u8; 32], UapiError> {

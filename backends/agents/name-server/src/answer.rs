@@ -24,7 +24,7 @@ const CNAMES_MAX: usize = 8;
 /// The increment of SplitMix64's state between two draws.
 const SPLITMIX_INCREMENT: u64 = 0x9E37_79B9_7F4A_7C15;
 
-/// The random sequence that gives each answer its order. All zones share it.
+/// The random sequence that determines the order of the records in each answer. All zones share it.
 #[derive(Debug, Default)]
 pub struct AnswerOrder(AtomicU64);
 
@@ -40,9 +40,9 @@ impl AnswerOrder {
     }
 }
 
-/// Shuffles `count` records by swapping pairs. The random number `draw` determines the order.
-pub(crate) fn shuffle(count: usize, draw: u64, mut swap: impl FnMut(usize, usize)) {
-    let mut state = draw;
+/// Shuffles `count` records by swapping pairs. `seed` determines the order.
+pub(crate) fn shuffle(count: usize, seed: u64, mut swap: impl FnMut(usize, usize)) {
+    let mut state = seed;
     // Fisher-Yates shuffle. The bias of the remainder is below 2^-50 for realistic sets.
     for left in (1..count).rev() {
         state = state.wrapping_add(SPLITMIX_INCREMENT);
@@ -57,7 +57,7 @@ pub(crate) struct RoundRobin {
     pub(crate) apex: LowerName,
     /// All zones: a CNAME may lead from one to another.
     pub(crate) zones: Arc<DnsZones>,
-    /// The state of each watched address, indexed by `WatchId`.
+    /// The state of each address that has a health check, indexed by `WatchId`.
     pub(crate) states: Arc<[AddressState]>,
     /// If `None`, records keep the order of the configuration.
     pub(crate) order: Option<Arc<AnswerOrder>>,
@@ -74,7 +74,7 @@ impl RoundRobin {
     fn answer(&self, name: &LowerName, owner: &Name, kind: RecordType) -> ZoneAnswer {
         let mut zone = self.zone();
         let (mut current_name, mut owner) = (Cow::Borrowed(name), Cow::Borrowed(owner));
-        let (states, draw) = (&*self.states, self.order.as_ref().map(|order| order.draw()));
+        let (states, seed) = (&*self.states, self.order.as_ref().map(|order| order.draw()));
         let mut answer = ZoneAnswer::default();
         for _ in 0..CNAMES_MAX {
             let Some(node) = zone.nodes.get(&*current_name) else {
@@ -86,13 +86,13 @@ impl RoundRobin {
                 break;
             }
             if let Some(set) = node.sets.get(&kind) {
-                add_records(&mut answer.records, &owner, set, states, draw);
+                add_records(&mut answer.records, &owner, set, states, seed);
                 break;
             }
             let Some(alias) = node.sets.get(&RecordType::CNAME) else {
                 break;
             };
-            add_records(&mut answer.records, &owner, alias, states, draw);
+            add_records(&mut answer.records, &owner, alias, states, seed);
             let Some(target) = cname_target(alias) else {
                 break;
             };
@@ -109,7 +109,7 @@ impl RoundRobin {
             answer.set_negative(zone, ResponseCode::NoError);
         }
         if kind == RecordType::NS {
-            add_glue(&mut answer, zone, states, draw);
+            add_glue(&mut answer, zone, states, seed);
         }
         answer
     }
@@ -227,26 +227,26 @@ fn cname_target(alias: &ZoneRecordSet) -> Option<&Name> {
     })
 }
 
-/// Adds the values that pass [`record_filter`], in a random order if there is a random number.
+/// Adds the values that pass [`record_filter`]. They are shuffled if there is a `seed`.
 fn add_records(
     records: &mut Vec<Record>,
     owner: &Name,
     set: &ZoneRecordSet,
     states: &[AddressState],
-    draw: Option<u64>,
+    seed: Option<u64>,
 ) {
     let state = |member: &crate::zone::RecordValue| {
         let state = member.watch.and_then(|watch| states.get(watch.0));
         state.copied().unwrap_or_default()
     };
-    let contains = record_filter(set.members.iter().map(state));
+    let is_served = record_filter(set.members.iter().map(state));
     let mut members: Vec<_> = set
         .members
         .iter()
-        .filter(|it| contains(state(it)))
+        .filter(|it| is_served(state(it)))
         .collect();
-    if let Some(draw) = draw {
-        shuffle(members.len(), draw, |one, other| members.swap(one, other));
+    if let Some(seed) = seed {
+        shuffle(members.len(), seed, |one, other| members.swap(one, other));
     }
     let record = |member: &crate::zone::RecordValue| {
         Record::from_rdata(owner.clone(), set.ttl_s, member.data.clone())
@@ -254,7 +254,7 @@ fn add_records(
     records.extend(members.into_iter().map(record));
 }
 
-fn add_glue(answer: &mut ZoneAnswer, zone: &DnsZone, states: &[AddressState], draw: Option<u64>) {
+fn add_glue(answer: &mut ZoneAnswer, zone: &DnsZone, states: &[AddressState], seed: Option<u64>) {
     let servers = answer
         .records
         .iter()
@@ -268,7 +268,7 @@ fn add_glue(answer: &mut ZoneAnswer, zone: &DnsZone, states: &[AddressState], dr
         };
         for kind in [RecordType::A, RecordType::AAAA] {
             if let Some(set) = node.sets.get(&kind) {
-                add_records(&mut answer.additional, &server, set, states, draw);
+                add_records(&mut answer.additional, &server, set, states, seed);
             }
         }
     }

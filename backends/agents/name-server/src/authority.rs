@@ -13,19 +13,19 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Appends the response to a UDP packet to `to`, unless the rate limit or the protocol forbids a response. `cache` has
-/// the responses that the calling task has already encoded.
+/// Appends the response to the UDP `packet` to `out`, unless the rate limit or the protocol forbids a response. `cache`
+/// has the responses that the calling task has already encoded.
 pub fn answer_packet(
     view: &ServedZones,
     cache: &mut ResponseCache,
     allowance: Allowance,
     packet: &[u8],
     from: SocketAddr,
-    to: &mut Vec<u8>,
+    out: &mut Vec<u8>,
 ) {
     match allowance {
-        Allowance::Answer => cache.respond(view, packet, from, to),
-        Allowance::Slip => to.extend(slip(packet, from).unwrap_or_default()),
+        Allowance::Answer => cache.respond(view, packet, from, out),
+        Allowance::Slip => out.extend(slip(packet, from).unwrap_or_default()),
         Allowance::Drop => {}
     }
 }
@@ -50,7 +50,7 @@ impl Authority {
         }
     }
 
-    /// Replaces the zones. The health of addresses that are still watched is kept.
+    /// Replaces the zones. Addresses that still have their health check keep their health.
     pub fn load(&mut self, zones: Arc<DnsZones>) -> Vec<HealthChange> {
         self.health.watch(&zones.watches);
         self.zones = zones;
@@ -63,12 +63,12 @@ impl Authority {
         self.with_set_changes(change.into_iter().collect())
     }
 
-    /// Records the rank that an address publishes.
+    /// Records the rank that an address publishes. Answers prefer lower ranks.
     pub fn observe_rank(&mut self, target: &CheckTarget, rank: Option<u8>) -> Vec<HealthChange> {
         self.health.observe_rank(target, rank).into_iter().collect()
     }
 
-    /// Records the votes of another instance.
+    /// Records the check results (*votes*) of another name server instance.
     pub fn add_peer_votes(
         &mut self,
         now: Time,
@@ -101,7 +101,7 @@ impl Authority {
         &self.zones
     }
 
-    /// The health of a watched address.
+    /// The health of an address that has a health check.
     #[must_use]
     pub fn target_health(&self, now: Time, target: &CheckTarget) -> Option<TargetHealth> {
         self.health.target_health(now, target)

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 
-/// The label of a record set that sets [`HealthCheck::rank_port`]. Earlier releases ignore labels, but reject a file
-/// with an unknown field.
+/// The label of a record set that sets [`HealthCheck::rank_port`]. It is not a field, because earlier releases ignore
+/// labels but reject a file with an unknown field.
 pub const RANK_PORT_LABEL: &str = "quorate.dev/rank-port";
 
 /// The health check of an address. Choose a request that only a working backend can serve: a load
@@ -95,7 +95,7 @@ impl HealthCheck {
         }
     }
 
-    /// How long a vote counts: three checks may be late, and one may be running.
+    /// How long a name server's check result stays valid: three checks may be late, and one may be running.
     #[must_use]
     pub fn vote_lifetime(&self) -> Span {
         self.interval.0.times(3) + self.timeout.0
@@ -116,7 +116,7 @@ impl HealthCheck {
         let is_tcp = self.protocol == CheckProtocol::Tcp;
         let has_http_fields = self.path.is_some() || self.host.is_some() || !self.status.is_empty();
         let path = self.path.as_deref().unwrap_or("/");
-        let is_out_of_range = |is_out_of_range: &u16| !(100..600).contains(is_out_of_range);
+        let is_invalid = |is_invalid: &u16| !(100..600).contains(is_invalid);
         if self.port == 0 {
             return Some(("port 0 cannot be checked", "use the load balancer's port"));
         }
@@ -140,7 +140,7 @@ impl HealthCheck {
         if !path.starts_with('/') || !path.chars().all(visible) {
             return Some(("the path is invalid", "write it like `/readyz`"));
         }
-        if self.status.iter().any(is_out_of_range) {
+        if self.status.iter().any(is_invalid) {
             return Some(("a status is out of range", "write numbers from 100 to 599"));
         }
         None
@@ -156,7 +156,7 @@ pub struct CheckTarget {
     pub check: HealthCheck,
 }
 
-/// The name by which other instances know the target: the request without its timing.
+/// Formats the name by which other name server instances know the target: the request without its timing.
 impl fmt::Display for CheckTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let at = SocketAddr::new(self.address, self.check.port);

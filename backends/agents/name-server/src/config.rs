@@ -140,7 +140,7 @@ impl RecordKind {
 /// The TTL if neither the record nor the zone has one.
 const DEFAULT_TTL: Duration = Duration(Span::from_secs(60));
 
-/// Short, because records appear while a cluster is created.
+/// The default TTL of negative answers. It is short, because records appear while a cluster is created.
 const NEGATIVE_TTL: Duration = Duration(Span::from_secs(30));
 
 /// The largest TTL, in seconds (RFC 2181, section 8).
@@ -158,12 +158,12 @@ const EXPIRE_S: i32 = 1_209_600;
 /// # Errors
 /// Returns all errors, in the order of the text.
 pub fn load(text: &[u8]) -> Result<(DnsConfig, DnsZones), Vec<Diagnostic>> {
-    let read = document::read::<DnsConfig>(text, &[])?;
-    let built = build(&read.value);
+    let parsed = document::read::<DnsConfig>(text, &[])?;
+    let built = build(&parsed.value);
     match built {
-        Ok(zones) => Ok((read.value, zones)),
+        Ok(zones) => Ok((parsed.value, zones)),
         Err(findings) => {
-            let located = findings.into_iter().map(|finding| read.locate(finding));
+            let located = findings.into_iter().map(|finding| parsed.locate(finding));
             Err(located.collect())
         }
     }
@@ -176,8 +176,8 @@ pub fn is_config(text: &[u8]) -> bool {
     let parsed = yaml::parse(text);
     parsed.documents.first().is_some_and(|root| {
         let has = |field: &&str| root.entry(field).is_some();
-        let own = ["zones", "peers", "rateLimit", "zone", "records"];
-        own.iter().any(has) && !["kind", "apiVersion", "spec"].iter().any(has)
+        let own_fields = ["zones", "peers", "rateLimit", "zone", "records"];
+        own_fields.iter().any(has) && !["kind", "apiVersion", "spec"].iter().any(has)
     })
 }
 
@@ -194,16 +194,16 @@ pub fn json_schema() -> serde_json::Value {
 ///
 /// # Errors
 /// Returns all errors.
-pub fn build(file: &DnsConfig) -> Result<DnsZones, Vec<Finding>> {
+pub fn build(config: &DnsConfig) -> Result<DnsZones, Vec<Finding>> {
     let mut builder = ZoneBuilder {
         zones: DnsZones::default(),
         findings: Vec::new(),
     };
-    if file.zones.is_empty() {
+    if config.zones.is_empty() {
         let text = "there is no zone";
         builder.add_finding(&Path::root().field("zones"), text, "add a zone");
     }
-    for (index, zone) in file.zones.iter().enumerate() {
+    for (index, zone) in config.zones.iter().enumerate() {
         builder.add_zone(zone, &Path::root().field("zones").index(index));
     }
     if builder.findings.is_empty() {
@@ -224,25 +224,25 @@ impl ZoneBuilder {
         self.findings.push(finding);
     }
 
-    fn add_zone(&mut self, file: &ZoneConfig, path: &Path) {
-        let Some(origin) = parse_fqdn(&file.zone).filter(|origin| !origin.is_root()) else {
-            let text = format!("`{}` is not a valid zone name", file.zone);
+    fn add_zone(&mut self, config: &ZoneConfig, path: &Path) {
+        let Some(origin) = parse_fqdn(&config.zone).filter(|origin| !origin.is_root()) else {
+            let text = format!("`{}` is not a valid zone name", config.zone);
             return self.add_finding(&path.field("zone"), text, "write it like `example.com`");
         };
         let apex = LowerName::new(&origin);
         if self.zones.zones.contains_key(&apex) {
-            let text = format!("{} is defined twice", file.zone);
+            let text = format!("{} is defined twice", config.zone);
             return self.add_finding(&path.field("zone"), text, "merge the two");
         }
-        let Some(mut zone) = self.empty_zone(file, path, origin) else {
+        let Some(mut zone) = self.empty_zone(config, path, origin) else {
             return;
         };
-        self.add_name_servers(file, path, &mut zone);
-        for (index, record) in file.records.iter().enumerate() {
+        self.add_name_servers(config, path, &mut zone);
+        for (index, record) in config.records.iter().enumerate() {
             let item_path = path.field("records").index(index);
             self.add_record_set(
                 &mut zone,
-                file.ttl.unwrap_or(DEFAULT_TTL),
+                config.ttl.unwrap_or(DEFAULT_TTL),
                 record,
                 &item_path,
             );
@@ -252,9 +252,9 @@ impl ZoneBuilder {
     }
 
     /// A zone with only its SOA record.
-    fn empty_zone(&mut self, file: &ZoneConfig, path: &Path, origin: Name) -> Option<DnsZone> {
+    fn empty_zone(&mut self, config: &ZoneConfig, path: &Path, origin: Name) -> Option<DnsZone> {
         let apex = LowerName::new(&origin);
-        let contact = match &file.contact {
+        let contact = match &config.contact {
             Some(contact) => parse_fqdn(contact),
             None => origin.prepend_label("hostmaster").ok(),
         };
@@ -263,21 +263,21 @@ impl ZoneBuilder {
             self.add_finding(&path.field("contact"), "this is not a domain name", fix);
             return None;
         };
-        let first = file.name_servers.first();
-        let negative = file.negative_ttl.unwrap_or(NEGATIVE_TTL);
+        let primary = config.name_servers.first();
+        let negative = config.negative_ttl.unwrap_or(NEGATIVE_TTL);
         let minimum = self.ttl_seconds(negative, &path.field("negativeTtl"))?;
         let soa = SOA::new(
-            first
+            primary
                 .and_then(|name| parse_fqdn(name))
                 .unwrap_or_else(|| origin.clone()),
             contact,
-            file.serial.unwrap_or_else(|| content_serial(file)),
+            config.serial.unwrap_or_else(|| content_serial(config)),
             REFRESH_S,
             RETRY_S,
             EXPIRE_S,
             minimum,
         );
-        let soa_ttl_s = self.ttl_seconds(file.ttl.unwrap_or(DEFAULT_TTL), &path.field("ttl"))?;
+        let soa_ttl_s = self.ttl_seconds(config.ttl.unwrap_or(DEFAULT_TTL), &path.field("ttl"))?;
         let mut zone = DnsZone {
             apex: apex.clone(),
             origin,
@@ -293,9 +293,9 @@ impl ZoneBuilder {
         Some(zone)
     }
 
-    fn add_name_servers(&mut self, file: &ZoneConfig, path: &Path, zone: &mut DnsZone) {
+    fn add_name_servers(&mut self, config: &ZoneConfig, path: &Path, zone: &mut DnsZone) {
         let mut members = Vec::new();
-        for (index, name) in file.name_servers.iter().enumerate() {
+        for (index, name) in config.name_servers.iter().enumerate() {
             match parse_fqdn(name) {
                 Some(name) => members.push(records::unwatched_value(RData::NS(NS(name)))),
                 None => {
@@ -327,8 +327,8 @@ impl ZoneBuilder {
 }
 
 /// Computes a serial from the zone's content. The order of records and their labels do not matter.
-fn content_serial(file: &ZoneConfig) -> u32 {
-    let mut normalized = file.clone();
+fn content_serial(config: &ZoneConfig) -> u32 {
+    let mut normalized = config.clone();
     for record in &mut normalized.records {
         record.labels.clear();
     }

@@ -1,7 +1,7 @@
 //! Decides whether addresses are healthy, from the votes of several name servers.
 //!
 //! Each name server runs its own checks, and changes its vote after a threshold of consecutive results. An address is
-//! unhealthy (`unhealthy` in events) when more than half of the recent votes say so. This module takes time as an argument,
+//! unhealthy (`sick` in events) when more than half of the recent votes say so. This module takes time as an argument,
 //! and does not know how addresses are checked or how votes are exchanged.
 
 pub use crate::check::CheckTarget;
@@ -36,7 +36,7 @@ pub enum HealthChange {
         /// The address and its check.
         target: String,
     },
-    /// The load balancer publishes a different rank.
+    /// The load balancer publishes a different rank. Rank 0 is preferred; a higher rank asks clients to avoid it.
     Ranked {
         /// The address and its check.
         target: String,
@@ -48,7 +48,7 @@ pub enum HealthChange {
         /// Its name and type.
         records: String,
     },
-    /// An address of such a record set is healthy again, so only healthy addresses are in answers.
+    /// One address of an entirely unhealthy record set has recovered, so answers have only healthy addresses again.
     SomeWell {
         /// Its name and type.
         records: String,
@@ -70,11 +70,11 @@ struct WatchedTarget {
     own: Option<HealthVote>,
     /// Consecutive results that contradict the current vote.
     contradictions: u8,
-    others: BTreeMap<String, HealthVote>,
+    peer_votes: BTreeMap<String, HealthVote>,
     unhealthy: bool,
     rank: Option<u8>,
     /// The number of consecutive readings that were lower than `rank`.
-    lower_ranks: u8,
+    lower_streak: u8,
 }
 
 /// The health of an address, for users and other instances.
@@ -88,7 +88,7 @@ pub struct TargetHealth {
     pub votes: (usize, usize),
 }
 
-/// The health of all watched addresses.
+/// The health of all watched addresses, which are those with a health check.
 #[derive(Debug, Clone, Default)]
 pub struct HealthTracker {
     targets: BTreeMap<CheckTarget, WatchedTarget>,
@@ -97,14 +97,14 @@ pub struct HealthTracker {
 impl HealthTracker {
     /// Replaces the watched addresses. Known addresses keep their health, and new ones count as healthy.
     pub fn watch<'a>(&mut self, targets: impl IntoIterator<Item = &'a CheckTarget>) {
-        let mut known = std::mem::take(&mut self.targets);
+        let mut previous = std::mem::take(&mut self.targets);
         for target in targets {
-            let watched = known.remove(target).unwrap_or_default();
+            let watched = previous.remove(target).unwrap_or_default();
             self.targets.insert(target.clone(), watched);
         }
     }
 
-    /// Starts from another process's finding: the address is unhealthy until checks succeed.
+    /// Marks an unchecked address as unhealthy until its checks succeed, because another process found it unhealthy.
     pub fn assume_unhealthy(&mut self, now: Time, target: &CheckTarget) {
         if let Some(watched) = self.targets.get_mut(target)
             && watched.own.is_none()
@@ -144,18 +144,18 @@ impl HealthTracker {
             "time goes back"
         );
         watched.own = Some(own);
-        self.count_votes(now, target)
+        self.update_health(now, target)
     }
 
-    /// Records the rank that an address publishes. A lower or missing rank counts only after the check's threshold.
-    /// It is the address's own statement, so name servers do not vote on it.
+    /// Records the rank that an address publishes. A lower or missing rank applies only after `threshold` consecutive
+    /// readings. The address reports its own rank, so name servers do not vote on it.
     pub fn observe_rank(&mut self, target: &CheckTarget, rank: Option<u8>) -> Option<HealthChange> {
         let watched = self.targets.get_mut(target)?;
-        if rank < watched.rank && watched.lower_ranks + 1 < target.check.threshold {
-            watched.lower_ranks += 1;
+        if rank < watched.rank && watched.lower_streak + 1 < target.check.threshold {
+            watched.lower_streak += 1;
             return None;
         }
-        watched.lower_ranks = 0;
+        watched.lower_streak = 0;
         let target = target.to_string();
         (std::mem::replace(&mut watched.rank, rank) != rank)
             .then_some(HealthChange::Ranked { target, rank })
@@ -184,12 +184,12 @@ impl HealthTracker {
         // The votes of peers that were removed from the configuration expire here.
         let lifetime = target.check.vote_lifetime();
         watched
-            .others
+            .peer_votes
             .retain(|_, other| now.since(other.at) <= lifetime);
         watched
-            .others
+            .peer_votes
             .insert(peer.to_owned(), HealthVote { at, ..vote });
-        self.count_votes(now, target)
+        self.update_health(now, target)
     }
 
     /// Ignores votes that are too old.
@@ -197,7 +197,7 @@ impl HealthTracker {
         let targets: Vec<_> = self.targets.keys().cloned().collect();
         let changes = targets
             .iter()
-            .filter_map(|target| self.count_votes(now, target));
+            .filter_map(|target| self.update_health(now, target));
         changes.collect()
     }
 
@@ -220,14 +220,14 @@ impl HealthTracker {
         })
     }
 
-    fn count_votes(&mut self, now: Time, target: &CheckTarget) -> Option<HealthChange> {
+    fn update_health(&mut self, now: Time, target: &CheckTarget) -> Option<HealthChange> {
         let watched = self.targets.get_mut(target)?;
-        let (against, all) = votes(now, target, watched);
+        let (failing, all) = votes(now, target, watched);
         // Without recent votes, the last known health is the best estimate.
         let unhealthy = if all == 0 {
             watched.unhealthy
         } else {
-            against * 2 > all
+            failing * 2 > all
         };
         if unhealthy == watched.unhealthy {
             return None;
@@ -237,7 +237,7 @@ impl HealthTracker {
         Some(if unhealthy {
             HealthChange::Sick {
                 target: name,
-                votes: (against, all),
+                votes: (failing, all),
             }
         } else {
             HealthChange::Well { target: name }
@@ -247,10 +247,10 @@ impl HealthTracker {
 
 fn votes(now: Time, target: &CheckTarget, watched: &WatchedTarget) -> (usize, usize) {
     let is_recent = |vote: &&HealthVote| now.since(vote.at) <= target.check.vote_lifetime();
-    let all = watched.own.iter().chain(watched.others.values());
+    let all = watched.own.iter().chain(watched.peer_votes.values());
     let counted: Vec<_> = all.filter(is_recent).collect();
-    let against = counted.iter().filter(|vote| vote.unhealthy).count();
-    (against, counted.len())
+    let failing = counted.iter().filter(|vote| vote.unhealthy).count();
+    (failing, counted.len())
 }
 
 #[cfg(test)]

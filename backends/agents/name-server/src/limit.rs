@@ -54,7 +54,7 @@ struct NetworkBucket {
     network: u64,
     /// The number of queries above the rate since the last query within it.
     excess: u32,
-    /// When the responses so far would have been due at the allowed rate (GCRA, ITU-T I.371).
+    /// The theoretical arrival time of the next query at the allowed rate (GCRA, ITU-T I.371).
     due: Time,
 }
 
@@ -67,7 +67,7 @@ pub struct Limiter {
 }
 
 impl Limiter {
-    /// `seed` prevents attackers from choosing networks that share a bucket.
+    /// Creates a limiter. `seed` prevents attackers from choosing networks that share a bucket.
     #[must_use]
     pub fn new(rate: RateLimit, seed: u64) -> Self {
         let buckets = if rate.per_second == 0 { 0 } else { BUCKETS };
@@ -121,7 +121,7 @@ impl Limiter {
     }
 }
 
-/// Returns the network of an address, because a client with one address in a network may have all of them.
+/// Returns a key for an address's /24 or /56 network, because one client may control all addresses in it.
 fn network(address: IpAddr) -> u64 {
     match address.to_canonical() {
         IpAddr::V4(address) => u64::from(address.to_bits() >> 8),

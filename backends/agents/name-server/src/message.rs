@@ -74,12 +74,12 @@ impl RequestHandler for ServedZones {
     async fn handle_request<R: ResponseHandler, T: Time>(
         &self,
         request: &Request,
-        mut to: R,
+        mut sink: R,
     ) -> ResponseInfo {
         let edns = request.edns.as_ref().map(response_edns);
-        let none = empty_queries();
+        let empty = empty_queries();
         let (response, queries) = match refusal(request) {
-            Some(ResponseCode::FormErr) => (Err(ResponseCode::FormErr), &none),
+            Some(ResponseCode::FormErr) => (Err(ResponseCode::FormErr), &empty),
             Some(code) => (Err(code), &request.queries),
             None => (self.lookup(request).await, &request.queries),
         };
@@ -89,7 +89,7 @@ impl RequestHandler for ServedZones {
                 let (answers, additionals) = (&response.answers, &response.additionals);
                 let soa = &response.authorities;
                 let whole = builder.build(response.metadata, answers, [], soa, additionals);
-                to.send_response(whole).await
+                sink.send_response(whole).await
             }
             Err(code) => {
                 let mut refused = builder.error_msg(&request.metadata, *code);
@@ -98,7 +98,7 @@ impl RequestHandler for ServedZones {
                 {
                     refused.set_signature(signature);
                 }
-                to.send_response(refused).await
+                sink.send_response(refused).await
             }
         };
         sent.unwrap_or_else(|_| {
@@ -134,7 +134,7 @@ fn refusal(request: &Request) -> Option<ResponseCode> {
     (transfer || !is_supported_class).then_some(ResponseCode::Refused)
 }
 
-/// The length of an uncompressed name on the wire. Only the root's text has its last dot.
+/// The length of an uncompressed name on the wire. `Name::len` is one byte less, except for the root.
 fn uncompressed_len(name: &Name) -> usize {
     if name.is_root() { 1 } else { name.len() + 1 }
 }
@@ -154,13 +154,13 @@ pub fn respond(
     transport: Transport,
     from: SocketAddr,
 ) -> Option<Vec<u8>> {
-    let head = query_metadata(packet)?;
+    let header = query_metadata(packet)?;
     let error_response = |code| {
         let none = empty_queries();
-        let refused = MessageResponseBuilder::new(&none, None).error_msg(&head, code);
+        let refused = MessageResponseBuilder::new(&none, None).error_msg(&header, code);
         encode(refused, None, PAYLOAD_WITHOUT_EDNS).ok()
     };
-    if head.op_code != OpCode::Query {
+    if header.op_code != OpCode::Query {
         return Some(error_response(ResponseCode::NotImp)?.1);
     }
     let Ok(request) = Request::from_bytes(packet.to_vec(), from, transport.protocol()) else {

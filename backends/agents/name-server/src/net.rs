@@ -52,7 +52,7 @@ pub trait DatagramSocket: Send + Sync + 'static {
     ///
     /// # Errors
     /// `WouldBlock` if there is none.
-    fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize>;
+    fn try_receive(&self, batch: &mut ReceivedDatagrams) -> io::Result<usize>;
 
     /// Sends datagrams. Any that cannot be sent immediately are dropped, as the network might drop them too.
     fn try_send(&self, datagrams: &OutgoingDatagrams);

@@ -209,10 +209,10 @@ pub struct ListenSettings {
 pub async fn serve_on<N: NetworkStack>(
     net: N,
     listen_settings: ListenSettings,
-    file: DnsConfig,
+    config: DnsConfig,
     on_event: EventHandler,
 ) -> Result<DnsServerHandle, DnsServerError> {
-    let zones = config::build(&file).map_err(|findings| {
+    let zones = config::build(&config).map_err(|findings| {
         let format_finding = |f: &quorate_manifest::diagnostic::Finding| {
             format!("{}: {}: {}", f.path, f.message, f.fix)
         };
@@ -231,7 +231,7 @@ pub async fn serve_on<N: NetworkStack>(
         }
         tasks.spawn(tcp::serve_queries(listener, Arc::clone(&shared)));
     }
-    shared.load(file, zones);
+    shared.load(config, zones);
     tasks.spawn(checks::watch(net, Arc::clone(&shared)));
     Ok(DnsServerHandle {
         shared,
@@ -246,8 +246,8 @@ pub async fn serve_on<N: NetworkStack>(
 pub fn format_diagnostics(all: &[Diagnostic]) -> Vec<String> {
     let line = |d: &Diagnostic| {
         let (span, finding) = (&d.span, &d.finding);
-        let (at, column) = (span.line, span.column);
-        format!("line {at}:{column}: {}: {}", finding.message, finding.fix)
+        let (row, column) = (span.line, span.column);
+        format!("line {row}:{column}: {}: {}", finding.message, finding.fix)
     };
     all.iter().map(line).collect()
 }

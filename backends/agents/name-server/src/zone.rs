@@ -1,4 +1,4 @@
-//! Zones: names, their record sets, and the addresses to watch.
+//! Zones: names, their record sets, and the *watched* addresses, which are those with a health check.
 //!
 //! Plain, immutable data. Knows neither packets nor health.
 
@@ -64,22 +64,22 @@ impl DnsZones {
     /// The innermost zone that contains a name.
     #[must_use]
     pub fn innermost(&self, name: &LowerName) -> Option<&DnsZone> {
-        let mut at = name.clone();
+        let mut suffix = name.clone();
         loop {
-            if let Some(zone) = self.zones.get(&at) {
+            if let Some(zone) = self.zones.get(&suffix) {
                 return Some(zone);
             }
-            if at.is_root() {
+            if suffix.is_root() {
                 return None;
             }
-            at = at.base_name();
+            suffix = suffix.base_name();
         }
     }
 
     /// Returns the ID of `target`, adding the target if it is new.
     pub fn watch(&mut self, target: CheckTarget) -> WatchId {
-        let known = self.watches.iter().position(|known| *known == target);
-        WatchId(known.unwrap_or_else(|| {
+        let existing = self.watches.iter().position(|existing| *existing == target);
+        WatchId(existing.unwrap_or_else(|| {
             self.watches.push(target);
             self.watches.len() - 1
         }))

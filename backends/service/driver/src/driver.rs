@@ -4,12 +4,12 @@
 //! transaction, and only then executes the other effects, in order. So the journal and the trace always agree, and the
 //! journal records every call before the call is made.
 //!
-//! Decisions:
-//! - Each call is a task. At its deadline the driver drops the task, reports an unknown outcome to the engine, and
-//!   ignores a late response.
-//! - A panic in an adapter is a bug in Quorate. The driver stops, notes the panic in the run's record and resumes it,
-//!   because continuing would hide the bug behind retries. The journal still lists the call as started, so the next run
-//!   looks for anything that the call may have created.
+//! Design decisions:
+//! - Each call is a Tokio task. At its deadline the driver drops the task, reports an unknown outcome to the engine,
+//!   and ignores a late response.
+//! - A panic in an adapter is a bug in Quorate. The driver stops, notes the panic in the run's record and resumes
+//!   unwinding, because continuing would hide the bug behind retries. The journal still lists the call as started, so
+//!   the next run looks for anything that the call may have created.
 //! - If the state cannot be written, the run and its calls stop immediately, because another process may take over a
 //!   state in a bucket.
 //! - The first SIGINT or SIGTERM cancels the run: the engine starts no more calls, and running calls finish and are
@@ -87,7 +87,7 @@ pub struct RunResult {
     pub engine: Engine,
 }
 
-/// Runs a task to completion. The engine is created here from the store's journal, so that the two agree.
+/// Runs the engine until it has finished `task`. The engine is created from the store's journal, so that the two agree.
 ///
 /// # Errors
 /// If the state cannot be written, an adapter is missing, or a second signal stopped the run.
@@ -103,11 +103,11 @@ pub async fn drive(
 ) -> Result<RunResult, DriveError> {
     check_adapters(&task, adapters)?;
     let converged_task = StoredTask::converged_text(&task);
-    let (form, task) = StoredTask::round_trip(&task);
+    let (stored, task) = StoredTask::round_trip(&task);
     let mode = task.mode;
     let engine = Engine::new(task, &store.journal()?);
     let clock = EngineClock::after(store.latest_trace_time()?);
-    let run = store.start_run(form, converged_task.as_deref())?;
+    let run = store.start_run(stored, converged_task.as_deref())?;
     let recorder = RunWriter::new(store, run, converged_task);
     let driver = EventLoop::new(engine, mode, clock, Some(recorder), adapters, observer);
     driver.run(signals).await

@@ -16,7 +16,7 @@ use quorate_reconcile::seam::Notice;
 /// The state of a step.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StepProgress {
-    /// The step waits for the steps with these titles, or for a free slot if the list is empty.
+    /// The step waits for the steps with these titles or, if the list is empty, for the concurrency limit.
     Waiting(Vec<String>),
     /// The step is running.
     Running {
@@ -113,14 +113,14 @@ impl PlanProgress {
     /// duration.
     #[must_use]
     pub fn remaining(&self, now: Time) -> Span {
-        let mut ends: Vec<Span> = Vec::with_capacity(self.steps.len());
+        let mut end_times: Vec<Span> = Vec::with_capacity(self.steps.len());
         for (tracked, stage) in self.steps.iter().zip(self.stages()) {
             let dependencies = tracked.step.after.iter().chain(&tracked.step.settled);
-            let start = dependencies.map(|nth| ends[*nth as usize]).max();
+            let start = dependencies.map(|nth| end_times[*nth as usize]).max();
             let spent = tracked
                 .started
                 .map_or(Span::ZERO, |started| now.since(started));
-            let own = match stage {
+            let time_left = match stage {
                 StepProgress::Done { .. } | StepProgress::Failed(_) | StepProgress::Skipped(_) => {
                     Span::ZERO
                 }
@@ -128,9 +128,9 @@ impl PlanProgress {
                 | StepProgress::Running { .. }
                 | StepProgress::Retrying { .. } => tracked.step.expected - spent,
             };
-            ends.push(start.unwrap_or_default() + own);
+            end_times.push(start.unwrap_or_default() + time_left);
         }
-        ends.into_iter().max().unwrap_or_default()
+        end_times.into_iter().max().unwrap_or_default()
     }
 
     fn stages(&self) -> Vec<StepProgress> {
@@ -176,8 +176,8 @@ impl PlanProgress {
                 StepProgress::Done { .. } | StepProgress::Failed(_) | StepProgress::Skipped(_)
             )
         };
-        let all = tracked.step.after.iter().chain(&tracked.step.settled);
-        let titles = all
+        let needed = tracked.step.after.iter().chain(&tracked.step.settled);
+        let titles = needed
             .filter(is_unfinished)
             .map(|nth| self.steps[*nth as usize].step.title());
         StepProgress::Waiting(titles.collect())
@@ -196,8 +196,7 @@ impl PlanProgress {
         self.plans += 1;
     }
 
-    /// The plan's step that a notice refers to. `None` while the engine observes, because an observation has its own
-    /// steps.
+    /// The plan's step that a notice refers to. `None` for the steps of an observation, which has a plan of its own.
     fn find_step(&mut self, index: u32, title: &str) -> Option<&mut TrackedStep> {
         let tracked = self.steps.get_mut(index as usize)?;
         (tracked.step.title() == title).then_some(tracked)
@@ -205,7 +204,7 @@ impl PlanProgress {
 
     /// The step that `call` retries. Steps that only wait for time to pass make no calls, and all other steps have
     /// unique titles.
-    fn retried(&mut self, call: &Call) -> Option<&mut TrackedStep> {
+    fn retried_step(&mut self, call: &Call) -> Option<&mut TrackedStep> {
         let mut retrying = self
             .steps
             .iter_mut()
@@ -214,8 +213,8 @@ impl PlanProgress {
             .find(|tracked| tracked.step.verb == call.verb && tracked.step.resource == call.target)
     }
 
-    fn handle_notice(&mut self, now: Time, handle_notice: &Notice) {
-        match handle_notice {
+    fn handle_notice(&mut self, now: Time, notice: &Notice) {
+        match notice {
             Notice::Started { step, index } => {
                 if let Some(tracked) = self.find_step(*index, step) {
                     // The engine runs the steps for mesh links again when the mesh has changed.
@@ -277,7 +276,7 @@ impl RunObserver for PlanProgress {
             RunEvent::Called(running) => {
                 // A mutating call shows that the data guard no longer blocks its step.
                 let call = &running.call;
-                let own = |tracked: &&mut TrackedStep| {
+                let is_called = |tracked: &&mut TrackedStep| {
                     call.verb.mutates()
                         && (tracked.step.verb, &tracked.step.resource) == (call.verb, &call.target)
                 };
@@ -286,9 +285,9 @@ impl RunObserver for PlanProgress {
                     .iter_mut()
                     .filter(|tracked| tracked.data_wait.is_some());
                 waiting
-                    .filter(own)
+                    .filter(is_called)
                     .for_each(|tracked| tracked.data_wait = None);
-                if let Some(tracked) = self.retried(&running.call) {
+                if let Some(tracked) = self.retried_step(&running.call) {
                     tracked.retry = None;
                 }
             }
@@ -301,7 +300,7 @@ impl RunObserver for PlanProgress {
 }
 
 /// Whether the step with this title only reads.
-pub fn is_read_step(step: &str) -> bool {
+pub fn is_read_step(title: &str) -> bool {
     let reads = ["list ", "probe ", "read ", "await "];
-    reads.iter().any(|verb| step.starts_with(verb))
+    reads.iter().any(|verb| title.starts_with(verb))
 }

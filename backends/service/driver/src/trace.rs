@@ -56,6 +56,7 @@ impl From<EventForm> for Event {
 pub(crate) struct TraceRecorder {
     run: u64,
     seq: u64,
+    /// The checksum of all lines so far.
     chain: u64,
     /// The total size of all lines so far.
     bytes: usize,
@@ -67,20 +68,20 @@ impl TraceRecorder {
         Self {
             run,
             seq: 0,
-            chain: chain_start(run),
+            chain: initial_checksum(run),
             bytes: 0,
             buffered: Vec::new(),
         }
     }
 
-    /// Adds a line. If the trace exceeds its size limit, it ends with the last line that was already written.
+    /// Buffers a line. Once the trace exceeds its size limit, the buffer is dropped and nothing more is recorded.
     pub(crate) fn record(&mut self, now: Time, event: &Event, effects: &[Effect]) {
         if self.bytes > MAX_TRACE_BYTES {
             return;
         }
         let event = to_json(&EventForm::from(event));
         self.seq += 1;
-        self.chain = next_chain(self.chain, now, &event, effects);
+        self.chain = next_checksum(self.chain, now, &event, effects);
         let line = TraceLine {
             run: self.run,
             seq: self.seq,
@@ -107,13 +108,13 @@ impl TraceRecorder {
     }
 }
 
-fn chain_start(run: u64) -> u64 {
+fn initial_checksum(run: u64) -> u64 {
     hash_name(&format!("run {run}"))
 }
 
 /// The checksum of a line and of all lines before it.
-fn next_chain(chain: u64, now: Time, event: &str, effects: &[Effect]) -> u64 {
-    let mut line = format!("{chain:016x} {} {event}", now.0);
+fn next_checksum(previous: u64, now: Time, event: &str, effects: &[Effect]) -> u64 {
+    let mut line = format!("{previous:016x} {} {event}", now.0);
     for effect in effects {
         line.push('\n');
         line.push_str(&full_effect(effect));

@@ -52,7 +52,7 @@ pub fn adopt_cluster(
     // Machines respond only to the right cluster UID, so the world is reopened with it.
     let world = context.open_world(Some(store))?;
     let engine = runtime::until_stopped(context.messages, world.observe())??;
-    let problems = unreachable(engine.observation().expect("the engine has observed"));
+    let problems = unreachable_problems(engine.observation().expect("the engine has observed"));
     if !problems.is_empty() && !force {
         return Err(OperationError::Problems(problems));
     }
@@ -61,11 +61,11 @@ pub fn adopt_cluster(
 }
 
 /// Reports clusters with this name that exist although the state has created nothing. Either the state is lost, or
-/// another cluster has the same name; a run would neither use nor delete its resources. With an observation, only the
-/// providers and hosts that responded to it are queried, because the plan blocks the others.
+/// another cluster has the same name; a run would neither use nor delete that cluster's resources. With `observed`,
+/// only the providers and hosts that responded to that observation are queried, because the plan blocks the others.
 pub async fn unknown_clusters(
     world: &RealWorld,
-    seen: Option<&Observation>,
+    observed: Option<&Observation>,
 ) -> Vec<PreflightProblem> {
     let journal = JournalState::replay(&world.journal);
     if !journal.created_nothing() {
@@ -73,7 +73,7 @@ pub async fn unknown_clusters(
     }
     // An interrupted run may have left only markers with its own UID. An interrupted adoption has no run, and must be
     // repeated.
-    let own = journal.uid.filter(|_| journal.runs > 0);
+    let own_uid = journal.uid.filter(|_| journal.runs > 0);
     let name = &world.manifest.metadata.name;
     let problem = |(uid, location): (u64, String)| PreflightProblem {
         what: format!(
@@ -84,9 +84,9 @@ pub async fn unknown_clusters(
              state with `quorate adopt MANIFEST`; if it is not, give your cluster another name"
             .to_owned(),
     };
-    match find_clusters(world, seen, false).await {
+    match find_clusters(world, observed, false).await {
         Ok(found) => {
-            let others = found.into_iter().filter(|(uid, _)| Some(*uid) != own);
+            let others = found.into_iter().filter(|(uid, _)| Some(*uid) != own_uid);
             others.map(problem).collect()
         }
         Err(problem) => vec![problem],
@@ -97,14 +97,14 @@ pub async fn unknown_clusters(
 /// `force` also unreachable providers.
 async fn find_clusters(
     world: &RealWorld,
-    seen: Option<&Observation>,
+    observed: Option<&Observation>,
     force: bool,
 ) -> Result<FoundClusters, PreflightProblem> {
     let mut found = FoundClusters::new();
     let cluster = &world.manifest.metadata.name;
     let mut queries = JoinSet::new();
     for (name, adapter) in &world.adapters {
-        if seen.is_none_or(|seen| matches!(seen.providers.get(&**name), Some(Ok(_)))) {
+        if observed.is_none_or(|observed| matches!(observed.providers.get(&**name), Some(Ok(_)))) {
             let (name, adapter) = (name.clone(), Arc::clone(adapter));
             queries.spawn(async move { (retry::owners(&*adapter).await, name) });
         }
@@ -129,7 +129,7 @@ async fn find_clusters(
     }
     let mut queries = JoinSet::new();
     for (machine, _, host) in static_hosts(&world.manifest) {
-        if seen.is_none_or(|seen| seen.responds(&machine)) {
+        if observed.is_none_or(|observed| observed.responds(&machine)) {
             let (hosts, address) = (Arc::clone(&world.hosts), host.address.clone());
             queries.spawn(async move { (hosts.cluster_identity(&machine).await, address) });
         }
@@ -182,7 +182,7 @@ fn choose_cluster(
 }
 
 /// Reports the providers and machines that are unreachable, although the new state needs their data.
-fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
+fn unreachable_problems(observed: &Observation) -> Vec<PreflightProblem> {
     let problem = |what: String| PreflightProblem {
         what,
         fix: "make sure that it is reachable, or delete it, and run the command again; `--force` \
@@ -190,11 +190,11 @@ fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
              would disconnect it from the mesh"
             .to_owned(),
     };
-    let providers = seen.providers.iter().filter_map(|(name, list)| {
+    let providers = observed.providers.iter().filter_map(|(name, list)| {
         let fault = list.as_ref().err()?;
         Some(format!("provider {name}: {fault}"))
     });
-    let hosts = seen.machines.iter().filter_map(|(machine, view)| {
+    let hosts = observed.machines.iter().filter_map(|(machine, view)| {
         let fault = view.as_ref().err()?;
         Some(format!(
             "the mesh address of {machine} cannot be read from the machine: {fault}"
@@ -227,15 +227,21 @@ mod tests {
     #[test]
     fn unreachable_names_each_machine_without_a_response() {
         let fault = ApiError::new(ErrorClass::Retryable, "no route to host");
-        let mut seen = Observation::default();
-        seen.providers.insert("htz".to_owned(), Ok(Vec::new()));
+        let mut observed = Observation::default();
+        observed.providers.insert("htz".to_owned(), Ok(Vec::new()));
         let machine = |path| ResourceId::new(path);
-        seen.machines
+        observed
+            .machines
             .insert(machine("shop/w/1"), Ok(MachineReport::default()));
-        assert_eq!(unreachable(&seen), []);
-        seen.providers.insert("aws".to_owned(), Err(fault.clone()));
-        seen.machines.insert(machine("shop/w/2"), Err(fault));
-        let named: Vec<_> = unreachable(&seen).into_iter().map(|one| one.what).collect();
+        assert_eq!(unreachable_problems(&observed), []);
+        observed
+            .providers
+            .insert("aws".to_owned(), Err(fault.clone()));
+        observed.machines.insert(machine("shop/w/2"), Err(fault));
+        let named: Vec<_> = unreachable_problems(&observed)
+            .into_iter()
+            .map(|one| one.what)
+            .collect();
         assert!(named[0].starts_with("provider aws: "), "{named:?}");
         assert!(named[1].contains("address of shop/w/2"), "{named:?}");
         assert_eq!(named.len(), 2);

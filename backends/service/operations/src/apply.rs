@@ -37,7 +37,7 @@ pub struct ApplyOptions {
     pub force: bool,
     /// The CAs of a lost cluster. If set, the operation finishes as soon as the first control plane node has them.
     pub recovered_cas: Option<Arc<ClusterCas>>,
-    /// Whether the cluster exists only for a test, and so needs no mesh test, backup or cleanup of its records.
+    /// Whether the cluster exists only for a test, and so needs no mesh test, backup or cleanup of unfinished restores.
     pub is_temporary: bool,
 }
 
@@ -52,8 +52,8 @@ pub trait ApplyFrontend {
     /// Shows the plan.
     fn show_plan(&self, world: &RealWorld, plan: &Plan, observed: &Observation);
 
-    /// Asks whether to continue. `deletes` is true if the plan deletes data.
-    fn confirm(&self, deletes: bool) -> impl Future<Output = bool>;
+    /// Asks whether to continue. `deletes_data` is true if the plan deletes data.
+    fn confirm(&self, deletes_data: bool) -> impl Future<Output = bool>;
 
     /// Starts to show the progress of the run.
     fn start_progress(&self) -> Self::Progress;
@@ -64,7 +64,7 @@ pub trait ApplyFrontend {
     /// Shows how the run has finished. The return value becomes the result of the operation.
     fn summarize(
         &self,
-        ended: Result<RunResult, DriveError>,
+        result: Result<RunResult, DriveError>,
         took: Duration,
         store: &StateStore,
         progress: &Self::Progress,
@@ -143,7 +143,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let started = Instant::now();
         let mut progress = frontend.start_progress();
         let task = world.task(self.mode, fingerprint, options.force);
-        let finished = if let Some(cas) = &options.recovered_cas {
+        let run_result = if let Some(cas) = &options.recovered_cas {
             recover::drive_until_initialized(task, cas, world, store, &mut progress, signals).await
         } else {
             drive(task, store, &world.driver_adapters, &mut progress, signals).await
@@ -154,22 +154,22 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         }
         let took = started.elapsed();
 
-        let converged = finished.as_ref().ok();
+        let converged = run_result.as_ref().ok();
         let converged = converged.filter(|it| it.exit == EngineExit::Converged);
         let Some(RunResult { engine, .. }) = converged.filter(|_| !options.is_temporary) else {
-            return frontend.summarize(finished, took, store, &progress, &[]);
+            return frontend.summarize(run_result, took, store, &progress, &[]);
         };
         if self.mode == Mode::Destroy {
             unfinished::discard_restores(store, messages);
-            return frontend.summarize(finished, took, store, &progress, &[]);
+            return frontend.summarize(run_result, took, store, &progress, &[]);
         }
         let mesh = mesh_health::after_apply(world, engine, signals, messages).await;
-        let result = frontend.summarize(finished, took, store, &progress, &mesh);
+        let result = frontend.summarize(run_result, took, store, &progress, &mesh);
         backup::after_apply(world, store, messages).await;
         result
     }
 
-    /// The migrated data that this operation would delete.
+    /// The data that a migration has moved into the cluster, if this operation would delete it.
     fn writable_data(&self, store: &StateStore) -> Option<WritableData> {
         if self.mode != Mode::Destroy {
             return None;
@@ -179,12 +179,12 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
     }
 }
 
-/// The problem to report if the manifest or the cluster has changed since the plan was shown.
-pub fn stale_plan(shown: u64, found: u64) -> PreflightProblem {
+/// The problem to report if the plan's fingerprint has changed since the plan was shown.
+pub fn stale_plan(shown: u64, current: u64) -> PreflightProblem {
     PreflightProblem {
         what: format!(
             "the plan is stale: the manifest or the cluster has changed since it was shown (plan \
-             {shown:016x}, now {found:016x}); nothing was changed"
+             {shown:016x}, now {current:016x}); nothing was changed"
         ),
         fix: "review the new plan and confirm it".to_owned(),
     }

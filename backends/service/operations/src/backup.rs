@@ -37,7 +37,7 @@ pub enum SnapshotError {
 pub struct EtcdBackups {
     bucket: BackupBucket,
     recipients: Recipients,
-    keep: usize,
+    keep_count: usize,
     cluster: String,
     uid: u64,
 }
@@ -49,27 +49,27 @@ impl EtcdBackups {
         uid: u64,
         messages: Messages,
     ) -> Result<Option<Self>, SnapshotError> {
-        let backups = backup_of(manifest);
-        backups
-            .map(|backups| Self::new(backups, &manifest.metadata.name, uid, messages))
+        let settings = backup_settings(manifest);
+        settings
+            .map(|settings| Self::new(settings, &manifest.metadata.name, uid, messages))
             .transpose()
     }
 
     /// Opens the bucket for the cluster with this name and UID.
     pub fn new(
-        backups: &EtcdBackup,
+        settings: &EtcdBackup,
         cluster: &str,
         uid: u64,
         messages: Messages,
     ) -> Result<Self, SnapshotError> {
-        let url = BucketUrl::parse(&backups.to)?;
-        state::warn_if_unencrypted(&backups.to, messages);
+        let url = BucketUrl::parse(&settings.to)?;
+        state::warn_if_unencrypted(&settings.to, messages);
 
         Ok(Self {
             bucket: BackupBucket::open(&url, cluster)?,
-            recipients: Recipients::parse(&backups.recipients)?,
+            recipients: Recipients::parse(&settings.recipients)?,
             // Validation already refuses 0.
-            keep: backups.keep.max(1) as usize,
+            keep_count: settings.keep.max(1) as usize,
             cluster: cluster.to_owned(),
             uid,
         })
@@ -90,9 +90,9 @@ impl EtcdBackups {
         &self,
         cluster: &ClusterAdapter,
         addresses: &[(ResourceId, Ipv4Addr)],
-        from: &SnapshotDir,
+        source: &SnapshotDir,
     ) -> Result<Option<PathBuf>, SnapshotError> {
-        let Some(path) = newest_snapshot(from, &self.cluster) else {
+        let Some(path) = newest_snapshot(source, &self.cluster) else {
             return Ok(None);
         };
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -109,7 +109,14 @@ impl EtcdBackups {
             secrets.push(secret((EncryptionKeys::FILE, keys.text().as_str())));
         }
         self.bucket
-            .store(self.uid, &name, &path, secrets, &self.recipients, self.keep)
+            .store(
+                self.uid,
+                &name,
+                &path,
+                secrets,
+                &self.recipients,
+                self.keep_count,
+            )
             .await?;
         Ok(Some(path))
     }
@@ -119,7 +126,7 @@ impl EtcdBackups {
 /// has changed something or the cluster has no backup yet, because an older snapshot may be from a cluster that was
 /// incomplete or has since been destroyed.
 pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
-    let done = async {
+    let backup = async {
         let Some(cluster) = &world.cluster else {
             return Ok(());
         };
@@ -127,19 +134,19 @@ pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages:
         let Some(backups) = EtcdBackups::of(&world.manifest, world.uid, messages)? else {
             return Ok(());
         };
-        let from = SnapshotDir::new(dir, snapshot_dir::keep_count(&world.manifest));
+        let source = SnapshotDir::new(dir, snapshot_dir::keep_count(&world.manifest));
         let addresses = world.addresses(store);
         let changed = store.journal()?.len() > world.journal.len();
         if changed
-            || newest_snapshot(&from, &backups.cluster).is_none()
+            || newest_snapshot(&source, &backups.cluster).is_none()
             || backups.list_own().await?.is_empty()
         {
-            cluster.snapshot(&addresses, &from).await?;
+            cluster.snapshot(&addresses, &source).await?;
         }
-        backups.upload_newest(cluster, &addresses, &from).await?;
+        backups.upload_newest(cluster, &addresses, &source).await?;
         Ok::<(), SnapshotError>(())
     };
-    if let Err(why) = done.await {
+    if let Err(why) = backup.await {
         messages.write(&format!(
             "warning: the etcd backup failed: {}\n  fix: resolve this error, and run `quorate \
              etcd snapshot MANIFEST`\n",
@@ -149,11 +156,11 @@ pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages:
 }
 
 /// The manifest's settings for etcd backups.
-pub fn backup_of(manifest: &Manifest) -> Option<&EtcdBackup> {
+pub fn backup_settings(manifest: &Manifest) -> Option<&EtcdBackup> {
     manifest.spec.kubernetes.as_ref()?.etcd.backup.as_ref()
 }
 
 /// The newest snapshot in a directory.
-pub fn newest_snapshot(from: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
-    from.files_of(cluster).ok()?.pop()
+pub fn newest_snapshot(source: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
+    source.files_of(cluster).ok()?.pop()
 }

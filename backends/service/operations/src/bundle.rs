@@ -50,8 +50,8 @@ impl SupportBundle {
         status: Option<Value>,
     ) -> Result<Self, OperationError> {
         let state = state::summary(&machines.store).map_err(MissingPart::State);
-        let known = provider_secrets(&context.manifest);
-        let filter = SecretFilter::new(known.values().map(|it| it.reveal()));
+        let secrets = provider_secrets(&context.manifest);
+        let filter = SecretFilter::new(secrets.values().map(|it| it.reveal()));
         let document = |name: &str, value: Result<Value, MissingPart>| {
             let text = value.map(|it| format!("{:#}\n", filter.redact_json(it)));
             (name.to_owned(), text)
@@ -93,28 +93,28 @@ impl SupportBundle {
 }
 
 async fn read_logs(machines: &KnownMachines) -> Vec<Part> {
-    let mut reading = JoinSet::new();
+    let mut tasks = JoinSet::new();
     for id in &machines.ids {
         let (id, hosts) = (id.clone(), Arc::clone(&machines.hosts));
-        reading.spawn(async move {
+        tasks.spawn(async move {
             let text = hosts.logs(&id).await.map_err(MissingPart::Logs);
             (format!("machines/{}.txt", node_name(&id)), text)
         });
     }
-    let mut parts = reading.join_all().await;
+    let mut parts = tasks.join_all().await;
     parts.sort_by(|one, other| one.0.cmp(&other.0));
     parts
 }
 
-/// `now` is in seconds since the Unix epoch.
-fn archive(parts: &[Part], now: u64) -> io::Result<Vec<u8>> {
+/// `now_s` is in seconds since the Unix epoch.
+fn archive(parts: &[Part], now_s: u64) -> io::Result<Vec<u8>> {
     let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     for (name, text) in parts {
         let Ok(text) = text else { continue };
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o600);
-        header.set_mtime(now);
+        header.set_mtime(now_s);
         let path = format!("quorate-bundle/{name}");
         tar.append_data(&mut header, path, text.as_bytes())?;
     }

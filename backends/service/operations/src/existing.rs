@@ -1,4 +1,4 @@
-//! Reads the objects of any cluster that kubectl would find.
+//! Reads the objects of any cluster that the user's kubeconfig names, as kubectl would.
 
 mod ties;
 
@@ -36,16 +36,16 @@ pub async fn read_objects(
     messages: Messages,
 ) -> Result<(String, Objects), ObjectsError> {
     let mut cluster = ClusterListing::open(search, context).await?;
-    let distinct: BTreeSet<&String> = namespaces.iter().collect();
+    let namespace_set: BTreeSet<&String> = namespaces.iter().collect();
     for kind in Kind::ALL.iter().chain(Kind::CUSTOM).copied() {
         if Kind::ALL.contains(&kind) || objects.serves(kind) {
-            for path in paths(kind.path(), kind.is_namespaced(), &distinct) {
-                list(&mut cluster, kind, &path, &mut objects, messages).await?;
+            for path in list_paths(kind.path(), kind.is_namespaced(), &namespace_set) {
+                list_kind(&mut cluster, kind, &path, &mut objects, messages).await?;
             }
         }
     }
-    let mut take = |mut object: &[u8]| objects.read(&mut object);
-    match cluster.list(AUTOSCALER_STATUS, &mut take).await {
+    let mut read_page = |mut object: &[u8]| objects.read(&mut object);
+    match cluster.list(AUTOSCALER_STATUS, &mut read_page).await {
         Ok(()) | Err(ListingError::NotFound(_)) => {}
         // A dump does not include this ConfigMap either, so the verdict is not affected.
         Err(ListingError::Denied(_)) => objects.add_unknown(Unknown {
@@ -59,7 +59,7 @@ pub async fn read_objects(
         Err(why) => return Err(ObjectsError::AutoscalerStatus(why)),
     }
     if let Some(collector) = objects.tie_collector() {
-        ties::list_all(&mut cluster, &distinct, collector).await;
+        ties::list_all(&mut cluster, &namespace_set, collector).await;
     }
     let is_empty = |name: &&String| objects.pods.keys().all(|pod| pod.namespace != **name);
     for name in namespaces.iter().filter(is_empty) {
@@ -71,15 +71,15 @@ pub async fn read_objects(
     Ok((cluster.context().to_owned(), objects))
 }
 
-async fn list(
+async fn list_kind(
     cluster: &mut ClusterListing,
     kind: Kind,
     path: &str,
     objects: &mut Objects,
     messages: Messages,
 ) -> Result<(), ObjectsError> {
-    let mut take = |mut page: &[u8]| objects.read(&mut page);
-    let Err(source) = cluster.list(path, &mut take).await else {
+    let mut read_page = |mut page: &[u8]| objects.read(&mut page);
+    let Err(source) = cluster.list(path, &mut read_page).await else {
         objects.kinds.insert(kind);
         return Ok(());
     };
@@ -104,7 +104,7 @@ async fn list(
     }
 }
 
-fn paths(path: String, is_namespaced: bool, namespaces: &BTreeSet<&String>) -> Vec<String> {
+fn list_paths(path: String, is_namespaced: bool, namespaces: &BTreeSet<&String>) -> Vec<String> {
     match path.rsplit_once('/') {
         Some((root, resource)) if is_namespaced && !namespaces.is_empty() => namespaces
             .iter()

@@ -24,12 +24,12 @@ pub fn forget(
 ) -> Result<(), OperationError> {
     let state = JournalState::replay(&store.journal()?);
     // An unknown machine is refused without an observation.
-    let seen = if force || !state.knows(machine) {
+    let observed = if force || !state.knows(machine) {
         None
     } else {
         Some(observe_world(store, messages)?)
     };
-    let entry = forget_machine(&state, seen.as_ref(), machine, reason, unix_ms());
+    let entry = forget_machine(&state, observed.as_ref(), machine, reason, unix_ms());
     let entry = entry.map_err(|why| match why {
         ForgetRefusal::UnknownMachine { .. } => OperationError::from(why),
         ForgetRefusal::Reachable { .. }

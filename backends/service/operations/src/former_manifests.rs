@@ -130,7 +130,7 @@ fn initial_run<'a>(runs: &'a [RunRecord], journal: &[JournalEntry]) -> Option<&'
     if !JournalState::replay(journal).initialised {
         return None;
     }
-    let init = |entry: &JournalEntry| {
+    let is_init = |entry: &JournalEntry| {
         matches!(
             entry,
             JournalEntry::Started {
@@ -139,8 +139,8 @@ fn initial_run<'a>(runs: &'a [RunRecord], journal: &[JournalEntry]) -> Option<&'
             }
         )
     };
-    let at = journal.iter().rposition(init)? as u64;
-    runs.iter().rev().find(|run| run.journal <= at)
+    let init_index = journal.iter().rposition(is_init)? as u64;
+    runs.iter().rev().find(|run| run.journal <= init_index)
 }
 
 fn manifest_of(run: &RunRecord) -> serde_json::Result<Manifest> {

@@ -66,9 +66,9 @@ impl KnownMachines {
                 .messages
                 .write(&format!("warning: {what}\n  fix: {fix}\n"));
         }
-        let own = static_hosts(manifest).map(|(id, ..)| id);
+        let static_ids = static_hosts(manifest).map(|(id, ..)| id);
         Ok(Self {
-            ids: stored.inventory.into_keys().chain(own).collect(),
+            ids: stored.inventory.into_keys().chain(static_ids).collect(),
             hosts: Arc::new(configure(hosts)),
             store,
         })

@@ -48,4 +48,4 @@ pub use error::OperationError;
 pub use existing::read_objects;
 pub use former_manifests::{LastManifestError, last_manifest};
 pub use known_machines::KnownMachines;
-pub use messages::{Messages, size};
+pub use messages::{Messages, format_size};

@@ -44,13 +44,13 @@ pub(crate) async fn after_apply(
     signals: &mut StopRequests,
     messages: Messages,
 ) -> Vec<MeshStatus> {
-    let Some(seen) = engine.observation() else {
+    let Some(observed) = engine.observation() else {
         return Vec::new();
     };
     let peers: Vec<_> = engine.journal_state().peers.values().cloned().collect();
     let groups = peers.len().div_ceil(MACHINES_PER_GROUP).max(1) as u32;
     tokio::select! {
-        views = test_all(world, peers, seen) => views,
+        statuses = test_all(world, peers, observed) => statuses,
         _ = signals.recv() => Vec::new(),
         () = tokio::time::sleep(CHECK_TIMEOUT * groups) => {
             messages.line("warning: the mesh test timed out; `quorate status` runs it again");
@@ -60,10 +60,14 @@ pub(crate) async fn after_apply(
 }
 
 /// Tests the mesh from every machine that responded to the observation.
-async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -> Vec<MeshStatus> {
+async fn test_all(
+    world: &RealWorld,
+    peers: Vec<MeshPeer>,
+    observed: &Observation,
+) -> Vec<MeshStatus> {
     let mtu = mesh_mtu(&world.manifest);
     let addresses = ssh_addresses(&peers);
-    let reachable = peers.iter().filter(|peer| seen.responds(&peer.machine));
+    let reachable = peers.iter().filter(|peer| observed.responds(&peer.machine));
     let requests = reachable.map(|peer| {
         let (hosts, machine) = (world.hosts.clone(), peer.machine.clone());
         let (peers, addresses) = (peers.clone(), addresses.clone());
@@ -72,15 +76,15 @@ async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -
             (machine, health)
         })
     });
-    let mut views = Vec::new();
+    let mut statuses = Vec::new();
     for request in requests.collect::<Vec<_>>() {
         let (machine, health) = request.await.expect("the question does not panic");
-        views.push(match health {
+        statuses.push(match health {
             Ok(links) => status_of(machine, &links),
             Err(error) => failed_test(machine, &error),
         });
     }
-    views
+    statuses
 }
 
 /// The result of a machine on which the test has failed.

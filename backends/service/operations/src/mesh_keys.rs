@@ -20,14 +20,14 @@ use quorate_state::{StateStore, StoreError};
 pub fn rotate_all(
     context: &ClusterContext,
     store: &mut StateStore,
-    given: &[String],
+    requested: &[String],
 ) -> Result<bool, OperationError> {
     let world = context.open_world(Some(store))?;
-    let known = JournalState::replay(&world.journal);
-    let machines = select_machines(given, &known)?;
+    let journal_state = JournalState::replay(&world.journal);
+    let machines = select_machines(requested, &journal_state)?;
     observe::require_current_state(&world, context.messages)?;
     let dir = state::local_dir_of(store);
-    rotation_record::add(&dir, &known, &machines).map_err(|error| {
+    rotation_record::add(&dir, &journal_state, &machines).map_err(|error| {
         let why = format!(
             "the rotation cannot be recorded in {}: {error}",
             dir.display()
@@ -65,23 +65,23 @@ enum PeerChoiceError {
 
 /// Resolves the given machines, or returns all machines if none is given.
 fn select_machines(
-    given: &[String],
+    requested: &[String],
     state: &JournalState,
 ) -> Result<Vec<ResourceId>, PeerChoiceError> {
     if state.peers.is_empty() {
         return Err(PeerChoiceError::NoMesh);
     }
-    if given.is_empty() {
+    if requested.is_empty() {
         return Ok(state.peers.keys().cloned().collect());
     }
-    let given: Vec<_> = given.iter().map(ResourceId::new).collect();
-    let unknown: Vec<_> = given
+    let requested: Vec<_> = requested.iter().map(ResourceId::new).collect();
+    let unknown: Vec<_> = requested
         .iter()
         .filter(|id| !state.peers.contains_key(id))
         .cloned()
         .collect();
     if unknown.is_empty() {
-        return Ok(given);
+        return Ok(requested);
     }
     let known = state.peers.keys().cloned().collect();
     Err(PeerChoiceError::Unknown { unknown, known })

@@ -56,13 +56,17 @@ pub(crate) fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -
 }
 
 /// Formats a number of bytes for a message, such as `12.3 MB`.
-pub fn size(bytes: u64) -> String {
-    let (unit, name) = match bytes {
+pub fn format_size(bytes: u64) -> String {
+    let (divisor, unit) = match bytes {
         0..1_000_000 => (1_000, "kB"),
         1_000_000..1_000_000_000 => (1_000_000, "MB"),
         _ => (1_000_000_000, "GB"),
     };
-    format!("{}.{} {name}", bytes / unit, bytes % unit * 10 / unit)
+    format!(
+        "{}.{} {unit}",
+        bytes / divisor,
+        bytes % divisor * 10 / divisor
+    )
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Moves data and traffic between an existing cluster and this one. `quorate_reconcile::migration` makes all decisions.
+//! Moves data and traffic from an existing cluster to this one, or back. `quorate_reconcile::migration` makes all
+//! decisions. The *share* is the percentage of traffic that goes to the new cluster.
 
 mod balancers;
 mod driver;
@@ -11,24 +12,24 @@ use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::migration_record::{self, ShareFile};
 use crate::unfinished::{self, CommandLine, OperationKind};
-use balancers::{Balancers, shifting_pools};
+use balancers::{Balancers, migration_pools};
 use driver::MigrationDriver;
 use quorate_reconcile::migration::{MigrationError, MigrationGoal, MigrationWorld as _, migrate};
 use quorate_state::StoreError;
 use std::path::Path;
 
-/// Migrates to `goal` if `confirm` returns true. The commands of data sets run in `directory`. A rollback of the
+/// Migrates to `goal` if `confirm` returns true. The data sets' shell commands run in `work_dir`. A rollback of the
 /// traffic to 0% needs neither a confirmation nor the state lock.
 pub fn run(
     context: &ClusterContext,
-    directory: &Path,
+    work_dir: &Path,
     goal: MigrationGoal,
     accept_changes: bool,
     confirm: impl FnOnce() -> bool,
 ) -> Result<(), OperationError> {
     let settings = context.manifest.spec.migration.clone().unwrap_or_default();
     let is_rollback = goal == MigrationGoal::Share(0);
-    let mut driver = MigrationDriver::open(context, directory, !is_rollback)?;
+    let mut driver = MigrationDriver::open(context, work_dir, !is_rollback)?;
     if let MigrationGoal::Share(percent) = goal {
         driver.shift_goal = (!is_rollback).then_some(percent);
         driver.balancers = Some(Balancers::open(context)?);
@@ -68,15 +69,15 @@ fn copy_share_to_state(context: &ClusterContext) -> Result<(), StoreError> {
 /// Queries the load balancers and the data sets, without taking the state lock.
 pub fn status(
     context: &ClusterContext,
-    directory: &Path,
-    command: CommandLine<'_>,
+    work_dir: &Path,
+    command_line: CommandLine<'_>,
 ) -> Result<MigrationStatus, OperationError> {
     let settings = context.manifest.spec.migration.clone().unwrap_or_default();
-    let mut driver = MigrationDriver::open(context, directory, false)?;
-    if settings.data_sets.is_empty() || !shifting_pools(&context.manifest).is_empty() {
+    let mut driver = MigrationDriver::open(context, work_dir, false)?;
+    if settings.data_sets.is_empty() || !migration_pools(&context.manifest).is_empty() {
         driver.balancers = Some(Balancers::open(context)?);
     }
-    let mut pending = unfinished::recorded(&driver.store, &context.manifest, command);
+    let mut pending = unfinished::recorded(&driver.store, &context.manifest, command_line);
     pending.retain(|it| matches!(it.kind, OperationKind::Switchover | OperationKind::Shift));
     Ok(MigrationStatus::read(&mut driver, &settings, &pending)?)
 }

@@ -1,5 +1,5 @@
-//! Stores the record of a migration. A rollback cannot wait for the state lock, so the share is also kept in a file
-//! beside the state. The newer of the two shares wins.
+//! Stores the record of a migration. A rollback cannot wait for the state lock, so the new cluster's share of the
+//! traffic is also kept in a file beside the state. The newer of the two shares wins.
 
 use crate::state::local_dir_of;
 use quorate_model::traffic::TrafficShare;
@@ -26,11 +26,11 @@ pub(crate) fn read(store: &StateStore) -> Result<MigrationRecord, StoreError> {
 pub(crate) fn share_reader(
     store: &StateStore,
 ) -> impl Fn() -> Option<TrafficShare> + Send + Sync + use<> {
-    let known = read(store)
+    let sources = read(store)
         .ok()
         .map(|it| (ShareFile::of(store, &it), it.share));
     move || {
-        known
+        sources
             .as_ref()
             .map(|(file, stored)| file.read().max(*stored))
     }
@@ -62,11 +62,11 @@ impl ShareFile {
     pub(crate) fn write(&self, share: TrafficShare) -> io::Result<()> {
         let dir = File::open(self.0.with_file_name("."))?;
         dir.lock()?;
-        let new = self.0.with_extension("new");
-        let mut file = File::create(&new)?;
+        let temp_path = self.0.with_extension("new");
+        let mut file = File::create(&temp_path)?;
         file.write_all(&serde_json::to_vec(&share.max(self.read()))?)?;
         file.sync_all()?;
-        fs::rename(new, &self.0)?;
+        fs::rename(temp_path, &self.0)?;
         dir.sync_all()
     }
 }

@@ -28,7 +28,7 @@ pub fn observe_with<T>(
 ) -> Result<(Engine, RealWorld, T), OperationError> {
     let open = || context.open_world(state::read_state(&context.state_location)?.as_ref());
     let mut world = open()?;
-    let mut attempts = 1..ATTEMPTS;
+    let mut retries = 1..ATTEMPTS;
     loop {
         let (engine, extra, problems) = until_stopped(context.messages, async {
             let (engine, extra) = read(&world).await?;
@@ -39,9 +39,9 @@ pub fn observe_with<T>(
             return Ok((engine, world, extra));
         }
         // These commands take no lock, so the state may have changed since it was read.
-        let entries = world.journal.len();
+        let journal_len = world.journal.len();
         world = open()?;
-        if world.journal.len() == entries || attempts.next().is_none() {
+        if world.journal.len() == journal_len || retries.next().is_none() {
             return Err(OperationError::Problems(problems));
         }
     }
@@ -62,8 +62,8 @@ pub fn require_logins(
     engine: &Engine,
     messages: Messages,
 ) -> Result<(), OperationError> {
-    let seen = engine.observation().expect("the world was observed");
-    let refused = seen.unreachable_providers().filter(|(name, error)| {
+    let observed = engine.observation().expect("the world was observed");
+    let refused = observed.unreachable_providers().filter(|(name, error)| {
         error.class == ErrorClass::Auth && !world.safeguards.lost_providers.contains(*name)
     });
     let problem = |(name, error): (&str, &ApiError)| PreflightProblem {
@@ -79,8 +79,8 @@ pub fn require_logins(
     Ok(())
 }
 
-/// For commands that change machines without a plan: fails if the machines belong to a different state. Providers do
-/// not matter to such commands. Returns the engine with its observation.
+/// For commands that change machines without a plan: fails if the machines belong to a different state. Mismatches at
+/// providers are ignored. Returns the engine with its observation.
 pub fn require_current_state(
     world: &RealWorld,
     messages: Messages,

@@ -22,30 +22,30 @@ use std::sync::Arc;
 pub fn findings(manifest: &Manifest) -> Vec<Finding> {
     let spec = Path::root().field("spec");
     let kubernetes = manifest.spec.kubernetes.iter();
-    let mut found = Vec::from_iter(
+    let mut warnings = Vec::from_iter(
         kubernetes.flat_map(|it| kubernetes_findings(it, &spec.field("kubernetes"))),
     );
     let desired = match Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default()) {
         Ok(topology) => Desired::of(Arc::new(topology)),
         Err(error) => {
-            found.push(warning(
+            warnings.push(warning(
                 &spec.field("mesh"),
                 &error,
                 "enlarge `spec.mesh.cidr`",
             ));
-            return found;
+            return warnings;
         }
     };
-    for (at, provider) in manifest.spec.providers.iter().enumerate() {
+    for (index, provider) in manifest.spec.providers.iter().enumerate() {
         let resources = desired
             .resources()
             .filter(|it| it.spec.kind().at_provider() && *it.provider == *provider.name);
-        let path = spec.field("providers").index(at);
+        let path = spec.field("providers").index(index);
         for problem in provider_problems(manifest, provider, resources.cloned().collect()) {
-            found.push(warning(&path, &problem.what, &problem.fix));
+            warnings.push(warning(&path, &problem.what, &problem.fix));
         }
     }
-    found
+    warnings
 }
 
 fn warning(path: &Path, message: &dyn ToString, fix: &str) -> Finding {
@@ -55,9 +55,9 @@ fn warning(path: &Path, message: &dyn ToString, fix: &str) -> Finding {
 }
 
 fn kubernetes_findings(kubernetes: &Kubernetes, path: &Path) -> Vec<Finding> {
-    let mut found = Vec::new();
+    let mut warnings = Vec::new();
     if quorate_cluster::addons::is_network_manifest_missing(kubernetes) {
-        found.push(warning(
+        warnings.push(warning(
             &path.field("cni"),
             &"Cilium, the default network plugin, cannot be installed without `cni.manifest`",
             "for a new cluster, write `cni: { name: flannel }`; to use Cilium, save the output of `helm template` \
@@ -67,17 +67,17 @@ fn kubernetes_findings(kubernetes: &Kubernetes, path: &Path) -> Vec<Finding> {
     if let Some(backup) = &kubernetes.etcd.backup {
         let path = path.field("etcd").field("backup");
         if let Err(error) = BucketUrl::parse(&backup.to) {
-            found.push(warning(&path.field("to"), &error, "correct the URL"));
+            warnings.push(warning(&path.field("to"), &error, "correct the URL"));
         }
         if let Err(error) = Recipients::parse(&backup.recipients) {
-            found.push(warning(
+            warnings.push(warning(
                 &path.field("recipients"),
                 &error,
                 "copy the public key that `age-keygen -y` prints",
             ));
         }
     }
-    found
+    warnings
 }
 
 fn provider_problems(

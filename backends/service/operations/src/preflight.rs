@@ -45,7 +45,7 @@ pub async fn preflight(
             .filter_map(|it| Some((it.verb, it.desired.clone()?)))
             .collect(),
         is_running,
-        applied: world.former_manifests.first().filter(|_| is_running),
+        last_applied: world.former_manifests.first().filter(|_| is_running),
         messages,
         report: PreflightReport::default(),
     };
@@ -77,7 +77,7 @@ pub(crate) async fn check_manifest(
         hosts,
         steps: Vec::new(),
         is_running: false,
-        applied: None,
+        last_applied: None,
         messages,
         report: PreflightReport::default(),
     };
@@ -103,23 +103,23 @@ async fn check_providers(
             .created()
             .filter(|it| *it.provider == **name && it.spec.kind().at_provider());
         let created: Vec<_> = created.cloned().collect();
-        let mut found = PreflightReport::default();
+        let mut report = PreflightReport::default();
         if !created.is_empty() {
-            found = retry::preflight(&**adapter, &created).await;
+            report = retry::preflight(&**adapter, &created).await;
         } else if let Some((fault, desired)) = engine.misconfigured_provider(name, preview) {
-            found = adapter.preflight(&desired).await;
-            if found.problems.is_empty() {
-                found.problems.push(PreflightProblem {
+            report = adapter.preflight(&desired).await;
+            if report.problems.is_empty() {
+                report.problems.push(PreflightProblem {
                     what: format!("provider {name}: {fault}"),
                     fix: "make sure that it can be reached from here, and run the command again"
                         .to_owned(),
                 });
             }
         }
-        for note in &mut found.notes {
+        for note in &mut report.notes {
             *note = format!("provider {name}: {note}");
         }
-        checks.add(found, checks.changes_provider(name));
+        checks.add(report, checks.changes_provider(name));
     }
 }
 

@@ -23,7 +23,7 @@ pub type FoundProblems = BTreeMap<String, PreflightReport>;
 
 /// The result of testing the providers of a manifest.
 pub struct ProviderCheck {
-    /// The problems of each provider.
+    /// The problems and notes of each provider.
     pub found: FoundProblems,
     /// Problems that belong to no single provider.
     pub common: PreflightReport,
@@ -54,11 +54,11 @@ pub fn check(context: &ClusterContext) -> Result<ProviderCheck, OperationError> 
 
 /// Tests all providers at the same time.
 pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) -> FoundProblems {
-    let mut found = FoundProblems::new();
+    let mut reports = FoundProblems::new();
     let mut tests = JoinSet::new();
     for (name, adapter) in opened.adapters {
         match adapter {
-            Err(problems) => drop(found.insert(name.to_string(), problems.into())),
+            Err(problems) => drop(reports.insert(name.to_string(), problems.into())),
             Ok(adapter) => {
                 let manifest = Arc::clone(manifest);
                 tests.spawn(async move {
@@ -82,19 +82,18 @@ pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) 
     }
     while let Some(tested) = tests.join_next().await {
         let (name, problems) = tested.expect("a test does not panic");
-        found.entry(name).or_default().merge(problems);
+        reports.entry(name).or_default().merge(problems);
     }
-    found
+    reports
 }
 
-/// Finds problems with all desired resources at one provider. Resources that already exist keep their numbers and
-/// addresses.
+/// Finds problems with all desired resources at one provider. Existing machines keep their index and their address.
 async fn test_provider(
     manifest: &Arc<Manifest>,
     name: &Arc<str>,
     adapter: &dyn ProviderAdapter,
 ) -> PreflightReport {
-    let list = Call {
+    let list_call = Call {
         adapter: AdapterId::Provider(Arc::clone(name)),
         verb: Verb::List,
         target: ResourceId::new(manifest.metadata.name.as_str()),
@@ -105,14 +104,14 @@ async fn test_provider(
         peers: PeerTable::default(),
         serial: None,
     };
-    let mut seen = Observation::default();
+    let mut observed = Observation::default();
     let mut list_error = None;
-    match adapter.call(&list).await {
-        Ok(Reply::List(listed)) => drop(seen.providers.insert(name.to_string(), Ok(listed))),
+    match adapter.call(&list_call).await {
+        Ok(Reply::List(listed)) => drop(observed.providers.insert(name.to_string(), Ok(listed))),
         Ok(other) => panic!("a list answers with a list, not with {other:?}"),
         Err(error) => list_error = Some(error),
     }
-    let resources = match desired_at(manifest, name, &seen) {
+    let resources = match desired_at(manifest, name, &observed) {
         Ok(resources) => resources,
         Err(full) => {
             return vec![PreflightProblem {
@@ -140,9 +139,9 @@ async fn test_provider(
 fn desired_at(
     manifest: &Arc<Manifest>,
     provider: &str,
-    seen: &Observation,
+    observed: &Observation,
 ) -> Result<Vec<Arc<Resource>>, MeshFull> {
-    let desired = resolve_desired(manifest, TopologyInputs::default(), seen)?;
+    let desired = resolve_desired(manifest, TopologyInputs::default(), observed)?;
     let resources = desired
         .resources()
         .filter(|resource| resource.provider == provider && resource.spec.kind().at_provider());

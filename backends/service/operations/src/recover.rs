@@ -50,7 +50,7 @@ pub struct RecoverOptions {
     pub encryption_keys: Option<PathBuf>,
 }
 
-/// The commands of which a recovery consists. Each one reads the manifest and opens the state itself.
+/// The commands that make up a recovery. Each one reads the manifest and opens the state itself.
 pub trait RecoverySteps {
     /// Adopts the remaining resources of a cluster that the state does not track, if there are any.
     fn adopt_remains(&self) -> Result<(), OperationError>;
@@ -82,24 +82,24 @@ pub fn recover(
         return Err(RecoverError::NoIdentity.into());
     }
     let dir = state::local_dir(location, context.name());
-    let unusable = |error| RecoverError::File(dir.clone(), error);
-    make_private_dir(&dir).map_err(unusable)?;
+    let file_error = |error| RecoverError::File(dir.clone(), error);
+    make_private_dir(&dir).map_err(file_error)?;
     steps.adopt_remains()?;
-    let known = known_cluster(location)?;
-    let has_cluster = known.initialised;
-    let mut progress = match RecoveryProgress::load(&dir).map_err(unusable)? {
+    let journal_state = read_journal_state(location)?;
+    let has_cluster = journal_state.initialised;
+    let mut progress = match RecoveryProgress::load(&dir).map_err(file_error)? {
         Some(started) if has_cluster => started,
         None if has_cluster => {
             let exists = RecoverError::ClusterExists {
-                place: location.clone(),
-                restore: steps.command_line("etcd restore"),
-                destroy: steps.command_line("destroy"),
+                location: location.clone(),
+                restore_command: steps.command_line("etcd restore"),
+                destroy_command: steps.command_line("destroy"),
             };
             return Err(exists.into());
         }
         started => {
             // A recovery that has already started has given the state its own UID.
-            let uid = known.uid.filter(|_| started.is_none());
+            let uid = journal_state.uid.filter(|_| started.is_none());
             let StoredBackup { uid, name } = choose(options, manifest, uid)?;
             RecoveryProgress {
                 snapshot: name,
@@ -123,7 +123,7 @@ pub fn recover(
     if let Some(claims) = &progress.claims {
         volumes::report_unrestored(context.messages, claims)?;
     }
-    fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
+    fs::remove_file(RecoveryProgress::file(&dir)).map_err(file_error)?;
     Ok(())
 }
 
@@ -134,9 +134,9 @@ pub fn refuse_separate_restore(
     recover_command: String,
 ) -> Result<(), OperationError> {
     let dir = state::local_dir(&context.state_location, context.name());
-    let unusable = |error| RecoverError::File(dir.clone(), error);
+    let file_error = |error| RecoverError::File(dir.clone(), error);
     if matches!(RestoreProgress::in_progress(&dir), Ok(Some(_)))
-        && let Some(progress) = RecoveryProgress::load(&dir).map_err(unusable)?
+        && let Some(progress) = RecoveryProgress::load(&dir).map_err(file_error)?
         && !progress.disconnected.is_empty()
     {
         return Err(RecoverError::SeparateRestore(recover_command).into());
@@ -173,7 +173,7 @@ fn restore_data(
     has_cluster: bool,
 ) -> Result<(), OperationError> {
     let manifest = &context.manifest;
-    let unusable = |error| RecoverError::File(dir.to_owned(), error);
+    let file_error = |error| RecoverError::File(dir.to_owned(), error);
     let FetchedBackup {
         snapshot,
         mut cas,
@@ -200,17 +200,17 @@ fn restore_data(
                  kubeconfigs will not work.\n",
             );
         }
-        progress.save(dir).map_err(unusable)?;
+        progress.save(dir).map_err(file_error)?;
         steps.create_first_node(cas)?;
     }
-    let under_way = RestoreProgress::in_progress(dir)
-        .map_err(unusable)?
+    let is_restoring = RestoreProgress::in_progress(dir)
+        .map_err(file_error)?
         .is_some();
-    // A kubelet is disconnected only by the restore, so in that case the restore has already finished.
-    if under_way || !volumes::is_first_node_disconnected(context, dir, progress)? {
+    // Only the restore disconnects a kubelet, so a disconnected one with no restore in progress means it has finished.
+    if is_restoring || !volumes::is_first_node_disconnected(context, dir, progress)? {
         steps.restore(&RestoreOptions {
             // A restore that is in progress already knows its snapshot.
-            snapshot: (!under_way).then_some(snapshot.path),
+            snapshot: (!is_restoring).then_some(snapshot.path),
             despite_quorum: true,
             encryption_keys: keys,
             disconnects_kubelet: !progress.disconnected.is_empty(),
@@ -219,31 +219,31 @@ fn restore_data(
     }
     volumes::prepare(context, progress)?;
     progress.restored = true;
-    progress.save(dir).map_err(unusable)?;
+    progress.save(dir).map_err(file_error)?;
     Ok(())
 }
 
 /// The journal state of the cluster, which is empty if there is no state.
-fn known_cluster(location: &Path) -> Result<JournalState, StoreError> {
+fn read_journal_state(location: &Path) -> Result<JournalState, StoreError> {
     let store = state::read_state(location)?;
     let journal = store.map_or(Ok(Vec::new()), |store| store.journal())?;
     Ok(JournalState::replay(&journal))
 }
 
-/// Selects the backup to restore. `known` is the cluster UID in the state.
+/// Selects the backup to restore.
 fn choose(
     options: &RecoverOptions,
     manifest: &Manifest,
-    known: Option<u64>,
+    state_uid: Option<u64>,
 ) -> Result<StoredBackup, RecoverError> {
-    let all = BackupSource::open(options, manifest)?.list();
+    let backups = BackupSource::open(options, manifest)?.list();
     let request = BackupRequest {
         cluster: &manifest.metadata.name,
         uid: options.uid,
         snapshot: options.snapshot.as_deref(),
-        known,
+        state_uid,
     };
-    Ok(request.choose(&all?)?)
+    Ok(request.choose(&backups?)?)
 }
 
 /// The contents of a downloaded backup.
@@ -262,8 +262,8 @@ fn fetch(
     backup: &StoredBackup,
 ) -> Result<FetchedBackup, RecoverError> {
     let name = &backup.name;
-    let given = options.encryption_keys.as_deref().map(restore::read_keys);
-    let given = given.transpose()?;
+    let user_keys = options.encryption_keys.as_deref().map(restore::read_keys);
+    let user_keys = user_keys.transpose()?;
     let target_dir = snapshot_dir::path(dir, backup.uid);
     make_private_dir(&target_dir).map_err(|error| RecoverError::File(target_dir.clone(), error))?;
     let fetched = BackupSource::open(options, manifest)?.fetch(backup, &target_dir);
@@ -286,8 +286,9 @@ fn fetch(
         })
     });
     let mut keys = keys.transpose()?;
-    if let Some(given) = given {
-        keys.get_or_insert_with(|| given.clone()).add(&given);
+    if let Some(user_keys) = user_keys {
+        keys.get_or_insert_with(|| user_keys.clone())
+            .add(&user_keys);
     }
     let stored = StoredSnapshot::from_path(&manifest.metadata.name, &snapshot);
     let stored = stored.map_err(|error| RecoverError::File(snapshot.clone(), error))?;

@@ -1,8 +1,8 @@
 //! `quorate etcd restore`: restores a lost quorum, and lists every step before it asks for confirmation.
 //!
-//! The decision is saved to disk before the first change, and each finished step is recorded with it, so the same
-//! command resumes after an interruption. `quorate-cluster` changes the machines; the engine rejoins the other control
-//! plane nodes.
+//! The choice of data and target node is saved to disk before the first change, and each finished step is recorded with
+//! it, so the same command resumes after an interruption. `quorate-cluster` changes the machines; the engine rejoins
+//! the other control plane nodes.
 
 mod choice;
 mod error;
@@ -58,7 +58,7 @@ struct RestoreContext {
     /// The directory of the progress file.
     state_dir: PathBuf,
     snapshot_dir: PathBuf,
-    name: String,
+    cluster_name: String,
     storage: Option<StorageEngine>,
     messages: Messages,
 }
@@ -71,7 +71,7 @@ pub fn restore(
     confirm: impl FnOnce(&str) -> bool,
 ) -> Result<(), OperationError> {
     let (manifest, messages) = (&context.manifest, context.messages);
-    let name = context.name().to_owned();
+    let cluster_name = context.name().to_owned();
     let store = context.lock_state("quorate etcd restore")?;
     let world = context
         .open_world(Some(&store))
@@ -88,7 +88,7 @@ pub fn restore(
         state_dir: state::local_dir_of(&store),
         snapshot_dir: snapshot_dir::path(&state::local_dir_of(&store), Some(world.uid)),
         store,
-        name,
+        cluster_name,
         storage: manifest.spec.storage.as_ref().map(|it| it.engine),
         messages,
     };
@@ -100,9 +100,7 @@ fn control_planes(manifest: &Manifest, world: &RealWorld) -> BTreeMap<ResourceId
     let pools = &manifest.spec.node_pools;
     let is_control_plane = |machine: &ResourceId| {
         let pool = machine.as_str().split('/').nth(1);
-        let mut pools = pools
-            .iter()
-            .filter(|known| Some(known.name.as_str()) == pool);
+        let mut pools = pools.iter().filter(|it| Some(it.name.as_str()) == pool);
         pools.any(|pool| pool.roles.contains(&Role::ControlPlane))
     };
     let peers = world.peers().into_iter();
@@ -175,13 +173,13 @@ impl RestoreContext {
         Ok(())
     }
 
-    /// Resumes an interrupted restore with its original decision.
+    /// Resumes an interrupted restore with its original data and target node.
     fn resume(
         &self,
         options: &RestoreOptions,
         progress: RestoreProgress,
     ) -> Result<RestoreProgress, RestoreError> {
-        if progress.cluster != self.name {
+        if progress.cluster != self.cluster_name {
             return Err(RestoreError::OtherCluster(progress.cluster));
         }
         if !options_match(options, &progress) {

@@ -24,9 +24,9 @@ pub(crate) async fn preflight(
     desired: &[Arc<Resource>],
 ) -> PreflightReport {
     for pause in PAUSES {
-        let found = adapter.preflight(desired).await;
-        if !found.is_retryable {
-            return found;
+        let report = adapter.preflight(desired).await;
+        if !report.is_retryable {
+            return report;
         }
         sleep(pause).await;
     }

@@ -12,7 +12,7 @@ pub(crate) fn file(dir: &Path) -> PathBuf {
     dir.join("mesh-rotation.json")
 }
 
-/// Returns the machines that still use a listed key. A replaced or removed machine does not.
+/// Returns the machines that still use a key in the file, which excludes replaced and removed machines.
 pub(crate) fn pending(dir: &Path, state: &JournalState) -> io::Result<Vec<ResourceId>> {
     let mut keys: BTreeMap<ResourceId, MeshKey> = match fs::read(file(dir)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
@@ -22,15 +22,15 @@ pub(crate) fn pending(dir: &Path, state: &JournalState) -> io::Result<Vec<Resour
     Ok(keys.into_keys().collect())
 }
 
-/// Durably adds the public keys of these machines. If the list cannot be read, all keys count as listed.
+/// Durably adds the public keys of these machines. If the file cannot be read, the keys of all machines are added.
 pub(crate) fn add(dir: &Path, state: &JournalState, machines: &[ResourceId]) -> io::Result<()> {
     let earlier = pending(dir, state).unwrap_or_else(|_| state.peers.keys().cloned().collect());
-    let listed = earlier.iter().chain(machines);
-    let keys: BTreeMap<_, _> = listed.map(|id| (id, state.peers[id].key)).collect();
-    let new = file(dir).with_extension("new");
-    let mut output = File::create(&new)?;
+    let to_rotate = earlier.iter().chain(machines);
+    let keys: BTreeMap<_, _> = to_rotate.map(|id| (id, state.peers[id].key)).collect();
+    let temp_path = file(dir).with_extension("new");
+    let mut output = File::create(&temp_path)?;
     output.write_all(&serde_json::to_vec(&keys)?)?;
     output.sync_all()?;
-    fs::rename(new, file(dir))?;
+    fs::rename(temp_path, file(dir))?;
     File::open(dir)?.sync_all()
 }

@@ -62,13 +62,13 @@ pub struct RttReplies {
     pub lost: Vec<(ResourceId, ResourceId, usize)>,
 }
 
-/// Has each node take `samples` samples to every other node.
+/// Has each node measure the round-trip time to every other node, `sample_count` times.
 pub async fn measure(
     world: &RealWorld,
     store: &StateStore,
     nodes: &[MeasuredNode],
-    samples: u32,
-    node_done: impl Fn(),
+    sample_count: u32,
+    on_node_done: impl Fn(),
 ) -> RttReplies {
     let addresses: Arc<[_]> = world.addresses(store).into();
     let permits = Arc::new(Semaphore::new(MACHINES_AT_ONCE));
@@ -80,25 +80,27 @@ pub async fn measure(
         let (addresses, permits) = (Arc::clone(&addresses), Arc::clone(&permits));
         tasks.spawn(async move {
             let _permit = permits.acquire().await.expect("it is never closed");
-            let found = hosts
-                .round_trips(&machine, &others, samples, &addresses)
+            let replies = hosts
+                .round_trips(&machine, &others, sample_count, &addresses)
                 .await;
-            (index, found)
+            (index, replies)
         });
     }
-    let mut found = RttReplies::default();
-    while let Some(done) = tasks.join_next().await {
-        let (index, response) = done.expect("measuring does not panic");
+    let mut replies = RttReplies::default();
+    while let Some(joined) = tasks.join_next().await {
+        let (index, response) = joined.expect("measuring does not panic");
         let node = &nodes[index];
-        node_done();
+        on_node_done();
         match response {
-            Ok(response) => found.add_response(samples, node, nodes, response),
-            Err(fault) => found.failed.push((node.machine.clone(), fault.to_string())),
+            Ok(response) => replies.add_response(sample_count, node, nodes, response),
+            Err(fault) => replies
+                .failed
+                .push((node.machine.clone(), fault.to_string())),
         }
     }
-    found.failed.sort();
-    found.lost.sort();
-    found
+    replies.failed.sort();
+    replies.lost.sort();
+    replies
 }
 
 impl RttReplies {
@@ -156,13 +158,13 @@ pub fn rows(samples: &mut RttSamples, date: &str) -> Vec<Distance> {
     samples.iter_mut().map(row).collect()
 }
 
-/// Renders the new data file: the new rows, and the existing rows of other locations.
+/// Renders the new data file: the new rows, and the existing rows of other pairs of locations.
 pub fn render_file(existing: &[Distance], rows: &[Distance]) -> String {
-    let mut all: BTreeMap<_, _> = existing
+    let mut merged: BTreeMap<_, _> = existing
         .iter()
         .map(|row| (location_pair(row), row))
         .collect();
-    all.extend(rows.iter().map(|row| (location_pair(row), row)));
-    let lines = all.values().map(|row| format!("{}\n", csv_line(row)));
+    merged.extend(rows.iter().map(|row| (location_pair(row), row)));
+    let lines = merged.values().map(|row| format!("{}\n", csv_line(row)));
     format!("{COLUMNS}\n{}", lines.collect::<String>())
 }

@@ -16,7 +16,7 @@ use tokio::signal::unix::{SignalKind, signal};
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Whether this process was started with SIGHUP ignored, as by `nohup`. No safe function reads this on every system, so
-/// a child, which inherits it, is tested. Must be evaluated before SIGHUP is blocked or handled.
+/// a child process, which inherits the setting, is tested. Must be evaluated before SIGHUP is blocked or handled.
 static IGNORES_SIGHUP: LazyLock<bool> = LazyLock::new(|| {
     let child = Command::new("/bin/sh")
         .args(["-c", "kill -s HUP $$"])
@@ -72,15 +72,15 @@ pub fn command_signals() -> io::Result<StopRequests> {
 /// Runs a future to completion. Does not wait for its blocking threads, such as DNS lookups.
 pub fn block_on<T>(work: impl Future<Output = T>) -> T {
     let runtime = runtime();
-    let done = runtime.block_on(work);
+    let output = runtime.block_on(work);
     runtime.shutdown_timeout(CLEAN_UP_TIMEOUT);
-    done
+    output
 }
 
 /// Shields child processes from Ctrl-C and SIGHUP. A terminal sends these to all of its processes, so ssh would exit
 /// and abort remote jobs that Quorate has to wait for. Children inherit the signal mask of the thread that starts them,
-/// so only one thread receives the signals, and it starts no children. A program that unblocks them, as Go programs do,
-/// needs its own process group.
+/// so only one thread receives the signals, and it starts no children. A child that unblocks the signals, as Go
+/// programs do, needs its own process group.
 fn keep_terminal_signals_from_children() {
     static RECEIVER: Once = Once::new();
     RECEIVER.call_once(|| {

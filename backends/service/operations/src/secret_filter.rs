@@ -7,7 +7,7 @@ use serde_json::Value;
 /// Matches the suffix of a name whose value is a secret.
 const SECRET_NAME: &str = r"(?i:passw(?:or)?d|secret|token|authorization|(?:api|access|secret|private|preshared|certificate)[-_ ]?key|key-data)";
 
-/// Shorter values would be found in ordinary words.
+/// The minimum length of a known secret that is redacted. Shorter values would be found in ordinary words.
 const KNOWN_LENGTH_MIN: usize = 6;
 
 pub(crate) struct SecretFilter {
@@ -20,7 +20,7 @@ pub(crate) struct SecretFilter {
 impl SecretFilter {
     /// `credentials` are tokens, or the whole contents of key files.
     pub(crate) fn new<'a>(credentials: impl Iterator<Item = &'a str>) -> Self {
-        let value = r#"(?:\\?"[^"\n]*"|'[^'\n]*'|[^\s"',;&]+)"#;
+        let value_pattern = r#"(?:\\?"[^"\n]*"|'[^'\n]*'|[^\s"',;&]+)"#;
         let patterns = [
             // A log may begin or end in the middle of a key.
             r"()-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.{0,8000}?-----END [A-Z ]*PRIVATE KEY-----)?",
@@ -28,8 +28,10 @@ impl SecretFilter {
             // The user and the password of a URL.
             r"(://)[^/\s]+@",
             r"((?i:bearer|basic) )[A-Za-z0-9._~+/=-]{16,}",
-            &format!(r#"({SECRET_NAME}\\?["']?[ \t]*[=:][ \t]*)(?:(?i:bearer|basic) )?{value}"#),
-            &format!(r"(--[a-z-]*{SECRET_NAME} ){value}"),
+            &format!(
+                r#"({SECRET_NAME}\\?["']?[ \t]*[=:][ \t]*)(?:(?i:bearer|basic) )?{value_pattern}"#
+            ),
+            &format!(r"(--[a-z-]*{SECRET_NAME} ){value_pattern}"),
             // The parameters of a signed URL, at AWS, Google and Azure.
             r#"((?:[?&]|\\u0026|&amp;)(?i:(?:x-(?:amz|goog)-)?(?:signature|credential)|sig|awsaccesskeyid)=)[^\s"'&\\]+"#,
             // A kubeadm bootstrap token, a JSON Web Token, an age identity.
@@ -52,11 +54,11 @@ impl SecretFilter {
     }
 
     /// Returns a filter for the secrets in a shell command, and in the environment that the command inherits.
-    pub(crate) fn for_command(line: &str) -> Self {
+    pub(crate) fn for_command(script: &str) -> Self {
         let mut filter = Self::new([].into_iter());
         filter
             .known_secrets
-            .extend(named_secrets(line).into_iter().map(str::to_owned));
+            .extend(named_secrets(script).into_iter().map(str::to_owned));
         for (name, value) in std::env::vars_os() {
             let value = value.to_string_lossy();
             if is_secret_name(&name.to_string_lossy()) {
@@ -97,7 +99,7 @@ impl SecretFilter {
     }
 }
 
-/// Returns the whole credentials, and the long words in them in case they are a file.
+/// Returns the whole credentials, and also their long words, in case the credentials are the contents of a file.
 fn secret_parts(credentials: &str) -> impl Iterator<Item = String> {
     let words = credentials.split(|c: char| c.is_whitespace() || "\"'=:,".contains(c));
     let long = words.filter(|word| word.len() >= 20 && word.contains(|c: char| c.is_ascii_digit()));

@@ -1,6 +1,6 @@
 //! Reads the Kubernetes Secrets that a manifest refers to, from files or from a cluster.
 //!
-//! A cluster is contacted only if the user names its context. No message contains a value.
+//! A cluster is contacted only if the user names its context. No message contains a Secret's value.
 
 mod cluster;
 mod files;
@@ -31,9 +31,10 @@ pub fn set_manifest_file(file: &Path, contents: &[u8]) {
 pub(crate) fn provider_login(
     provider: &Provider,
     reference: &str,
-    user: &UserEnvironment,
+    user_env: &UserEnvironment,
 ) -> Result<String, PreflightProblem> {
-    let login = read(reference, user).and_then(|it| logins::login(provider.kind, &it, user));
+    let login =
+        read(reference, user_env).and_then(|it| logins::login(provider.kind, &it, user_env));
     login.map_err(|it| with_context(&format!("provider {}", provider.name), reference, it))
 }
 
@@ -48,15 +49,15 @@ fn with_context(owner: &str, reference: &str, cause: PreflightProblem) -> Prefli
     PreflightProblem { what, ..cause }
 }
 
-fn read(reference: &str, user: &UserEnvironment) -> Result<SecretValues, PreflightProblem> {
+fn read(reference: &str, user_env: &UserEnvironment) -> Result<SecretValues, PreflightProblem> {
     let Some((namespace, name)) = reference.split_once('/') else {
         return Err(problem(
             "has no namespace",
             "write `secret: NAMESPACE/NAME`",
         ));
     };
-    let context = user.first_var(&["QUORATE_SECRETS_CONTEXT"]);
-    let search = match (user.first_var(&["QUORATE_SECRETS"]), context) {
+    let context = user_env.first_var(&["QUORATE_SECRETS_CONTEXT"]);
+    let search = match (user_env.first_var(&["QUORATE_SECRETS"]), context) {
         (Some(_), Some(_)) => {
             let fix = "set only one of QUORATE_SECRETS and QUORATE_SECRETS_CONTEXT";
             return Err(problem("has two sources", fix));

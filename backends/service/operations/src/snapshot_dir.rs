@@ -1,8 +1,8 @@
 //! Finds the directory with the local snapshots of a cluster.
 //!
 //! Clusters with the same name share a local directory if one has its state in a bucket. Neither may prune, copy or
-//! restore the other's snapshots. So `snapshots` belongs to the first cluster that claims it, and every other cluster
-//! uses `snapshots-UID`.
+//! restore the other's snapshots. So the subdirectory `snapshots` belongs to the first cluster that claims it, and
+//! every other cluster uses `snapshots-UID`.
 
 use quorate_manifest::manifest::{Manifest, SnapshotSchedule};
 use std::fs::{self, File};

@@ -11,15 +11,15 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-/// By this time, a lock holder that is still running would have been detected.
-const SLOW_LOCK: Duration = Duration::from_secs(5);
+/// When to print a notice about the wait for the lock. By then, a running lock holder would have been detected.
+const LOCK_NOTICE_DELAY: Duration = Duration::from_secs(5);
 
 /// The default parent directory of cluster states.
 pub const DEFAULT_STATES_DIR: &str = ".quorate";
 
 /// Returns the location of a cluster's state: a directory or a bucket.
-pub fn state_dir(given: Option<&Path>, cluster: &str) -> PathBuf {
-    given.map_or_else(
+pub fn state_dir(requested: Option<&Path>, cluster: &str) -> PathBuf {
+    requested.map_or_else(
         || Path::new(DEFAULT_STATES_DIR).join(cluster),
         Path::to_owned,
     )
@@ -74,7 +74,7 @@ pub fn open_state(
     if BucketUrl::is_bucket_path(location) {
         let location_text = location.display().to_string();
         thread::spawn(move || {
-            if waiting.recv_timeout(SLOW_LOCK) == Err(RecvTimeoutError::Timeout) {
+            if waiting.recv_timeout(LOCK_NOTICE_DELAY) == Err(RecvTimeoutError::Timeout) {
                 messages.write(&format!(
                     "the lock on {} was not released: if its holder has crashed, this command \
                      takes over within 15 s, and from a standby within 30 s\n",
@@ -101,8 +101,8 @@ pub fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
 }
 
 /// Opens the state for reading. Returns `None` if it does not exist yet.
-pub fn read_state(dir: &Path) -> Result<Option<StateStore>, StoreError> {
-    match StateStore::open_read_only(dir) {
+pub fn read_state(location: &Path) -> Result<Option<StateStore>, StoreError> {
+    match StateStore::open_read_only(location) {
         Ok(store) => Ok(Some(store)),
         Err(StoreError::Absent { .. }) => Ok(None),
         Err(error) => Err(error),

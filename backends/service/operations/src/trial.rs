@@ -22,7 +22,7 @@ use quorate_state::{make_private_dir, random_u64};
 use std::sync::Arc;
 use watchdog::Watchdog;
 
-/// The command that the state of a test records.
+/// The command name that is recorded in the test cluster's state.
 pub const COMMAND: &str = "quorate providers test";
 
 fn problem_text(problem: &PreflightProblem) -> String {
@@ -103,14 +103,14 @@ impl<'a> ProviderTrial<'a> {
             OperationError::Failed(text.into())
         })?;
         let mut result = TrialResult::default();
-        let tested = self.test(steps, &mut result);
-        let tested = tested.map_err(|error| error.report(self.cluster.messages));
+        let outcome = self.test(steps, &mut result);
+        let outcome = outcome.map_err(|error| error.report(self.cluster.messages));
         result.is_clean = self.clean_up(steps);
-        // A hangup also stops the deletion, and nobody would see the advice to repeat it.
+        // A hangup also stops the deletion, and nobody would see the advice to repeat it, so the watchdog then stays.
         if result.is_clean || !quorate_driver::has_hung_up() {
             watchdog.dismiss();
         }
-        tested.map(|()| result)
+        outcome.map(|()| result)
     }
 
     /// Creates the machines and checks them. An error means that the test was stopped.

@@ -1,7 +1,7 @@
 //! Finds every operation that has started but not finished, and says how to finish it.
 //!
 //! [`recorded`] reads only the state and its directory, so it works while the cluster is down. [`observed`] reads an
-//! observation. Each operation keeps its own record, and no other module interprets it for another command.
+//! observation. Each operation keeps its own record; this is the only module that reads the records of other commands.
 
 mod cluster;
 mod local_files;
@@ -84,11 +84,11 @@ impl UnfinishedOperation {
         }
     }
 
-    fn unknown(kind: OperationKind, subject: &str, why: impl Display, fix: String) -> Self {
+    fn unknown(kind: OperationKind, description: &str, why: impl Display, fix: String) -> Self {
         Self {
             kind,
             unknown: true,
-            what: format!("{subject} may be unfinished, but its record cannot be read: {why}"),
+            what: format!("{description} may be unfinished, but its record cannot be read: {why}"),
             command: None,
             fix,
             blocks_changes: false,
@@ -118,15 +118,15 @@ pub fn recorded(
     command: CommandLine<'_>,
 ) -> Vec<UnfinishedOperation> {
     let dir = state::local_dir_of(store);
-    let mut all = migration::operations(store, manifest, command);
+    let mut operations = migration::operations(store, manifest, command);
     // A restore is one step of a recovery.
     let recovery = local_files::recovery(store, &dir, command);
     let covers_restore = recovery.as_ref().is_some_and(|it| it.blocks_changes);
-    all.extend(recovery);
-    all.extend(local_files::restore(store, &dir, command).filter(|_| !covers_restore));
-    all.extend(local_files::drill(&dir, command));
-    all.extend(local_files::mesh_rotation(store, &dir, command));
-    all
+    operations.extend(recovery);
+    operations.extend(local_files::restore(store, &dir, command).filter(|_| !covers_restore));
+    operations.extend(local_files::drill(&dir, command));
+    operations.extend(local_files::mesh_rotation(store, &dir, command));
+    operations
 }
 
 /// Renders two lines for each operation. They are not wrapped, so that the commands can be copied.

@@ -20,7 +20,7 @@ pub struct VolumeRestoreOptions<'a> {
     /// Whether to restore into the existing claims instead of new ones.
     pub in_place: bool,
     /// The name of the new claim. The default is `NAME-restored`.
-    pub to: Option<&'a str>,
+    pub new_name: Option<&'a str>,
     /// The ID of the backup. The default is the newest one.
     pub backup: Option<&'a str>,
     /// The node onto which the data is restored.
@@ -87,7 +87,7 @@ pub fn restore(
         for claim in options.claims {
             let (namespace, name) = claim.split_once('/').unwrap_or_default();
             let name = options
-                .to
+                .new_name
                 .map_or_else(|| format!("{name}-restored"), str::to_owned);
             let (target, target_claim) = if options.in_place {
                 store.check_lock()?;
@@ -102,7 +102,7 @@ pub fn restore(
             let request = ClaimRestore {
                 claim,
                 backup: options.backup,
-                uid: Some(uid),
+                cluster_uid: Some(uid),
                 node: options.node,
             };
             let restored = client.restore(&request, target).await.map_err(|error| {

@@ -14,10 +14,10 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// How long the plan waits for a witness that does not respond. The other witnesses are updated concurrently.
+/// How long the update of one witness may delay the plan. The witnesses are updated concurrently.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns the number of updated witnesses and their total number, or `None` if no witness was contacted.
+/// Returns the number of updated witnesses and the number of all witnesses, or `None` if none was contacted.
 pub fn send_avoided(
     context: &ClusterContext,
     confirm: impl FnOnce(&str) -> bool,
@@ -56,7 +56,7 @@ fn witnesses_and_avoided(
     peers: &[MeshPeer],
 ) -> (Vec<ResourceId>, Vec<Ipv4Addr>) {
     let spec = &manifest.spec;
-    let peers_in_pools = |test: &dyn Fn(&NodePool) -> bool| {
+    let peers_in_pools = |predicate: &dyn Fn(&NodePool) -> bool| {
         let pool = |peer: &MeshPeer| {
             spec.node_pools
                 .iter()
@@ -64,7 +64,7 @@ fn witnesses_and_avoided(
         };
         peers
             .iter()
-            .filter(|it| pool(it).is_some_and(test))
+            .filter(|it| pool(it).is_some_and(predicate))
             .collect::<Vec<_>>()
     };
     let witnesses = peers_in_pools(&|it| it.roles.contains(&Role::ControlPlane));

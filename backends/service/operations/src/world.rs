@@ -19,7 +19,7 @@ pub(crate) use opened::{OpenedProviders, StoredCluster};
 use crate::former_manifests::{initial_manifest, recent_manifests};
 use crate::messages::Messages;
 use crate::{snapshot_dir, state};
-use adapters::adapters_for;
+use adapters::driver_adapters;
 use machine_sites::MachineSites;
 use quorate_adapter_contract::{NoteHandler, PreflightProblem, ProviderAdapter};
 use quorate_cluster::{ClusterAdapter, KnownCluster, SnapshotDir};
@@ -52,7 +52,7 @@ const REPAIR_TIMEOUT: Span = Span::from_secs(600);
 /// How often a service logs the warnings about the providers' accounts.
 const WARNING_INTERVAL: Duration = Duration::from_secs(3_600);
 
-/// How long a provider may take to return these warnings. They must not delay a repair for long.
+/// How long a provider may take to return its account warnings. They must not delay a repair for long.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Adapters by provider name.
@@ -142,7 +142,7 @@ impl RealWorld {
         }
         Ok(Self {
             manifest: Arc::clone(manifest),
-            driver_adapters: adapters_for(&adapters, &hosts, cluster.as_ref(), &sites),
+            driver_adapters: driver_adapters(&adapters, &hosts, cluster.as_ref(), &sites),
             sites,
             adapters,
             logins,
@@ -158,14 +158,14 @@ impl RealWorld {
 
     /// Returns the SSH addresses of the machines in the state.
     pub fn addresses(&self, store: &StateStore) -> Vec<(ResourceId, Ipv4Addr)> {
-        let created = store.inventory().unwrap_or_default();
-        let created = created.into_iter().filter_map(|(id, machine)| {
+        let from_inventory = store.inventory().unwrap_or_default();
+        let from_inventory = from_inventory.into_iter().filter_map(|(id, machine)| {
             let address = machine.public.or(self.sites.private_address(&id))?;
             Some((id, address))
         });
         let from_peers = ssh_addresses(&self.peers()).into_iter();
-        let all: BTreeMap<_, _> = from_peers.chain(created).collect();
-        all.into_iter().collect()
+        let merged: BTreeMap<_, _> = from_peers.chain(from_inventory).collect();
+        merged.into_iter().collect()
     }
 
     /// The peers of the mesh, from the journal.
@@ -213,12 +213,12 @@ impl RealWorld {
             quorate_driver::observe(task, &self.journal, adapters, &mut NoopObserver).await;
         let engine = result?.engine;
         if let Some(observation) = engine.observation() {
-            self.logins.accept(observation);
+            self.logins.record_accounts(observation);
         }
         Ok(engine)
     }
 
-    /// The task for an engine in this world.
+    /// The task for an engine in this world. `approved` is the fingerprint of the only plan that may be executed.
     pub fn task(&self, mode: Mode, approved: Option<u64>, force: bool) -> Task {
         let policy = Policy {
             declared: 0,
@@ -248,32 +248,32 @@ impl RealWorld {
 }
 
 async fn account_warnings(adapters: &ProviderAdapters) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut warnings = Vec::new();
     for (name, adapter) in adapters {
-        all.extend(provider_warnings(name, &**adapter).await);
+        warnings.extend(provider_warnings(name, &**adapter).await);
     }
-    all
+    warnings
 }
 
 pub(crate) async fn provider_warnings(name: &str, adapter: &dyn ProviderAdapter) -> Vec<String> {
     let unknown = |why: &str| vec![format!("the state of the account is unknown: {why}")];
-    let found = match tokio::time::timeout(WARNING_TIMEOUT, adapter.warnings()).await {
-        Ok(Ok(found)) => found,
+    let warnings = match tokio::time::timeout(WARNING_TIMEOUT, adapter.warnings()).await {
+        Ok(Ok(warnings)) => warnings,
         Ok(Err(error)) => unknown(&error.detail),
         Err(_) => unknown("the request timed out"),
     };
-    found
+    warnings
         .iter()
         .map(|text| format!("provider {name}: {text}"))
         .collect()
 }
 
 pub(crate) fn fixed_setting_problems(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
-    let refusal = changed.iter().map(|setting| PreflightProblem {
+    let problems = changed.iter().map(|setting| PreflightProblem {
         what: setting.to_string(),
         fix: setting.fix(),
     });
-    refusal.collect()
+    problems.collect()
 }
 
 fn store_problem(error: &StoreError) -> PreflightProblem {

@@ -1,5 +1,5 @@
 //! `quorate standby`: the service without a manifest file. It reads its manifest from the state, and exits when another
-//! command requests the lock; its unit restarts it. A restarted `quorate run` falls back on the same manifest.
+//! command requests the lock; systemd restarts it. A restarted `quorate run` also falls back on the state's manifest.
 
 use crate::requests::ServiceRequest;
 use quorate_driver::StopRequest;
@@ -100,8 +100,8 @@ pub fn waiting_note(store: &StateStore) -> String {
 
 /// The last accepted manifest, if a service may continue with it.
 pub(crate) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
-    let (manifest, wait) = last_accepted(store).ok()?;
-    wait.is_none().then_some(manifest)
+    let (manifest, idle_reason) = last_accepted(store).ok()?;
+    idle_reason.is_none().then_some(manifest)
 }
 
 /// Returns the last manifest whose plan was allowed to start, and any reason not to continue its run.
@@ -109,8 +109,8 @@ fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<IdleReason
     let run = store.last_accepted_run()?;
     let run = run.ok_or(StandbyError::NothingApplied)?;
     let task = run.read_task()?;
-    let wait = reason_to_wait(&run.command, task.mode, run.ending.as_deref());
-    Ok((task.manifest, wait))
+    let idle_reason = reason_to_wait(&run.command, task.mode, run.ending.as_deref());
+    Ok((task.manifest, idle_reason))
 }
 
 /// Returns the manifest that a standby reconciles. It is paused if the last change was stopped.
@@ -121,8 +121,8 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     if last.program != PROGRAM {
         return Err(IdleReason::OtherRelease(last.program.clone()).into());
     }
-    let (mut manifest, wait) = last_accepted(store)?;
-    let is_stopped = match wait {
+    let (mut manifest, idle_reason) = last_accepted(store)?;
+    let is_stopped = match idle_reason {
         None => false,
         Some(IdleReason::Stopped) => true,
         Some(why) => return Err(why.into()),
@@ -139,7 +139,7 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     Ok(manifest)
 }
 
-/// A standby only reconciles what the user last intended. A run whose process was lost has no `ending`.
+/// A standby only reconciles what the user last intended. `ending` is an `EngineExit` as JSON; `None` after a crash.
 fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<IdleReason> {
     match (mode, ending.map(serde_json::from_str)) {
         (Mode::Destroy, _) => Some(IdleReason::Destroying),
@@ -169,7 +169,7 @@ pub async fn check_standby(
 
 /// Returns why a standby could not work. A minority of the providers and machines may be unreachable.
 fn access_problem(observation: &Observation) -> Option<String> {
-    fn among<T>(responses: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
+    fn problem_in<T>(responses: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
         let mut errors = responses
             .iter()
             .filter_map(|(name, it)| Some((name, it.as_ref().err()?)));
@@ -179,7 +179,7 @@ fn access_problem(observation: &Observation) -> Option<String> {
         })?;
         Some(format!("the standby cannot reach {name}: {error}"))
     }
-    among(&observation.providers).or_else(|| among(&observation.machines))
+    problem_in(&observation.providers).or_else(|| problem_in(&observation.machines))
 }
 
 #[cfg(test)]

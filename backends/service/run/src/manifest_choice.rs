@@ -55,18 +55,18 @@ async fn open_first(
         && let Ok(fallback) = open_with(settings, &last, store).await
     {
         let changed = open_changed(settings, newest, store, metrics).await;
-        return Ok(changed.unwrap_or_else(|problems| {
-            report_unused(settings, &problems, metrics);
+        return Ok(changed.unwrap_or_else(|plan_problems| {
+            report_unused(settings, &plan_problems, metrics);
             fallback
         }));
     }
     let world = open_with(settings, newest, store).await?;
-    let (problems, _) = try_plan(&world, settings).await;
-    if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
-        return Err(problems);
+    let (plan_problems, _) = try_plan(&world, settings).await;
+    if !plan_problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
+        return Err(plan_problems);
     }
     // An existing cluster still needs its repairs and snapshots.
-    settings.messages.problems(&problems);
+    settings.messages.problems(&plan_problems);
     Ok(world)
 }
 
@@ -109,7 +109,7 @@ async fn open_changed(
     }
 }
 
-/// Fails if the world has a cluster of this name that the state does not know.
+/// Fails if the world has a cluster of this name that the state does not know, or if an immutable setting has changed.
 async fn open_with(
     settings: &ServiceSettings,
     manifest: &Arc<Manifest>,
@@ -120,15 +120,15 @@ async fn open_with(
     if !world.refusals.is_empty() {
         return Err(world.refusals);
     }
-    if settings.removal_delay > 0 {
+    if settings.removal_delay_s > 0 {
         // A change that is reverted in the last second of the notice period must still be cancelled.
-        world.safeguards.notice = Span::from_secs(settings.removal_delay) + RELOAD_DELAY_MAX;
+        world.safeguards.notice = Span::from_secs(settings.removal_delay_s) + RELOAD_DELAY_MAX;
     }
-    let unknown = adopt::unknown_clusters(&world, None).await;
-    if unknown.is_empty() {
+    let untracked = adopt::unknown_clusters(&world, None).await;
+    if untracked.is_empty() {
         Ok(world)
     } else {
-        Err(unknown)
+        Err(untracked)
     }
 }
 

@@ -31,15 +31,15 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use waiting::WaitingPlanMetric;
 
-/// Slightly longer than the longest call, a drain, may take.
+/// A little more than the timeout of the longest call, which is a drain.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
 
-const CALLS: &str = "Completed API calls, by adapter (`lane`: a provider, `hosts` or `cluster`), `verb` and \
+const CALLS_HELP: &str = "Completed API calls, by adapter (`lane`: a provider, `hosts` or `cluster`), `verb` and \
                     `outcome` (`ok` or the error class)";
-const CERTIFICATES_EXPIRY: &str =
+const EXPIRY_HELP: &str =
     "Unix time when the first control plane certificate expires; 0 if not known yet";
-const BLOCKED: &str = "Blocked resources, which the latest plan leaves unchanged";
-const BACKUP_AT: &str =
+const BLOCKED_HELP: &str = "Blocked resources, which the latest plan leaves unchanged";
+const BACKUP_HELP: &str =
     "Unix time when the latest etcd snapshot in the backup bucket was taken; 0 if none";
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -91,7 +91,7 @@ impl ServiceMetrics {
     pub(crate) fn new(interval: Duration) -> Self {
         let mut registry = Registry::with_prefix("quorate");
         let calls = Family::default();
-        registry.register("calls", CALLS, calls.clone());
+        registry.register("calls", CALLS_HELP, calls.clone());
         let call_duration = Histogram::new(exponential_buckets(0.01, 4.0, 9));
         let help = "Duration of API calls";
         registry.register_with_unit("call", help, Unit::Seconds, call_duration.clone());
@@ -112,7 +112,7 @@ impl ServiceMetrics {
         Self {
             in_flight: new_gauge("calls_in_flight", "API calls in progress"),
             planned_steps: new_gauge("planned_steps", "Steps in the latest plan"),
-            blocked_resources: new_gauge("held_resources", BLOCKED),
+            blocked_resources: new_gauge("held_resources", BLOCKED_HELP),
             converged: new_gauge("converged", "1 if the cluster matches the manifest"),
             converged_at: new_gauge(
                 "converged_timestamp_seconds",
@@ -127,10 +127,7 @@ impl ServiceMetrics {
             nodes: new_gauge("nodes", "Kubernetes nodes"),
             ready_nodes: new_gauge("ready_nodes", "Kubernetes nodes that are Ready"),
             pending_pods: new_gauge("pending_pods", "Pods that do not fit on any node"),
-            certificates_expiry: new_gauge(
-                "certificate_expiration_timestamp_seconds",
-                CERTIFICATES_EXPIRY,
-            ),
+            certificates_expiry: new_gauge("certificate_expiration_timestamp_seconds", EXPIRY_HELP),
             snapshot_at: new_gauge(
                 "etcd_snapshot_timestamp_seconds",
                 "Unix time of the latest etcd snapshot; 0 if there is none",
@@ -143,7 +140,7 @@ impl ServiceMetrics {
                 "etcd_snapshot_bytes",
                 "Size of the latest scheduled etcd snapshot",
             ),
-            backup_at: new_gauge("etcd_backup_timestamp_seconds", BACKUP_AT),
+            backup_at: new_gauge("etcd_backup_timestamp_seconds", BACKUP_HELP),
             data: DataMetrics::new(&mut registry),
             network: NetworkMetrics::new(&mut registry),
             access: AccessMetrics::new(&mut registry),
@@ -161,9 +158,10 @@ impl ServiceMetrics {
 
     /// Renders the metrics in the Prometheus text format.
     pub(crate) fn render(&self) -> String {
-        let at = self.snapshot_at.get();
-        let age = unix_seconds(SystemTime::now()) - at;
-        self.snapshot_age.set(if at == 0 { -1 } else { age.max(0) });
+        let taken_at = self.snapshot_at.get();
+        let age = unix_seconds(SystemTime::now()) - taken_at;
+        self.snapshot_age
+            .set(if taken_at == 0 { -1 } else { age.max(0) });
         let mut text = String::new();
         encode(&mut text, &self.registry).expect("a string takes any text");
         text
@@ -220,9 +218,8 @@ impl ServiceMetrics {
         self.reloads.get_or_create(&StepLabels { outcome }).inc();
     }
 
-    /// Records whether a changed manifest is waiting for a confirmation.
     pub(crate) fn set_awaiting_confirmation(&self, is_waiting: bool) {
-        self.waiting.set_for_manifest(is_waiting);
+        self.waiting.set_unconfirmed(is_waiting);
     }
 
     pub(crate) fn has_observed_cluster(&self) -> bool {

@@ -18,15 +18,15 @@ const INTERVAL: Duration = Duration::from_secs(30);
 /// Runs until it is dropped, and logs each new incident.
 pub(crate) async fn run(
     world: &RealWorld,
-    state: &Path,
+    state_dir: &Path,
     metrics: &ServiceMetrics,
     messages: Messages,
 ) {
     let mut logged = Vec::new();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let state = state.to_owned();
-        let peers = spawn_blocking(move || current_peers(&state)).await;
+        let state_dir = state_dir.to_owned();
+        let peers = spawn_blocking(move || current_peers(&state_dir)).await;
         let peers = peers
             .expect("reading the state does not panic")
             .unwrap_or_else(|error| {
@@ -55,8 +55,8 @@ pub(crate) async fn run(
 }
 
 /// Reads the peers from the state, because the world has only those that existed when it was opened.
-fn current_peers(state: &Path) -> Result<Vec<MeshPeer>, StoreError> {
-    let journal = StateStore::open_read_only(state)?.journal()?;
+fn current_peers(state_dir: &Path) -> Result<Vec<MeshPeer>, StoreError> {
+    let journal = StateStore::open_read_only(state_dir)?.journal()?;
     Ok(JournalState::replay(&journal)
         .peers
         .values()

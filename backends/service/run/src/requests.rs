@@ -40,8 +40,8 @@ pub(crate) fn watch_requests(
     Ok(())
 }
 
-/// Requests a reload once the file has changed and then settled. SIGHUP signals that the file is complete, and requests
-/// a reload immediately.
+/// Requests a reload once the file has changed and then stayed unchanged for a while. SIGHUP signals that the file is
+/// complete, and requests a reload immediately.
 async fn watch_file(
     manifest: Arc<dyn ManifestFile>,
     mut hangups: Signal,

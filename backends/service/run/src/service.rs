@@ -48,17 +48,17 @@ pub(crate) fn reload(
         metrics.record_reload(false);
         false
     };
-    let Some(read) = settings.file.as_ref().and_then(|file| file.read()) else {
+    let Some(reloaded) = settings.file.as_ref().and_then(|file| file.read()) else {
         return reject("the manifest has errors: the service continues with the last valid one");
     };
-    if read.metadata.name != manifest.metadata.name {
+    if reloaded.metadata.name != manifest.metadata.name {
         return reject(
             "the manifest describes another cluster: the service continues with the last one",
         );
     }
     metrics.record_reload(true);
-    let has_changed = *read != **manifest;
-    *manifest = read;
+    let has_changed = *reloaded != **manifest;
+    *manifest = reloaded;
     has_changed
 }
 
@@ -84,7 +84,7 @@ impl ActiveService<'_> {
     pub(crate) async fn reconcile(&mut self) -> ServiceExit {
         let mut last_executed = None;
         loop {
-            let operations = self.unfinished();
+            let operations = self.unfinished_operations();
             if !operations.is_empty() {
                 let messages = self.settings.messages;
                 messages.write(&unfinished::render(&operations));
@@ -139,7 +139,7 @@ impl ActiveService<'_> {
         }
     }
 
-    fn unfinished(&self) -> Vec<UnfinishedOperation> {
+    fn unfinished_operations(&self) -> Vec<UnfinishedOperation> {
         unfinished::recorded(&self.store, &self.manifest, &|it| {
             self.settings.command_line(it)
         })
@@ -147,8 +147,12 @@ impl ActiveService<'_> {
 
     /// Waits while an unfinished operation blocks changes. The health checks of DNS records continue.
     async fn wait_while_blocked(&mut self, world: &RealWorld) -> DriverEnd {
-        let _watching = world.watch(self.settings.messages);
-        while self.unfinished().iter().any(|it| it.blocks_changes) {
+        let _provider_tasks = world.watch(self.settings.messages);
+        while self
+            .unfinished_operations()
+            .iter()
+            .any(|it| it.blocks_changes)
+        {
             self.metrics.record_blocked();
             if let DriverEnd::Exit(exit) = self.wait().await {
                 return DriverEnd::Exit(exit);
@@ -177,21 +181,22 @@ impl ActiveService<'_> {
         keys: KeysInUse,
         observer: &mut MetricsObserver,
     ) -> DriverEnd {
-        let interval = Span::from_secs(self.settings.interval);
+        let interval = Span::from_secs(self.settings.interval_s);
         let task = Task {
-            repair_timeout: Span::from_secs(self.settings.repair_timeout),
+            repair_timeout: Span::from_secs(self.settings.repair_timeout_s),
             ..world.task(Mode::Keep { interval }, None, false)
         };
         let (stop, mut signals) = unbounded_channel();
         let mut stopping = false;
-        let state = self.store.path().parent().map(Path::to_owned);
-        let state = state.expect("a store is in a directory");
-        let local = state::local_dir_of(&self.store);
+        let state_dir = self.store.path().parent().map(Path::to_owned);
+        let state_dir = state_dir.expect("a store is in a directory");
+        let local_dir = state::local_dir_of(&self.store);
         let (metrics, messages) = (Arc::clone(&self.metrics), self.settings.messages);
-        let _watching = world.watch(messages);
+        let _provider_tasks = world.watch(messages);
         let result = {
-            let snapshots = snapshots::take_when_due(world, &state, &local, &metrics, messages);
-            let monitor = network_monitor::run(world, &state, &metrics, messages);
+            let snapshots =
+                snapshots::take_when_due(world, &state_dir, &local_dir, &metrics, messages);
+            let monitor = network_monitor::run(world, &state_dir, &metrics, messages);
             tokio::pin!(snapshots, monitor);
             let adapters = &world.driver_adapters;
             let run = drive(task, &mut self.store, adapters, observer, &mut signals);
@@ -203,8 +208,8 @@ impl ActiveService<'_> {
             });
             tokio::pin!(restart_timer);
             let newest = Arc::clone(&self.manifest);
-            let replaced = keys.wait_for_change(&newest);
-            tokio::pin!(replaced);
+            let keys_changed = keys.wait_for_change(&newest);
+            tokio::pin!(keys_changed);
             let mut is_restarting = false;
             loop {
                 tokio::select! {
@@ -226,7 +231,7 @@ impl ActiveService<'_> {
                         }
                         None => {}
                     },
-                    provider = &mut replaced, if !is_restarting && !stopping => {
+                    provider = &mut keys_changed, if !is_restarting && !stopping => {
                         messages.line(&format!("provider {provider} has new credentials"));
                         is_restarting = true;
                         let _ended = stop.send(StopRequest::Terminate);
@@ -247,10 +252,10 @@ impl ActiveService<'_> {
 
     fn handle_result(
         &mut self,
-        handle_result: Result<RunResult, DriveError>,
+        result: Result<RunResult, DriveError>,
         is_stopping: bool,
     ) -> DriverEnd {
-        match handle_result {
+        match result {
             Ok(RunResult {
                 exit: EngineExit::Cancelled,
                 ..

@@ -28,11 +28,11 @@ pub struct ServiceSettings {
     /// The agent for machines, or a directory of agents. The default is the embedded agents.
     pub agent: Option<PathBuf>,
     /// Seconds between checks while the cluster matches the manifest.
-    pub interval: u64,
+    pub interval_s: u64,
     /// Seconds after which an unreachable machine is replaced.
-    pub repair_timeout: u64,
+    pub repair_timeout_s: u64,
     /// Seconds of notice before a change removes machines or DNS records.
-    pub removal_delay: u64,
+    pub removal_delay_s: u64,
     /// The address for metrics, health and readiness.
     pub listen: SocketAddr,
     /// Receives the log.

@@ -23,7 +23,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(300);
 /// Takes snapshots when they are due. Never returns.
 pub(crate) async fn take_when_due(
     world: &RealWorld,
-    state: &Path,
+    state_dir: &Path,
     local_dir: &Path,
     metrics: &ServiceMetrics,
     messages: Messages,
@@ -43,9 +43,9 @@ pub(crate) async fn take_when_due(
         let newest = dir.newest(name).ok().flatten().map(SystemTime::from);
         metrics.set_snapshot_time(newest);
         let now = SystemTime::now();
-        // Without a cluster there is no etcd.
+        // Until an observation has shown etcd members, there is nothing to snapshot.
         if metrics.has_observed_cluster() && is_due(&schedule, newest, failed_at, now) {
-            let taken = match addresses(world, state) {
+            let taken = match addresses(world, state_dir) {
                 Ok(addresses) => cluster.snapshot(&addresses, &dir).await.map_err(Into::into),
                 Err(why) => Err(why),
             };
@@ -64,7 +64,7 @@ pub(crate) async fn take_when_due(
             && metrics.has_observed_cluster()
         {
             uploads
-                .upload_newest(world, state, &dir, metrics, messages)
+                .upload_newest(world, state_dir, &dir, metrics, messages)
                 .await;
         }
         tokio::time::sleep(DUE_CHECK_INTERVAL).await;
@@ -73,9 +73,9 @@ pub(crate) async fn take_when_due(
 
 fn addresses(
     world: &RealWorld,
-    state: &Path,
+    state_dir: &Path,
 ) -> Result<Vec<(ResourceId, Ipv4Addr)>, SnapshotError> {
-    let store = StateStore::open_read_only(state)?;
+    let store = StateStore::open_read_only(state_dir)?;
     Ok(world.addresses(&store))
 }
 
@@ -110,8 +110,8 @@ impl BackupUploads {
     async fn upload_newest(
         &mut self,
         world: &RealWorld,
-        state: &Path,
-        from: &SnapshotDir,
+        state_dir: &Path,
+        dir: &SnapshotDir,
         metrics: &ServiceMetrics,
         messages: Messages,
     ) {
@@ -119,19 +119,19 @@ impl BackupUploads {
             return;
         };
         let is_backing_off = self.failed_at.is_some_and(|at| at.elapsed() < RETRY_AFTER);
-        let newest = backup::newest_snapshot(from, &world.manifest.metadata.name);
+        let newest = backup::newest_snapshot(dir, &world.manifest.metadata.name);
         if is_backing_off || newest == self.uploaded {
             return;
         }
-        let taken = from.newest(&world.manifest.metadata.name).ok().flatten();
-        let uploaded = match addresses(world, state) {
-            Ok(addresses) => self.backups.upload_newest(cluster, &addresses, from).await,
+        let taken_at = dir.newest(&world.manifest.metadata.name).ok().flatten();
+        let uploaded = match addresses(world, state_dir) {
+            Ok(addresses) => self.backups.upload_newest(cluster, &addresses, dir).await,
             Err(why) => Err(why),
         };
         match uploaded {
             Ok(uploaded) => {
                 (self.uploaded, self.failed_at) = (uploaded, None);
-                metrics.set_backup_time(taken.map(SystemTime::from));
+                metrics.set_backup_time(taken_at.map(SystemTime::from));
             }
             Err(why) => {
                 self.failed_at = Some(Instant::now());

@@ -42,7 +42,9 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
         command,
         location: state::state_dir(settings.state.as_deref(), &manifest.metadata.name),
         manifest,
-        metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(settings.interval))),
+        metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(
+            settings.interval_s,
+        ))),
         requests,
         last_state: None,
         health_checks: None,
@@ -132,14 +134,14 @@ impl Standby<'_> {
                 StateStore::open
             };
             let (name, command) = (self.manifest.metadata.name.clone(), self.command);
-            let take = move |location: &Path| {
+            let acquire = move |location: &Path| {
                 let mut store = open(location, &name, command)?;
                 if command != LockHolder::STANDBY {
                     state::renew_identity(&mut store)?;
                 }
                 Ok(store)
             };
-            match self.on_thread(take).await? {
+            match self.on_thread(acquire).await? {
                 Ok(store) => {
                     (self.last_state, self.health_checks) = (None, None);
                     self.set_access(StateAccess::Active);
@@ -151,7 +153,7 @@ impl Standby<'_> {
                     self.on_lock_held(&held).await?;
                     continue;
                 }
-                // A refusal on the first attempt is a configuration error.
+                // If the bucket refuses the first attempt, the configuration is wrong.
                 Err(
                     error @ StoreError::ObjectStore {
                         source: ObjectError::Refused(_),
@@ -171,8 +173,8 @@ impl Standby<'_> {
             let journal = store.journal().unwrap_or_default();
             JournalState::replay(&journal).uid.is_some()
         };
-        let read = self.on_thread(StateStore::open_read_only).await?;
-        self.last_state = read.ok().filter(has_uid).or(self.last_state.take());
+        let opened = self.on_thread(StateStore::open_read_only).await?;
+        self.last_state = opened.ok().filter(has_uid).or(self.last_state.take());
         if self.set_access(StateAccess::Standby) {
             self.settings.messages.line(&held.to_string());
             self.settings

@@ -22,7 +22,7 @@ pub(crate) async fn serve(
     let listener = TcpListener::bind(address).await?;
     let address = listener.local_addr()?;
     let routes = Router::new()
-        .route("/metrics", get(text))
+        .route("/metrics", get(render_metrics))
         .route("/healthz", get(health))
         .route("/readyz", get(readiness))
         .with_state(metrics);
@@ -30,7 +30,7 @@ pub(crate) async fn serve(
     Ok(address)
 }
 
-async fn text(State(metrics): State<Arc<ServiceMetrics>>) -> impl IntoResponse {
+async fn render_metrics(State(metrics): State<Arc<ServiceMetrics>>) -> impl IntoResponse {
     ([(CONTENT_TYPE, OPENMETRICS)], metrics.render())
 }
 

@@ -1,4 +1,4 @@
-//! Finds the run with the last accepted manifest in the state. The engine defines the rule.
+//! Finds the last run whose manifest was accepted, which means that its plan was allowed to start.
 
 use crate::lock::LockHolder;
 use crate::store::{RunRecord, StateStore, StoreError};

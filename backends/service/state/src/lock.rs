@@ -51,11 +51,11 @@ impl LockHolder {
 
 impl fmt::Display for LockHolder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ago = unix_s().saturating_sub(self.since_s);
+        let age_s = unix_s().saturating_sub(self.since_s);
         let Self { pid, command, .. } = self;
         let host = self.host.as_ref().map(|host| format!(" on {host}"));
         let host = host.unwrap_or_default();
-        write!(f, "process {pid}{host} (`{command}`, for {ago} s)")
+        write!(f, "process {pid}{host} (`{command}`, for {age_s} s)")
     }
 }
 
@@ -149,15 +149,15 @@ impl StateLock {
                 .map(|metadata| (metadata.dev(), metadata.ino()))
                 .ok()
         };
-        let own = inode(self.file.metadata());
-        own.is_some() && own == inode(fs::metadata(&self.path))
+        let locked_inode = inode(self.file.metadata());
+        locked_inode.is_some() && locked_inode == inode(fs::metadata(&self.path))
     }
 }
 
 impl Drop for StateLock {
     fn drop(&mut self) {
-        // The text is only informational. Closing the file is not enough: a child process that another thread is just
-        // starting has a copy of the descriptor, which would keep the lock.
+        // Errors are ignored, because the text is only informational. Closing the file would not be enough to unlock
+        // it: a child process that another thread is just starting has a copy of the descriptor.
         let _ = self.file.set_len(0);
         let _ = self.file.unlock();
     }

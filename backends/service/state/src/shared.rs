@@ -52,8 +52,8 @@ impl BucketState {
             host: host.map(|host| host.to_string_lossy().into_owned()),
             ..LockHolder::for_this_process(command)
         };
-        let writer = format!("{:016x}", random_u64());
-        let lease = Arc::new(background.wait(log.take(&writer, &holder, if_held))?);
+        let writer_id = format!("{:016x}", random_u64());
+        let lease = Arc::new(background.wait(log.take(&writer_id, &holder, if_held))?);
         let heartbeats = background.spawn(log.keep_alive(Arc::clone(&lease)));
         Ok(Self {
             log,
@@ -118,11 +118,11 @@ impl Drop for BucketState {
 }
 
 /// Copies the state at `location` into a temporary directory, for reading. Returns `None` if there is no state.
-pub(crate) fn copy(location: &Path, name: &str) -> Result<Option<TempDir>, SaveError> {
+pub(crate) fn copy(location: &Path, file_name: &str) -> Result<Option<TempDir>, SaveError> {
     let mut log = open_log(location)?;
     Background::start().wait(log.catch_up())?;
     let dir = new_temp_dir().map_err(SaveError::Copy)?;
-    let exists = write_copy(&log, &dir.path().join(name)).map_err(SaveError::Copy)?;
+    let exists = write_copy(&log, &dir.path().join(file_name)).map_err(SaveError::Copy)?;
     Ok(exists.then_some(dir))
 }
 
@@ -171,8 +171,8 @@ impl Background {
     fn wait<T: Send>(&self, work: impl Future<Output = T> + Send) -> T {
         let runtime = self.runtime();
         thread::scope(|scope| {
-            let done = scope.spawn(|| runtime.block_on(work)).join();
-            done.unwrap_or_else(|panic| resume_unwind(panic))
+            let result = scope.spawn(|| runtime.block_on(work)).join();
+            result.unwrap_or_else(|panic| resume_unwind(panic))
         })
     }
 }

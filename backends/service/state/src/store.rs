@@ -1,12 +1,12 @@
 //! The state store: one SQLite file in a directory of its own. It knows nothing about the driver.
 //!
-//! A write is durable when the call returns. SQLite uses a rollback journal with `synchronous=EXTRA`, which also syncs
-//! the removal of that journal, which is the commit. A write-ahead log would be faster, but the state would be in two
-//! files, and people would copy only one. Every write transaction increments the serial, and fails if another process
-//! has written in the meantime.
+//! A write is durable when the call returns. SQLite uses a rollback journal and commits by removing it;
+//! `synchronous=EXTRA` also syncs that removal. A write-ahead log would be faster, but the state would be in two files,
+//! and people would copy only one. Every write transaction increments a counter, the *serial*, and fails if another
+//! process has written in the meantime.
 //!
 //! The store makes its file readable only by the owner. It refuses a directory that others can write to, and does not
-//! change its mode, because it may be a shared directory such as `/tmp`.
+//! change that directory's mode, because it may be a shared one such as `/tmp`.
 //!
 //! Reading order: this file (opening), `location` (directories and buckets), `transaction` (writing), `schema`,
 //! `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
@@ -54,8 +54,8 @@ use tempfile::TempDir;
 /// The database in the state directory.
 const STATE_FILE: &str = "state.db";
 
-/// Held while this process uses the file. SQLite uses POSIX locks, which the whole process loses when any of its
-/// descriptors of the file is closed. So no thread may read the header during another thread's transaction.
+/// Held while this process uses the state file. SQLite uses POSIX locks, which the whole process loses when any of its
+/// descriptors of the file is closed. So no thread may open the file to read its header during another's transaction.
 static FILE_MUTEX: Mutex<()> = Mutex::new(());
 
 fn lock_file() -> MutexGuard<'static, ()> {
@@ -77,7 +77,7 @@ pub struct StateStore {
     cluster: String,
     lineage: String,
     serial: u64,
-    tip: JournalTip,
+    journal_tip: JournalTip,
     pins: PinnedKeys,
     /// The state in a bucket, if the file is a copy of it.
     shared: Option<BucketState>,
@@ -162,7 +162,7 @@ impl StateStore {
             schema::migrate(&mut connection, &path)?;
         }
         let meta = schema::StateMeta::read(&connection, &path)?;
-        let tip = journal::verify(&connection, &path, &meta)?;
+        let journal_tip = journal::verify(&connection, &path, &meta)?;
         journal::verify_order(&connection, &path)?;
         let mut store = Self {
             connection,
@@ -172,7 +172,7 @@ impl StateStore {
             cluster: meta.cluster,
             lineage: meta.lineage,
             serial: meta.serial,
-            tip,
+            journal_tip,
             pins: PinnedKeys::default(),
             shared: None,
             _copy: None,
@@ -234,10 +234,12 @@ impl StateStore {
 /// Creates the file under another name and renames it when it is complete.
 fn create(dir: &Path, new_state: &schema::NewState) -> Result<(), StoreError> {
     let (path, temporary) = (dir.join(STATE_FILE), dir.join("state.db.new"));
-    let io = |error| StoreError::io(&path, "make", error);
+    let io_error = |error| StoreError::io(&path, "make", error);
     for leftover in [temporary.clone(), dir.join("state.db.new-journal")] {
         match fs::remove_file(&leftover) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(io(error)),
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                return Err(io_error(error));
+            }
             Ok(()) | Err(_) => {}
         }
     }
@@ -246,14 +248,14 @@ fn create(dir: &Path, new_state: &schema::NewState) -> Result<(), StoreError> {
         .create_new(true)
         .mode(0o600)
         .open(&temporary);
-    drop(file.map_err(io)?);
+    drop(file.map_err(io_error)?);
     let mut connection = connect(&temporary, true)?;
     schema::create(&mut connection, &temporary, new_state)?;
     drop(connection);
-    fs::rename(&temporary, &path).map_err(io)?;
+    fs::rename(&temporary, &path).map_err(io_error)?;
     fs::File::open(dir)
         .and_then(|dir| dir.sync_all())
-        .map_err(io)
+        .map_err(io_error)
 }
 
 fn connect(path: &Path, is_writable: bool) -> Result<Connection, StoreError> {
@@ -262,8 +264,8 @@ fn connect(path: &Path, is_writable: bool) -> Result<Connection, StoreError> {
     let open = || {
         let connection = Connection::open_with_flags(path, flags)?;
         connection.busy_timeout(BUSY_TIMEOUT)?;
-        let foreign = "PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF;";
-        connection.execute_batch(foreign)?;
+        let pragmas = "PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF;";
+        connection.execute_batch(pragmas)?;
         connection.execute_batch(if is_writable {
             "PRAGMA synchronous = EXTRA; PRAGMA fullfsync = ON;"
         } else {

@@ -1,6 +1,6 @@
 //! The form in which a run's record stores its task, so that a replay can create the same engine.
 //!
-//! The driver itself uses the task after a round trip through this form, so that a run and its replay are equal.
+//! The driver itself uses the task after a round trip through this form, so that a run and its replay get equal tasks.
 
 use crate::store::RunRecord;
 use quorate_manifest::manifest::Manifest;
@@ -25,6 +25,7 @@ pub struct StoredTask {
     limits: StoredLimits,
     seed: u64,
     uid: u64,
+    /// The fingerprint of the plan that the user has approved.
     agreed: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     safeguards: Option<Safeguards>,
@@ -104,8 +105,9 @@ impl StoredTask {
 
     /// Whether this is the task of a service that has not recorded a convergence. False if it cannot be read.
     pub(crate) fn is_unconverged_service(text: &str) -> bool {
-        let form = serde_json::from_str::<Self>(text);
-        form.is_ok_and(|form| matches!(form.mode, StoredMode::Keep { .. }) && !form.converged)
+        let stored = serde_json::from_str::<Self>(text);
+        stored
+            .is_ok_and(|stored| matches!(stored.mode, StoredMode::Keep { .. }) && !stored.converged)
     }
 
     fn new(task: &Task, converged: bool) -> Self {
@@ -143,21 +145,21 @@ impl StoredTask {
     }
 
     fn parse_task(text: &str) -> Result<Task, serde_json::Error> {
-        let form: Self = serde_json::from_str(text)?;
+        let stored: Self = serde_json::from_str(text)?;
         Ok(Task {
-            manifest: form.manifest,
-            mode: match form.mode {
+            manifest: stored.manifest,
+            mode: match stored.mode {
                 StoredMode::Apply => Mode::Apply,
                 StoredMode::Keep { interval } => Mode::Keep { interval },
                 StoredMode::Destroy => Mode::Destroy,
                 StoredMode::Observe => Mode::Observe,
             },
-            repair_timeout: form.repair_timeout,
-            limits: form.limits.into_limits(),
-            seed: Seed(form.seed),
-            uid: form.uid,
-            approved: form.agreed,
-            safeguards: form.safeguards,
+            repair_timeout: stored.repair_timeout,
+            limits: stored.limits.into_limits(),
+            seed: Seed(stored.seed),
+            uid: stored.uid,
+            approved: stored.agreed,
+            safeguards: stored.safeguards,
         })
     }
 }
@@ -185,7 +187,7 @@ impl StoredLimits {
             scale_down,
             force,
         } = *policy;
-        let form = |(adapter, limit): (&AdapterId, &AdapterLimits)| {
+        let to_stored = |(adapter, limit): (&AdapterId, &AdapterLimits)| {
             (adapter.clone(), StoredAdapterLimits::from_limits(*limit))
         };
         Self {
@@ -193,7 +195,7 @@ impl StoredLimits {
             declared,
             scale_down,
             force,
-            adapters: adapters.iter().map(form).collect(),
+            adapters: adapters.iter().map(to_stored).collect(),
             provider: StoredAdapterLimits::from_limits(*provider),
             machines: StoredAdapterLimits::from_limits(*machines),
             cluster: StoredAdapterLimits::from_limits(*cluster),
@@ -214,14 +216,14 @@ impl StoredLimits {
             scale_down: self.scale_down,
             force: self.force,
         };
-        let limit =
-            |(adapter, form): (AdapterId, StoredAdapterLimits)| (adapter, form.into_limits());
+        let from_stored =
+            |(adapter, stored): (AdapterId, StoredAdapterLimits)| (adapter, stored.into_limits());
         RunLimits {
             guard: QuorumRules {
                 version: self.etcd,
                 policy,
             },
-            adapters: self.adapters.into_iter().map(limit).collect(),
+            adapters: self.adapters.into_iter().map(from_stored).collect(),
             provider: self.provider.into_limits(),
             machines: self.machines.into_limits(),
             cluster: self.cluster.into_limits(),

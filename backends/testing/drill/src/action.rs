@@ -106,7 +106,7 @@ pub struct MachineNetwork {
     pub container: Option<LocalDomain>,
 }
 
-/// An action that undoes a fault. The serialized names are those that earlier releases wrote to undo lists.
+/// An action that undoes a fault. The serialized names are those that earlier releases stored on disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
 pub enum UndoAction {

@@ -22,7 +22,7 @@ pub enum ActionError {
     /// The script with this title timed out.
     #[error("{0}: it did not finish within {1:?}")]
     ScriptTimeout(String, Duration),
-    /// A command or script failed, with this standard error output.
+    /// A command or script failed. Has its title and its standard error output.
     #[error("{0}: {1}")]
     Command(String, String),
     /// A script found that the machine is missing a prerequisite, and wrote this to standard error.

@@ -1,9 +1,9 @@
 //! The clients of a scenario, which send requests to a real cluster. Requests start at random times, regardless of
 //! earlier responses, and each uses a new connection.
 //!
-//! Each population uses its load balancer's DNS name, and is duplicated for each entry point, to show which one fails.
-//! If the name does not resolve on this host, each request tries the addresses in a random order, as round-robin DNS
-//! would return them.
+//! A population is a group of clients. Each uses its load balancer's DNS name, and is duplicated for each entry point
+//! (a load balancer machine), to show which one fails. If the name does not resolve on this host, each request tries
+//! the addresses in a random order, as round-robin DNS would return them.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, shuffle};
@@ -47,14 +47,14 @@ pub struct DrillPopulation {
     pub retries: RetrySettings,
 }
 
-/// Returns how many writes these populations are expected to send in `time`.
+/// Returns how many writes these populations are expected to send in `duration`.
 #[must_use]
-pub fn expected_writes(populations: &[DrillPopulation], time: Span) -> u64 {
+pub fn expected_writes(populations: &[DrillPopulation], duration: Span) -> u64 {
     let writers = populations
         .iter()
         .filter(|clients| clients.kind == DrillRequestKind::Write);
     writers
-        .map(|clients| time.0 / clients.interval.0.max(1))
+        .map(|clients| duration.0 / clients.interval.0.max(1))
         .sum()
 }
 
@@ -100,12 +100,12 @@ pub struct DrillRequest {
 
 /// Sends requests.
 pub trait RequestSender: Send + Sync + 'static {
-    /// Sends one request to the first address in `order` that accepts a connection. The caller enforces the timeout.
+    /// Sends one request to the first of `addresses` that accepts a connection. The caller enforces the timeout.
     fn send(
         &self,
         population: &DrillPopulation,
         number: u64,
-        order: &[SocketAddr],
+        addresses: &[SocketAddr],
     ) -> impl Future<Output = Result<(), RequestError>> + Send;
 
     /// Returns the error responses so far, each with its time and a text that names the population and the error.
@@ -129,13 +129,13 @@ impl ClientRequestLog {
     /// Returns all requests so far, ordered by their end times.
     #[must_use]
     pub fn all(&self) -> Vec<DrillRequest> {
-        let mut all = self
+        let mut requests = self
             .0
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
-        all.sort_by_key(|request| (request.end, request.start));
-        all
+        requests.sort_by_key(|request| (request.end, request.start));
+        requests
     }
 }
 
@@ -149,11 +149,11 @@ pub async fn run_clients<A: RequestSender>(
     stop: &watch::Receiver<bool>,
 ) {
     let mut senders = JoinSet::new();
-    for number in 0..populations.len() {
+    for index in 0..populations.len() {
         let (sender, populations) = (Arc::clone(sender), Arc::clone(populations));
         let (log, stop) = (log.clone(), stop.clone());
         senders.spawn(async move {
-            run_population(&sender, &populations, number, seed, clock, &log, stop).await;
+            run_population(&sender, &populations, index, seed, clock, &log, stop).await;
         });
     }
     while senders.join_next().await.is_some() {}
@@ -173,15 +173,15 @@ async fn run_population<A: RequestSender>(
     let mut order_rng = Seed(seed).stream(&clients.name, "addresses");
     let mut pause_rng = Seed(seed).stream(&clients.name, "pauses");
     let mut requests = JoinSet::new();
-    let mut next = tokio::time::Instant::now();
+    let mut next_start = tokio::time::Instant::now();
     for number in 0.. {
-        next += Duration::from_nanos(arrival_rng.exponential(clients.interval).0);
+        next_start += Duration::from_nanos(arrival_rng.exponential(clients.interval).0);
         tokio::select! {
-            () = tokio::time::sleep_until(next) => {}
+            () = tokio::time::sleep_until(next_start) => {}
             _ = stop.wait_for(|stopped| *stopped) => break,
         }
-        let mut order = clients.entry_points.clone();
-        shuffle(&mut order, &mut order_rng);
+        let mut addresses = clients.entry_points.clone();
+        shuffle(&mut addresses, &mut order_rng);
         let pause_seed = pause_rng.bits();
         let (sender, populations, log) = (Arc::clone(sender), Arc::clone(populations), log.clone());
         requests.spawn(async move {
@@ -189,10 +189,10 @@ async fn run_population<A: RequestSender>(
             let start = clock.now();
             let mut retry = 0;
             let outcome = loop {
-                let attempt = send_once(&*sender, clients, number, &order);
+                let attempt = send_once(&*sender, clients, number, &addresses);
                 let outcome = tokio::time::timeout(clients.timeout, attempt).await;
                 let outcome = outcome.unwrap_or(Err(RequestError::Timeout));
-                if outcome.is_ok() || retry == clients.retries.times {
+                if outcome.is_ok() || retry == clients.retries.max_retries {
                     break outcome;
                 }
                 retry += 1;
@@ -218,14 +218,14 @@ async fn send_once<A: RequestSender>(
     sender: &A,
     clients: &DrillPopulation,
     number: u64,
-    order: &[SocketAddr],
+    addresses: &[SocketAddr],
 ) -> Result<(), RequestError> {
     let Some((name, port)) = &clients.dns_endpoint else {
-        return sender.send(clients, number, order).await;
+        return sender.send(clients, number, addresses).await;
     };
     let found = tokio::net::lookup_host((name.as_str(), *port)).await;
-    let order: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
-    sender.send(clients, number, &order).await
+    let addresses: Vec<SocketAddr> = found.map(Iterator::collect).unwrap_or_default();
+    sender.send(clients, number, &addresses).await
 }
 
 #[cfg(test)]
@@ -273,11 +273,11 @@ pub(crate) mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn run_clients_sends_failed_requests_again() {
-        for (times, good) in [(0, false), (1, true)] {
+        for (max_retries, good) in [(0, false), (1, true)] {
             let sender = Arc::new(RefuseOnceSender::default());
             let mut clients = population("p", 50);
             clients.retries = RetrySettings {
-                times,
+                max_retries,
                 backoff: Span::from_secs(1),
             };
             let all = Arc::new(vec![clients]);

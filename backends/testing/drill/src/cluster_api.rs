@@ -1,4 +1,4 @@
-//! Requests to the API of a real cluster, through its entry points.
+//! Requests to the API of a real cluster, through its load balancers (the entry points).
 //!
 //! All objects of a drill are in one namespace, which is created when the drill starts and deleted when it finishes.
 
@@ -43,10 +43,10 @@ pub struct ClusterApi {
     /// The addresses of all API servers.
     entry_points: Vec<SocketAddr>,
     /// Distinguishes this drill's writes from those of other drills.
-    key: String,
+    drill_id: String,
     object_count: u64,
     /// The number of writes so far.
-    writes: AtomicU64,
+    write_count: AtomicU64,
     /// The sequence numbers of the acknowledged writes.
     acknowledged: Mutex<BTreeSet<u64>>,
     /// The error responses, with the times at which they arrived.
@@ -56,20 +56,20 @@ pub struct ClusterApi {
 }
 
 impl ClusterApi {
-    /// `key` identifies the drill, and consists of letters and digits. `writes` is the expected number of writes.
+    /// `drill_id` consists of letters and digits.
     #[must_use]
     pub fn new(
         admin: AdminCredentials,
         entry_points: Vec<SocketAddr>,
-        key: String,
-        writes: u64,
+        drill_id: String,
+        expected_writes: u64,
     ) -> Self {
         Self {
             admin,
             entry_points,
-            key,
-            object_count: writes.div_ceil(WRITES_PER_OBJECT).max(OBJECTS_MIN),
-            writes: AtomicU64::new(0),
+            drill_id,
+            object_count: expected_writes.div_ceil(WRITES_PER_OBJECT).max(OBJECTS_MIN),
+            write_count: AtomicU64::new(0),
             acknowledged: Mutex::default(),
             refusals: Mutex::default(),
             first_entry: AtomicUsize::new(0),
@@ -166,15 +166,15 @@ impl ClusterApi {
         // Requests may still fail after a fault.
         for _ in 0..10 {
             if let Ok((200, body)) = self.request(&request).await {
-                return write_numbers(&self.key, &body);
+                return write_numbers(&self.drill_id, &body);
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
         None
     }
 
-    fn object_name(&self, object: u64) -> String {
-        format!("w-{}-{object}", self.key)
+    fn object_name(&self, index: u64) -> String {
+        format!("w-{}-{index}", self.drill_id)
     }
 
     /// Returns the path of the object that the request with this number uses.
@@ -186,8 +186,8 @@ impl ClusterApi {
         )
     }
 
-    async fn write(&self, clients: &DrillPopulation, order: &[SocketAddr]) -> SendResult {
-        let number = self.writes.fetch_add(1, Ordering::Relaxed);
+    async fn write(&self, clients: &DrillPopulation, addresses: &[SocketAddr]) -> SendResult {
+        let number = self.write_count.fetch_add(1, Ordering::Relaxed);
         let request = KubeApiRequest {
             method: "PATCH",
             path: &self.object_path(number),
@@ -198,11 +198,13 @@ impl ClusterApi {
         };
         let (status, body) = self
             .admin
-            .send(order, clients.connect_timeout, &request)
+            .send(addresses, clients.connect_timeout, &request)
             .await?;
         self.check_status(clients, status, &body)?;
-        let known = self.acknowledged.lock();
-        known.unwrap_or_else(PoisonError::into_inner).insert(number);
+        let acknowledged = self.acknowledged.lock();
+        acknowledged
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(number);
         Ok(())
     }
 
@@ -259,10 +261,10 @@ impl RequestSender for ClusterApi {
         &self,
         clients: &DrillPopulation,
         number: u64,
-        order: &[SocketAddr],
+        addresses: &[SocketAddr],
     ) -> SendResult {
         match clients.kind {
-            DrillRequestKind::Write => self.write(clients, order).await,
+            DrillRequestKind::Write => self.write(clients, addresses).await,
             DrillRequestKind::Read => {
                 let api_request = KubeApiRequest {
                     method: "GET",
@@ -271,12 +273,12 @@ impl RequestSender for ClusterApi {
                 };
                 let (status, body) = self
                     .admin
-                    .send(order, clients.connect_timeout, &api_request)
+                    .send(addresses, clients.connect_timeout, &api_request)
                     .await?;
                 self.check_status(clients, status, &body)
             }
             DrillRequestKind::Ingress => {
-                let stream = connect(order, clients.connect_timeout).await?;
+                let stream = connect(addresses, clients.connect_timeout).await?;
                 let request = "GET / HTTP/1.0\r\nHost: quorate-drill\r\n\r\n";
                 match exchange(stream, request).await {
                     // A TLS server responds to plain HTTP with 400, which shows that it works.

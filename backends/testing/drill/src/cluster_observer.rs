@@ -81,8 +81,8 @@ impl<R: JobRunner + 'static> SshObserver<R> {
     }
 
     async fn connect(&self, machine: &ResourceId) -> Result<MemberConnection, MemberError> {
-        let at = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2379);
-        let tunnel = self.hosts.tunnel(machine, &[], at).await?;
+        let etcd_address = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2379);
+        let tunnel = self.hosts.tunnel(machine, &[], etcd_address).await?;
         let script = "cd /etc/kubernetes/pki/etcd\nfor file in ca.crt healthcheck-client.crt \
              healthcheck-client.key; do cat \"$file\"; echo; echo --; done";
         let job = MachineJob {
@@ -118,14 +118,14 @@ impl<R: JobRunner + 'static> SshObserver<R> {
     pub async fn version(&self, machine: &ResourceId) -> Result<String, MemberError> {
         let connection = self.connect(machine).await?;
         let mut missed = 0;
-        let value = loop {
+        let response = loop {
             match status(&connection.client).await {
                 None if missed < MISSES_MAX => missed += 1,
                 text => break text,
             }
         };
-        let value = value.ok_or_else(|| MemberError::NoResponse(machine.clone()))?;
-        value["version"]
+        let response = response.ok_or_else(|| MemberError::NoResponse(machine.clone()))?;
+        response["version"]
             .as_str()
             .map(str::to_owned)
             .ok_or(MemberError::NoVersion)
@@ -133,8 +133,8 @@ impl<R: JobRunner + 'static> SshObserver<R> {
 }
 
 async fn status(client: &reqwest::Client) -> Option<serde_json::Value> {
-    let sent = client.post("https://127.0.0.1:2379/v3/maintenance/status");
-    let response = sent.body("{}").send().await.ok()?;
+    let request = client.post("https://127.0.0.1:2379/v3/maintenance/status");
+    let response = request.body("{}").send().await.ok()?;
     read_status(response).await
 }
 
@@ -151,7 +151,7 @@ async fn read_status(response: reqwest::Response) -> Option<serde_json::Value> {
 }
 
 /// Parses a number from etcd's gRPC gateway, which writes 64-bit numbers as strings.
-fn number(value: &serde_json::Value) -> u64 {
+fn parse_u64(value: &serde_json::Value) -> u64 {
     let text = value.as_str().and_then(|text| text.parse().ok());
     text.or_else(|| value.as_u64()).unwrap_or(0)
 }
@@ -166,7 +166,7 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
                 .ok();
         }
         let active = connection.as_mut()?;
-        let Some(value) = status(&active.client).await else {
+        let Some(response) = status(&active.client).await else {
             // Either the member or the tunnel is down.
             active.missed += 1;
             if active.missed == MISSES_MAX {
@@ -176,9 +176,9 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
         };
         active.missed = 0;
         Some(ObservedMember {
-            id: number(&value["header"]["member_id"]),
-            leader: number(&value["leader"]),
-            term: number(&value["header"]["raft_term"]).max(number(&value["raftTerm"])),
+            id: parse_u64(&response["header"]["member_id"]),
+            leader: parse_u64(&response["leader"]),
+            term: parse_u64(&response["header"]["raft_term"]).max(parse_u64(&response["raftTerm"])),
         })
     }
 
@@ -198,7 +198,7 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
         let value: serde_json::Value = serde_json::from_slice(&body).ok()?;
         let node = |node: &serde_json::Value| {
             let conditions = node["status"]["conditions"].as_array()?;
-            let ready = conditions.iter().find(|one| one["type"] == "Ready")?;
+            let ready = conditions.iter().find(|it| it["type"] == "Ready")?;
             let name = node["metadata"]["name"].as_str()?.to_owned();
             Some((name, ready["status"] == "True"))
         };

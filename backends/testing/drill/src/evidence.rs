@@ -29,7 +29,7 @@ pub struct DrillOutcome {
 #[derive(Debug, Default)]
 pub(crate) struct DrillRecord {
     pub(crate) seed: u64,
-    /// Has the phases and faults; `conclude` adds the rest.
+    /// The evidence so far, with the phases and faults. `conclude` adds the measurements.
     pub(crate) evidence: RunEvidence,
     /// Reasons why the drill proves nothing.
     pub(crate) invalid_reasons: Vec<String>,
@@ -83,7 +83,7 @@ impl DrillRecord {
         }
     }
 
-    /// Returns the request statistics of each population, with a marker at each fault.
+    /// Returns the request statistics of each client population, with a marker at the start of each fault.
     fn clients(&self) -> Vec<ClientEvidence> {
         let mut template = RequestStats::default();
         for fault in &self.evidence.injected {
@@ -106,7 +106,7 @@ impl DrillRecord {
     }
 
     fn checks(&self, scenario: &Scenario) -> Vec<ExpectationOutcome> {
-        let skipped = |fault: &SkippedFault| {
+        let skipped_check = |fault: &SkippedFault| {
             let phase = &scenario.phases[fault.phase].name;
             let verdict = if fault.failed {
                 Verdict::Invalid
@@ -119,13 +119,13 @@ impl DrillRecord {
                 ..check(name, verdict, fault.reason.clone())
             }
         };
-        let mut invalid = self.invalid_reasons.clone();
+        let mut reasons = self.invalid_reasons.clone();
         if self.evidence.injected.is_empty() && !self.evidence.skipped.is_empty() {
-            invalid.push("no fault was injected, so the drill proves nothing".to_owned());
+            reasons.push("no fault was injected, so the drill proves nothing".to_owned());
         }
-        let valid = validity("the drill is valid", &invalid).into_iter();
+        let valid = validity("the drill is valid", &reasons).into_iter();
         valid
-            .chain(self.evidence.skipped.iter().map(skipped))
+            .chain(self.evidence.skipped.iter().map(skipped_check))
             .collect()
     }
 
@@ -138,10 +138,10 @@ impl DrillRecord {
             ScenarioMeasure::Availability
             | ScenarioMeasure::Latency
             | ScenarioMeasure::Recovery => {
-                let population = expected.of.as_ref()?;
+                let name = expected.of.as_ref()?;
                 let mut clients = self.populations.iter();
-                if !clients.any(|clients| clients.name == *population) {
-                    return Some(format!("{population} sent no requests"));
+                if !clients.any(|clients| clients.name == *name) {
+                    return Some(format!("{name} sent no requests"));
                 }
                 let is_in_phase = |fault: &InjectedFault| {
                     phase.is_none_or(|phase| scenario.phases[fault.phase].name == phase)
@@ -181,10 +181,10 @@ impl DrillRecord {
             }
             ScenarioMeasure::WorkersApart => "a drill sends no traffic between pods",
             ScenarioMeasure::PodsMissing => {
-                let population = expected.of.as_ref()?;
-                let is_known = self.observations.pods_missing.contains_key(population);
+                let name = expected.of.as_ref()?;
+                let is_known = self.observations.pods_missing.contains_key(name);
                 return (!is_known)
-                    .then(|| format!("the cluster has no Deployment or StatefulSet {population}"));
+                    .then(|| format!("the cluster has no Deployment or StatefulSet {name}"));
             }
         };
         Some(reason.to_owned())

@@ -61,10 +61,10 @@ impl KubeApiRequest<'_> {
              User-Agent: quorate-drill\r\n"
         );
         match &self.body {
-            Some((kind, body)) => {
+            Some((media_type, body)) => {
                 let length = body.len();
                 text.push_str(&format!(
-                    "Content-Type: {kind}\r\nContent-Length: {length}\r\n\r\n{body}"
+                    "Content-Type: {media_type}\r\nContent-Length: {length}\r\n\r\n{body}"
                 ));
             }
             None => text.push_str("\r\n"),
@@ -126,11 +126,11 @@ fn parse(response: &[u8]) -> Option<(u16, Vec<u8>)> {
     let status = lines.next()?.strip_prefix("HTTP/1.")?;
     let status = status.split(' ').nth(1)?.parse().ok()?;
     let body = &response[end + 4..];
-    let fields: BTreeMap<String, &str> = lines
+    let headers: BTreeMap<String, &str> = lines
         .filter_map(|line| line.split_once(':'))
         .map(|(name, value)| (name.to_ascii_lowercase(), value.trim()))
         .collect();
-    let length = fields.get("content-length");
+    let length = headers.get("content-length");
     let length = length.map_or(Some(body.len()), |text| text.parse().ok())?;
     Some((status, body.get(..length)?.to_vec()))
 }

@@ -88,7 +88,7 @@ pub async fn inject<H: FaultInjector>(
     let mut error = None;
     while let Some(joined) = calls.join_next().await {
         match joined.expect("an injector does not panic") {
-            Ok(at) => earliest = Some(earliest.map_or(at, |known| known.min(at))),
+            Ok(at) => earliest = Some(earliest.map_or(at, |it| it.min(at))),
             Err(other) => error = Some(error.unwrap_or(other)),
         }
     }
@@ -106,7 +106,7 @@ pub async fn inject<H: FaultInjector>(
     })
 }
 
-/// Undoes actions concurrently, starting with the latest. Returns the errors; failed actions stay on the undo list.
+/// Undoes faults concurrently, starting with the latest. Returns the errors; failed entries stay on the undo list.
 pub async fn undo<H: FaultInjector>(
     injector: &Arc<H>,
     undo_list: &SharedUndoList,

@@ -1,7 +1,7 @@
 //! Injects faults on real machines: power faults with `virsh` and signals on this host, all others with scripts.
 //!
-//! Scripts run over SSH or, for a container on this host, in its network namespace, so that a block needs no program
-//! inside the container. `virsh` is run as a command, as an administrator would run it.
+//! Scripts run over SSH or, for a container on this host, in its network namespace, so that dropping packets needs no
+//! program inside the container. `virsh` is run as a command, as an administrator would run it.
 
 mod host_process;
 mod scripts;
@@ -38,7 +38,7 @@ pub struct MachineInjector<R = SshRunner> {
     hosts: Arc<MachineAdapter<R>>,
     /// The SSH ports, which are never blocked.
     ssh_ports: Vec<u16>,
-    /// See [`Self::with_private_machines`].
+    /// The addresses of private nodes, to which SSH from jump nodes is never blocked.
     private_addresses: Vec<Ipv4Addr>,
 }
 
@@ -74,15 +74,15 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
     }
 
     /// Runs a script in a machine's network namespace.
-    async fn run(&self, at: &MachineNetwork, job: MachineJob<'_>) -> Result<(), InjectError> {
-        if let Some(domain) = &at.container {
+    async fn run(&self, target: &MachineNetwork, job: MachineJob<'_>) -> Result<(), InjectError> {
+        if let Some(domain) = &target.container {
             let pid = virsh::pid(domain).await?;
             let job = job.with("Q_INSIDE", "1".to_owned());
             // Finding a process needs the container's PID and mount namespaces; packet filters need only its network.
             let all_namespaces = job.parts.contains(&FIND_PROCESS);
             return run_in_container(pid, all_namespaces, &job).await;
         }
-        let result = self.hosts.run(&at.machine, &[], job).await;
+        let result = self.hosts.run(&target.machine, &[], job).await;
         result.map(|_| ()).map_err(|error| match error.class {
             ErrorClass::Invalid => InjectError::Unsupported(error.into()),
             _ => InjectError::Failed(error.into()),
@@ -92,37 +92,37 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
     /// Runs a script, and returns the instant at which it finished.
     async fn run_and_time(
         &self,
-        at: &MachineNetwork,
+        target: &MachineNetwork,
         job: MachineJob<'_>,
     ) -> Result<Instant, InjectError> {
-        self.run(at, job).await?;
+        self.run(target, job).await?;
         Ok(Instant::now())
     }
 
     /// Runs an undo script in a machine's network namespace. A container that is off has nothing to undo.
     async fn undo_in_network(
         &self,
-        at: &MachineNetwork,
+        target: &MachineNetwork,
         job: MachineJob<'_>,
     ) -> Result<(), ActionError> {
-        if let Some(domain) = &at.container
+        if let Some(domain) = &target.container
             && !virsh::is_running(domain).await?
         {
             return Ok(());
         }
-        self.run(at, job).await.map_err(InjectError::into_cause)
+        self.run(target, job).await.map_err(InjectError::into_cause)
     }
 
     /// Waits until a process is running. A machine that is off starts the process when it boots.
     async fn await_process(
         &self,
-        at: &MachineNetwork,
+        target: &MachineNetwork,
         process: FaultProcess,
     ) -> Result<(), ActionError> {
         let started = Instant::now();
         loop {
             let job = process_job("check whether a process runs", PROCESS_RUNS, process);
-            match self.undo_in_network(at, job).await {
+            match self.undo_in_network(target, job).await {
                 Ok(()) => return Ok(()),
                 Err(error) if started.elapsed() > PROCESS_TIMEOUT => return Err(error),
                 Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
@@ -144,9 +144,9 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
 
 /// Cuts the power of a machine and starts it again; returns when the power was cut.
 async fn reset(domain: &LocalDomain) -> Result<Instant, ActionError> {
-    let at = virsh::power_cut(domain).await?;
+    let died_at = virsh::power_cut(domain).await?;
     virsh::start(domain, MACHINE_TIMEOUT).await?;
-    Ok(at)
+    Ok(died_at)
 }
 
 impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
@@ -157,8 +157,8 @@ impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
             DrillAction::Reboot(machine) => {
                 // Delay the reboot until after the SSH response, which would be lost otherwise.
                 let script = "(sleep 1; systemctl reboot || reboot) </dev/null >/dev/null 2>&1 &";
-                let done = self.hosts.run(machine, &[], job("reboot", script));
-                done.await.map_err(ActionError::Ssh)?;
+                let reboot = self.hosts.run(machine, &[], job("reboot", script));
+                reboot.await.map_err(ActionError::Ssh)?;
                 Ok(Instant::now() + Duration::from_secs(1))
             }
             DrillAction::Pause(domain) => virsh::suspend(domain).await,

@@ -22,7 +22,7 @@ const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval while there is no leader. An election is observed at most this much too late.
 const ELECTION_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The interval if no fault targets an etcd member, because the requests add load that the prediction omits.
+/// The interval if no fault targets an etcd member, because the requests add load that a simulation does not have.
 const UNTARGETED_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The interval between requests for nodes or pods, whose conditions lag by seconds anyway.
@@ -63,15 +63,16 @@ pub struct DrillObservations {
     pub quorum: Vec<(Time, u32, u32)>,
     /// The times at which a leader was elected, including re-elections of the same member.
     pub elections: Vec<Time>,
-    /// Labels of machines whose nodes became Ready or NotReady.
+    /// Each change of a node's readiness: the time, the machine's label, and whether the node became Ready.
     pub readiness: Vec<(Time, String, bool)>,
     /// Whether a write could succeed: the API responds to this host, and a quorum follows a leader.
     pub writable: Vec<(Time, bool)>,
     /// How many pods were not ready, by workload.
     pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
     members: BTreeMap<ResourceId, MemberRecord>,
-    ready: BTreeMap<String, bool>,
+    node_ready: BTreeMap<String, bool>,
     unreachable: Vec<ResourceId>,
+    /// The member ID and the Raft term of the last leader.
     last_leader_term: Option<(u64, u64)>,
 }
 
@@ -97,7 +98,10 @@ impl DrillObservations {
     /// Returns the machines whose member has responded at least once.
     #[must_use]
     pub fn known_members(&self) -> Vec<ResourceId> {
-        let responded = self.members.iter().filter(|(_, known)| known.id.is_some());
+        let responded = self
+            .members
+            .iter()
+            .filter(|(_, record)| record.id.is_some());
         responded.map(|(machine, _)| machine.clone()).collect()
     }
 
@@ -124,11 +128,11 @@ impl DrillObservations {
     /// Stops ignoring the responses of these machines.
     pub fn mark_reachable(&mut self, at: Time, machines: &[ResourceId], targets: &DrillTargets) {
         for machine in machines {
-            let index = self.unreachable.iter().position(|known| known == machine);
+            let index = self.unreachable.iter().position(|it| it == machine);
             self.unreachable.remove(index.expect("it was silenced"));
             // The machine's last response is from before the fault.
-            if let Some(known) = self.members.get_mut(machine) {
-                known.response = None;
+            if let Some(it) = self.members.get_mut(machine) {
+                it.response = None;
             }
         }
         self.update(at, targets);
@@ -142,7 +146,7 @@ impl DrillObservations {
         targets: &DrillTargets,
     ) {
         for (node, ready) in nodes {
-            if self.ready.insert(node.clone(), *ready) != Some(*ready) {
+            if self.node_ready.insert(node.clone(), *ready) != Some(*ready) {
                 let label = targets
                     .by_node_name(node)
                     .map_or(node, |member| &member.label);
@@ -163,7 +167,7 @@ impl DrillObservations {
     pub fn record_api(&mut self, at: Time, responded: bool) {
         let leader = self.leader.last();
         let writable = responded && leader.is_some_and(|(_, leader)| leader.is_some());
-        if self.writable.last().map(|(_, known)| *known) != Some(writable) {
+        if self.writable.last().map(|(_, last)| *last) != Some(writable) {
             self.writable.push((at, writable));
         }
     }
@@ -173,16 +177,12 @@ impl DrillObservations {
             .members
             .iter()
             .filter(|(machine, _)| !self.unreachable.contains(machine))
-            .filter_map(|(machine, known)| {
-                let (when, status) = known.response?;
+            .filter_map(|(machine, it)| {
+                let (when, status) = it.response?;
                 (at.since(when) <= RESPONSE_LIFETIME).then_some((machine, status))
             })
             .collect();
-        let voters = self
-            .members
-            .values()
-            .filter(|known| known.id.is_some())
-            .count() as u32;
+        let voters = self.members.values().filter(|it| it.id.is_some()).count() as u32;
         let elected = responses.iter().find(|(_, candidate)| {
             let follows = |other: &&ObservedMember| {
                 other.leader == candidate.id && other.term == candidate.term
@@ -190,29 +190,31 @@ impl DrillObservations {
             let followers = responses.values().filter(follows).count() as u32;
             candidate.leader == candidate.id && followers >= quorum(voters.max(1))
         });
-        let found = elected.map(|(machine, status)| ((*machine).clone(), *status));
-        let label = found.as_ref().and_then(|(machine, _)| targets.get(machine));
+        let leader = elected.map(|(machine, status)| ((*machine).clone(), *status));
+        let label = leader
+            .as_ref()
+            .and_then(|(machine, _)| targets.get(machine));
         let label = label.map(|member| member.label.clone());
-        if let Some((_, status)) = found {
+        if let Some((_, status)) = leader {
             let current = (status.id, status.term);
             if self.last_leader_term.is_some_and(|last| last != current) {
                 self.elections.push(at);
                 // An election can start and finish between two responses. It still had a period without a leader.
-                if self.leader.last().is_some_and(|(_, known)| known.is_some()) {
+                if self.leader.last().is_some_and(|(_, it)| it.is_some()) {
                     self.leader.push((at, None));
                 }
             }
             self.last_leader_term = Some(current);
         }
-        if self.leader.last().map(|(_, known)| known) != Some(&label) {
+        if self.leader.last().map(|(_, it)| it) != Some(&label) {
             self.leader.push((at, label));
         }
         let healthy = responses.len() as u32;
-        let known = self
+        let it = self
             .quorum
             .last()
             .map(|(_, voters, healthy)| (*voters, *healthy));
-        if known != Some((voters, healthy)) {
+        if it != Some((voters, healthy)) {
             self.quorum.push((at, voters, healthy));
         }
     }

@@ -205,8 +205,8 @@ fn plan_outage(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault
 
 /// Fails unless an outage takes down more than the provider's API.
 fn require_data_plane(fault: &Fault) -> Result<(), PlanError> {
-    let (_, data) = fault.planes_down();
-    data.then_some(()).ok_or(PlanError::ApiOutage)
+    let (_, data_plane_down) = fault.planes_down();
+    data_plane_down.then_some(()).ok_or(PlanError::ApiOutage)
 }
 
 fn plan_dns(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault, PlanError> {
@@ -239,11 +239,11 @@ fn network_of(machine: &DrillMachine) -> MachineNetwork {
 }
 
 fn labels(machines: &[&DrillMachine]) -> String {
-    let all: Vec<&str> = machines
+    let labels: Vec<&str> = machines
         .iter()
         .map(|machine| machine.label.as_str())
         .collect();
-    all.join(", ")
+    labels.join(", ")
 }
 
 fn ids(machines: &[&DrillMachine]) -> Vec<ResourceId> {

@@ -44,7 +44,7 @@ pub struct DrillRun<H, E, A> {
     pub name_servers: Vec<HostProcess>,
     /// The seed for the choice of targets and for the arrival times of requests.
     pub seed: u64,
-    /// Identifies this drill on all machines. Consists of letters and digits.
+    /// Identifies this drill on all machines. Consists of letters, digits and `_`.
     pub key: String,
     /// How long clients are observed before the first phase.
     pub warm_up: Span,
@@ -114,10 +114,11 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
     /// Returns the reason for each population that has not reached a steady state.
     fn unsteady_clients(&self, requests: &[DrillRequest]) -> Vec<String> {
         // Skip the first requests, which hit cold caches.
-        let from = Time(self.warm_up.0 / 4);
-        let check_population = |(number, clients): (usize, &DrillPopulation)| {
-            let is_counted =
-                |request: &&DrillRequest| request.population == number && request.start >= from;
+        let counted_from = Time(self.warm_up.0 / 4);
+        let check_population = |(index, clients): (usize, &DrillPopulation)| {
+            let is_counted = |request: &&DrillRequest| {
+                request.population == index && request.start >= counted_from
+            };
             let outcomes = requests
                 .iter()
                 .filter(is_counted)

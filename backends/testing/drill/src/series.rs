@@ -35,7 +35,7 @@ use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedReceiver;
-use undo::{undo_former_drill, undo_list};
+use undo::{undo_earlier_drill, undo_list};
 
 /// The results of all drills.
 pub struct DrillResults {
@@ -45,7 +45,7 @@ pub struct DrillResults {
     pub end: SeriesEnd,
     /// The cluster's etcd version.
     pub etcd_version: Option<String>,
-    /// The round-trip times, for a prediction.
+    /// The round-trip times, for the simulated runs that predict the drill's results.
     pub round_trips: MeasuredRoundTrips,
 }
 
@@ -60,7 +60,7 @@ pub enum SeriesEnd<E = SeriesError> {
     Failed(E),
 }
 
-/// Runs drills until one fails, or returns `None` because the user stopped it. Returns the results so far.
+/// Runs `count` drills, and stops early if one fails or returns `None` (the user stopped it). Returns their results.
 async fn repeat<T, E>(
     count: u64,
     mut drill: impl AsyncFnMut(u64) -> Result<Option<T>, E>,
@@ -85,7 +85,7 @@ pub async fn run_all<S>(
 ) -> Result<DrillResults, SeriesError> {
     ensure_permitted(prepared, settings).await?;
     let undo_list = undo_list(&prepared.dir)?;
-    undo_former_drill(prepared, &undo_list).await?;
+    undo_earlier_drill(prepared, &undo_list).await?;
     let name_servers = name_server_processes(settings.dns_pids)?;
     let kubeconfig = settings.kubeconfig.ok_or(SeriesError::NoKubeconfig)?;
     let admin = AdminCredentials::read(kubeconfig)?;
@@ -132,10 +132,11 @@ pub async fn run_all<S>(
             parameters: parameters(etcd_version.as_deref(), &client_notes, &round_trips),
         };
         let finished = run_drill(prepared, &undo_list, drill, &api, &mut signals).await?;
-        Ok(finished.map(|(mut run, steady)| {
-            let name = |span: Span| ("a request without faults".to_owned(), span.to_string());
-            run.parameters.extend(steady.map(name));
-            round_trips.request_latency = steady.or(round_trips.request_latency);
+        Ok(finished.map(|(mut run, latency)| {
+            let to_parameter =
+                |span: Span| ("a request without faults".to_owned(), span.to_string());
+            run.parameters.extend(latency.map(to_parameter));
+            round_trips.request_latency = latency.or(round_trips.request_latency);
             run
         }))
     })
@@ -179,26 +180,27 @@ async fn clean_up(prepared: &PreparedDrill, api: &ClusterApi) {
 fn parameters(
     version: Option<&str>,
     client_notes: &[String],
-    paths: &MeasuredRoundTrips,
+    round_trips: &MeasuredRoundTrips,
 ) -> Vec<(String, String)> {
-    let mut all = vec![("on".to_owned(), "real machines".to_owned())];
-    all.extend(version.map(|version| ("etcd".to_owned(), version.to_owned())));
-    all.extend(
+    let mut parameters = vec![("on".to_owned(), "real machines".to_owned())];
+    parameters.extend(version.map(|version| ("etcd".to_owned(), version.to_owned())));
+    parameters.extend(
         client_notes
             .iter()
             .map(|text| ("clients".to_owned(), text.clone())),
     );
-    all.extend(paths.between_providers.iter().map(|path| {
+    parameters.extend(round_trips.between_providers.iter().map(|path| {
         let [a, b] = &path.between;
         (format!("round trip {a} - {b}"), path.rtt.0.to_string())
     }));
-    let local = paths.to_entry_points.map(|local| local.to_string());
-    all.extend(local.map(|local| ("round trip from here to entry points".to_owned(), local)));
-    all.push((
+    let local = round_trips.to_entry_points.map(|local| local.to_string());
+    parameters
+        .extend(local.map(|local| ("round trip from here to entry points".to_owned(), local)));
+    parameters.push((
         "orchestrator".to_owned(),
         "none was run by the drill".to_owned(),
     ));
-    all
+    parameters
 }
 
 /// Runs one drill and undoes its faults. Returns its outcome and the request latency before the first fault, or `None`

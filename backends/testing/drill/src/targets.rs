@@ -175,21 +175,21 @@ pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, boo
         return None;
     }
     let endpoint = found.endpoint.as_deref().unwrap_or("qemu:///system");
-    let (front, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
-    let (scheme, rest) = front.split_once("://")?;
+    let (base, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
+    let (scheme, path) = base.split_once("://")?;
     let (driver, transport) = scheme.split_once('+').unwrap_or((scheme, "unix"));
-    let is_local = transport == "unix" && rest.starts_with('/');
+    let is_local = transport == "unix" && path.starts_with('/');
     if !is_local || !matches!(driver, "lxc" | "qemu") {
         return None;
     }
     // Remove Quorate's own parameters, which libvirt does not know.
-    let ours = ["pool=", "roots=", "forward=", "firewall=", "accel="];
+    let own_params = ["pool=", "roots=", "forward=", "firewall=", "accel="];
     let for_libvirt =
-        |pair: &&str| !pair.is_empty() && !ours.iter().any(|name| pair.starts_with(name));
+        |pair: &&str| !pair.is_empty() && !own_params.iter().any(|name| pair.starts_with(name));
     let for_libvirt: Vec<&str> = query.split('&').filter(for_libvirt).collect();
-    let mut uri = format!("{driver}://{rest}");
+    let mut uri = format!("{driver}://{path}");
     if !for_libvirt.is_empty() {
-        uri = format!("{driver}+unix://{rest}?{}", for_libvirt.join("&"));
+        uri = format!("{driver}+unix://{path}?{}", for_libvirt.join("&"));
     }
     Some((uri, driver == "lxc"))
 }

@@ -2,7 +2,7 @@
 //! finds it even after SIGKILL.
 //!
 //! The file has one JSON line for each entry, and another when the entry is undone. An incomplete line means that the
-//! fault never started. The file is empty when nothing is left to undo. Only one drill at a time locks it.
+//! fault never started. The file is empty when nothing is left to undo. A lock on the file excludes other drills.
 
 use crate::action::UndoAction;
 use serde::{Deserialize, Serialize};
@@ -78,8 +78,8 @@ impl UndoList {
     ///
     /// # Errors
     /// See [`UndoListError`].
-    pub fn open(state: &Path) -> Result<Self, UndoListError> {
-        let path = state.join(FILE_NAME);
+    pub fn open(state_dir: &Path) -> Result<Self, UndoListError> {
+        let path = state_dir.join(FILE_NAME);
         let disk_error = |source| UndoListError::Disk {
             path: path.clone(),
             source,
@@ -93,7 +93,7 @@ impl UndoList {
             Err(TryLockError::Error(source)) => return Err(disk_error(source)),
         }
         // The file's directory entry must be durable too.
-        File::open(state)
+        File::open(state_dir)
             .and_then(|dir| dir.sync_all())
             .map_err(disk_error)?;
         let mut text = String::new();
@@ -117,8 +117,10 @@ impl UndoList {
     /// Returns the entries that still have to be undone, latest first.
     #[must_use]
     pub fn pending(&self) -> Vec<(u64, UndoAction)> {
-        let all = self.pending.iter().rev();
-        all.map(|(number, undo)| (*number, undo.clone())).collect()
+        let entries = self.pending.iter().rev();
+        entries
+            .map(|(number, undo)| (*number, undo.clone()))
+            .collect()
     }
 
     /// Adds an entry, which is durable when this returns. Returns its number.
@@ -178,12 +180,12 @@ fn parse_entries(
     text: &str,
 ) -> Result<(BTreeMap<u64, UndoAction>, u64), UndoListError> {
     let mut pending = BTreeMap::new();
-    let mut next = 0;
+    let mut next_number = 0;
     let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
     for (index, line) in text[..complete_len].lines().enumerate() {
         match serde_json::from_str(line) {
             Ok(UndoLine::Pending { number, undo }) => {
-                next = next.max(number + 1);
+                next_number = next_number.max(number + 1);
                 pending.insert(number, undo);
             }
             Ok(UndoLine::Done { undone }) => {
@@ -200,7 +202,7 @@ fn parse_entries(
             }
         }
     }
-    Ok((pending, next))
+    Ok((pending, next_number))
 }
 
 #[cfg(test)]

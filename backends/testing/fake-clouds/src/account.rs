@@ -23,6 +23,7 @@ pub(crate) struct VendorContext<'a> {
     pub(crate) now: Time,
     pub(crate) request: &'a VendorRequest,
     pub(crate) faults: &'a mut VendorFaults,
+    /// The effects that faults have on this request, such as throttling.
     pub(crate) interference: &'a RequestFaults,
 }
 
@@ -38,8 +39,8 @@ impl<'a> VendorContext<'a> {
 
     /// Returns the actual duration of work that normally takes `duration`, which a fault may slow down.
     pub(crate) fn slowed(&mut self, duration: Span) -> Span {
-        let slow = self.faults.slow_factor(self.now, self.target());
-        Span((duration.0 as f64 * slow) as u64)
+        let factor = self.faults.slow_factor(self.now, self.target());
+        Span((duration.0 as f64 * factor) as u64)
     }
 }
 
@@ -61,7 +62,7 @@ pub(crate) enum DeniedRequest {
 pub(crate) enum MachineShortage {
     /// The account has reached its machine quota.
     Quota,
-    /// The vendor has no capacity for the machine. Has the error code, if the fault sets one.
+    /// The vendor has no capacity for the machine. Holds the vendor's error code, if the fault sets one.
     SoldOut(Option<String>),
 }
 
@@ -73,7 +74,7 @@ pub(crate) fn nth_address(range: Ipv4Net, nth: u64) -> Ipv4Addr {
 }
 
 /// Returns whether a limit counts requests with this method. Requests for DNS records go to other accounts.
-fn counts(limit: RequestLimit, method: &str) -> bool {
+fn limit_applies(limit: RequestLimit, method: &str) -> bool {
     match limit.counted {
         CountedRequests::Any => true,
         CountedRequests::Reads => matches!(method, "GET" | "HEAD"),
@@ -88,8 +89,7 @@ pub(crate) struct FakeAccount {
     pub(crate) profile: &'static ProviderProfile,
     /// The maximum number of machines.
     pub(crate) quota: Option<u32>,
-    /// The range of all public addresses.
-    pub(crate) addresses: Ipv4Net,
+    pub(crate) public_range: Ipv4Net,
     seed: Seed,
     /// The only valid token; without it, any token is valid.
     pub(crate) token: Option<String>,
@@ -121,7 +121,7 @@ impl FakeAccount {
             calendar,
             profile,
             quota: settings.machine_quota,
-            addresses: settings.addresses,
+            public_range: settings.addresses,
             seed: Seed(settings.seed),
             token: settings.token.clone(),
             buckets: limits.into_iter().map(RequestBucket::new).collect(),
@@ -145,7 +145,7 @@ impl FakeAccount {
             (Some(given), Some(token)) if given != token => return Err(DeniedRequest::WrongToken),
             (Some(_), _) => {}
         }
-        let applies = |bucket: &RequestBucket| counts(bucket.limit(), &request.method);
+        let applies = |bucket: &RequestBucket| limit_applies(bucket.limit(), &request.method);
         let mut exhausted = self.buckets.iter().filter(|bucket| applies(bucket));
         let exhausted = exhausted.find(|bucket| bucket.wait(now, 1, 1) > Span::ZERO);
         let throttled = interference.throttled.map(|_| &self.buckets[0]);
@@ -205,15 +205,15 @@ impl FakeAccount {
 
     /// Returns the gateway of the public addresses, which is the first host address of the range.
     pub(crate) fn public_gateway(&self) -> Ipv4Addr {
-        Ipv4Addr::from(u32::from(self.addresses.network()) + 1)
+        Ipv4Addr::from(u32::from(self.public_range.network()) + 1)
     }
 
     /// Returns the nth public address for a machine.
     pub(crate) fn public_address(&self, nth: u64) -> Ipv4Addr {
-        nth_address(self.addresses, nth)
+        nth_address(self.public_range, nth)
     }
 
-    /// Returns a random generator for the nth object with this kind and name, so that other objects do not affect it.
+    /// Returns a random generator that depends on the object's kind, name and creation count, but not on other objects.
     pub(crate) fn rng(&self, kind: &str, name: &str, purpose: &str) -> SeededRng {
         let nth = self
             .creation_counts
@@ -253,9 +253,11 @@ impl FakeAccount {
     ) -> Option<MachineShortage> {
         let is_reached = |fault: &VendorFault| fault.limit.is_none_or(|limit| existing >= limit);
         let (now, faults) = (context.now, &mut context.faults);
-        let is_at_quota = self.quota.is_some_and(|quota| existing >= quota);
-        let quota = faults.trigger_if(now, VendorFaultVerb::Quota, target, is_reached);
-        if is_at_quota || quota.is_some() {
+        let is_at_quota = self
+            .quota
+            .is_some_and(|quota_fault| existing >= quota_fault);
+        let quota_fault = faults.trigger_if(now, VendorFaultVerb::Quota, target, is_reached);
+        if is_at_quota || quota_fault.is_some() {
             return Some(MachineShortage::Quota);
         }
         let sold_out = faults.trigger(now, VendorFaultVerb::StockOut, target)?;
@@ -271,8 +273,8 @@ impl FakeAccount {
         name: &str,
     ) -> (Span, bool) {
         let mut rng = self.rng(kind, name, "build");
-        let slow = context.faults.slow_factor(context.now, target);
-        let duration = Span((self.profile.build.draw(&mut rng).0 as f64 * slow) as u64);
+        let factor = context.faults.slow_factor(context.now, target);
+        let duration = Span((self.profile.build.draw(&mut rng).0 as f64 * factor) as u64);
         let failed = context
             .faults
             .trigger(context.now, VendorFaultVerb::FailedBuild, target);
@@ -328,16 +330,16 @@ impl FakeAccount {
     }
 
     /// Returns what a list shows now: objects that are too new are omitted, and recently deleted ones are included.
-    /// Each object in `all` comes with the time from which lists show it.
+    /// Each of `objects` comes with the time from which lists show it.
     pub(crate) fn listed(
         &self,
         context: &VendorContext<'_>,
         collection: &str,
-        all: impl Iterator<Item = (Time, Value)>,
+        objects: impl Iterator<Item = (Time, Value)>,
     ) -> Vec<Value> {
-        let visible = all.filter(|(listed, _)| *listed <= context.now);
+        let visible = objects.filter(|(visible_at, _)| *visible_at <= context.now);
         let stale = self.stale_entries.iter();
-        let stale = stale.filter(|(until, of, _)| *of == collection && context.now < *until);
+        let stale = stale.filter(|(until, name, _)| *name == collection && context.now < *until);
         let mut json: Vec<Value> = visible.map(|(_, value)| value).collect();
         json.extend(stale.map(|(_, _, value)| value.clone()));
         json.sort_by_key(|value| value["id"].as_u64());

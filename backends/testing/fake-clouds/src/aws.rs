@@ -55,7 +55,7 @@ const NO_LIMIT: (u32, Span) = (u32::MAX, Span(1));
 /// The header that names the action of a request in the JSON protocol.
 const TARGET_HEADER: &str = "x-amz-target";
 
-/// Faults and the log give dry runs their own path, so that a fault for an action affects only real requests.
+/// Dry runs get their own path in faults and in the log, so that a fault for an action affects only real requests.
 const DRY_RUN_PREFIX: &str = "/DryRun";
 
 pub(crate) struct FakeAws {
@@ -153,13 +153,13 @@ impl FakeAws {
             "ModifyInstanceAttribute" => self.set_groups(region, &form),
             "CreateTags" => self.retag(region, &form, true),
             "DeleteTags" => self.retag(region, &form, false),
-            rules => {
-                let field = if rules.ends_with("Egress") {
+            rule_action => {
+                let field = if rule_action.ends_with("Egress") {
                     "ipPermissionsEgress"
                 } else {
                     "ipPermissions"
                 };
-                self.change_rules(region, &form, field, rules.starts_with("Authorize"))
+                self.change_rules(region, &form, field, rule_action.starts_with("Authorize"))
             }
         }
     }
@@ -191,9 +191,10 @@ impl FakeAws {
             "VpcBlockPublicAccessOptions" => return Ok(self.block_public_access_options()),
             "Tags" => ("tagSet", self.all_tags(region)),
             "Instances" => {
-                let each = list(INSTANCE)?.into_iter();
-                let each = each.map(|it| json!({"reservationId": "r-1", "instancesSet": [it]}));
-                ("reservationSet", each.collect())
+                let instances = list(INSTANCE)?.into_iter();
+                let instances =
+                    instances.map(|it| json!({"reservationId": "r-1", "instancesSet": [it]}));
+                ("reservationSet", instances.collect())
             }
             "Vpcs" => ("vpcSet", list(VPC)?),
             "Subnets" => ("subnetSet", list(SUBNET)?),
@@ -207,7 +208,7 @@ impl FakeAws {
 }
 
 /// Returns AWS's error for a request that is refused before its action runs.
-fn refusal(denied: DeniedRequest) -> Ec2Refusal {
+fn to_refusal(denied: DeniedRequest) -> Ec2Refusal {
     match denied {
         DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
             let message = "AWS was not able to validate the provided access credentials";
@@ -229,7 +230,7 @@ fn refusal(denied: DeniedRequest) -> Ec2Refusal {
 }
 
 /// Returns the public parameter that a request to Systems Manager names.
-fn parameter(region: &str, body: &[u8]) -> Ec2Result<Value> {
+fn get_parameter(region: &str, body: &[u8]) -> Ec2Result<Value> {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let name = body["Name"].as_str().unwrap_or_default();
     match catalog::parameter(region, name) {
@@ -280,26 +281,26 @@ impl VendorModel for FakeAws {
             Some(limits) => limits.admit(context.now, region, action),
             None => Ok(()),
         });
-        let as_json = request.headers.contains_key(TARGET_HEADER);
-        let outcome = admitted.map_err(refusal).and_then(|()| {
-            if !as_json {
+        let is_json = request.headers.contains_key(TARGET_HEADER);
+        let outcome = admitted.map_err(to_refusal).and_then(|()| {
+            if !is_json {
                 self.route(context, region, action)
             } else if action == "GetServiceQuota" {
                 self.service_quota(&request.body)
             } else if action == "GetAccountPlanState" {
                 Ok(self.plan_state())
             } else {
-                parameter(region, &request.body)
+                get_parameter(region, &request.body)
             }
         });
         match outcome {
-            Ok(body) if as_json => VendorResponse::new(200, body),
+            Ok(body) if is_json => VendorResponse::new(200, body),
             Ok(mut body) => {
                 body["requestId"] = json!("5ca1ab1e-0000-4000-8000-000000000000");
                 let document = xml(&format!("{action}Response"), &body);
                 VendorResponse::new(200, Value::String(document))
             }
-            Err(refused) => refused.into_response(as_json),
+            Err(refused) => refused.into_response(is_json),
         }
     }
 

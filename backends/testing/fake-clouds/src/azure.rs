@@ -1,9 +1,9 @@
 //! A model of Azure Resource Manager as of November 2026: resource groups, networks and virtual machines.
 //!
-//! Field names follow the vendor's Python packages, error codes and messages follow reports by users of its clients,
-//! and delays come from the provider's profile. A PUT to an object's path creates or changes it. Slow work shows a
+//! Field names follow Azure's Python SDK, error codes and messages follow reports by Azure users, and delays come from
+//! the simulator's profile of Azure. A PUT to an object's path creates or changes the object. Slow work shows a
 //! provisioning state, and its response names an operation that can be polled. Time advances only with requests. The
-//! same server issues tokens.
+//! same server issues access tokens.
 //!
 //! Not modeled: custom images, load balancers and scale sets.
 
@@ -65,7 +65,7 @@ impl FakeAzure {
             store.add_company_network();
         }
         if settings.existing_network || settings.landing_zone {
-            store.add_company_key();
+            store.add_encryption_set();
         }
         Self {
             account: FakeAccount::new(settings, calendar, ProviderKind::Azure),
@@ -85,9 +85,9 @@ impl FakeAzure {
     ) -> Vec<(&'static str, String)> {
         let host = context.request.headers.get("host");
         let host = host.map_or("management.azure.com", String::as_str);
-        let address = format!("http://{host}/subscriptions/{SUBSCRIPTION}/{path}");
+        let url = format!("http://{host}/subscriptions/{SUBSCRIPTION}/{path}");
         let seconds = self.account.calendar.client_seconds(context.now, wait);
-        vec![(header, address), ("retry-after", seconds.to_string())]
+        vec![(header, url), ("retry-after", seconds.to_string())]
     }
 }
 

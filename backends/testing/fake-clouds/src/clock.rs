@@ -1,7 +1,7 @@
 //! Virtual time: real time multiplied by a factor, plus any time that tests skip.
 //!
-//! This is the only file that reads a clock. Models get the time as an argument, and a [`ScaledCalendar`] to convert it
-//! for clients.
+//! This is the only file that reads a clock. Models get the time as an argument, and a [`ScaledCalendar`] to convert
+//! times for clients.
 
 use jiff::Timestamp;
 use quorate_manifest::time::{Span, Time};
@@ -31,12 +31,12 @@ impl ScaledClock {
     }
 
     pub(crate) fn now(&self) -> Time {
-        let real = self.started.elapsed().as_nanos() as f64;
+        let real_ns = self.started.elapsed().as_nanos() as f64;
         let skipped = *self
             .skipped
             .lock()
             .expect("no thread panics with the clock");
-        Time((real * self.speed) as u64) + skipped
+        Time((real_ns * self.speed) as u64) + skipped
     }
 
     pub(crate) fn skip(&self, span: Span) {
@@ -46,24 +46,23 @@ impl ScaledClock {
             .expect("no thread panics with the clock") += span;
     }
 
-    /// Returns the real duration of a virtual span.
-    pub(crate) fn real(&self, span: Span) -> Duration {
+    pub(crate) fn real_duration(&self, span: Span) -> Duration {
         Duration::from_nanos((span.0 as f64 / self.speed) as u64)
     }
 
     pub(crate) fn calendar(&self) -> ScaledCalendar {
-        let unix = SystemTime::now()
+        let unix_ns = SystemTime::now()
             .duration_since(SystemTime::UNIX_EPOCH)
             .map_or(0, |since| since.as_nanos() as u64);
         ScaledCalendar {
-            zero_ns: unix - self.started.elapsed().as_nanos() as u64,
+            zero_ns: unix_ns - self.started.elapsed().as_nanos() as u64,
             speed: self.speed,
         }
     }
 }
 
-/// Converts virtual times for clients, which compare them with their own clock: `speed` virtual seconds are one real
-/// second.
+/// Converts virtual times to the real times that clients compare with their own clock. `speed` virtual seconds are one
+/// real second.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct ScaledCalendar {
     /// Nanoseconds since the Unix epoch at [`Time::ZERO`].
@@ -127,6 +126,9 @@ mod tests {
         let clock = ScaledClock::new(50.0);
         clock.skip(Span::from_secs(3_600));
         assert!(clock.now() >= Time::ZERO + Span::from_secs(3_600));
-        assert_eq!(clock.real(Span::from_secs(5)), Duration::from_millis(100));
+        assert_eq!(
+            clock.real_duration(Span::from_secs(5)),
+            Duration::from_millis(100)
+        );
     }
 }

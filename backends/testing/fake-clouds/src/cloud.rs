@@ -19,21 +19,21 @@ pub(crate) trait VendorModel: Send {
     fn path_of(&self, _request: &VendorRequest) -> Option<String> {
         None
     }
-    /// Returns how long the vendor queues a request that has to wait for other work, before executing it.
+    /// Returns how long the vendor queues a request behind other work, before executing the request.
     fn queue_time(&self, _now: Time, _request: &VendorRequest) -> Span {
         Span::ZERO
     }
     /// Completes the work that is due by now. Must be called before any of the methods below.
     fn advance(&mut self, _now: Time) {}
-    /// Admits a request and executes it.
+    /// Checks a request's token and rate limits, and executes the request.
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse;
     /// Returns all objects, in the order of their creation.
     fn cloud_objects(&self) -> Vec<FakeCloudObject>;
-    /// Returns the servers for which machines are run, if a host for them is available.
+    /// Returns the servers that a `MachineHost`, if there is one, runs as real machines.
     fn machines(&self) -> Vec<SimulatedMachine> {
         Vec::new()
     }
-    /// Returns the complete state of the company's network and its machine, if the account has them.
+    /// Returns the complete state of the existing ("company") network and its machine, if the account has them.
     fn company_objects(&self) -> serde_json::Value {
         serde_json::Value::Null
     }
@@ -51,13 +51,13 @@ impl dyn VendorModel {
         now: Time,
         request: &VendorRequest,
         faults: &mut VendorFaults,
-        interference: &RequestFaults,
+        effects: &RequestFaults,
     ) -> VendorResponse {
         let mut context = VendorContext {
             now,
             request,
             faults,
-            interference,
+            interference: effects,
         };
         self.at(now).respond(&mut context)
     }
@@ -85,7 +85,7 @@ type NewModel = fn(&FakeCloudSettings, ScaledCalendar) -> Box<dyn VendorModel>;
 pub(crate) struct ServedApi {
     /// The API version that prefixes every path. The server strips it.
     pub(crate) version: &'static str,
-    /// The path of the endpoint URL. It omits the version if the vendor's clients add that themselves.
+    /// The path of the endpoint URL. It omits the version if the vendor's clients add the version themselves.
     pub(crate) base: &'static str,
     /// Returns the shell variables for the vendor's clients, given an endpoint and a token.
     pub(crate) exports: fn(&str, &str) -> String,
@@ -111,7 +111,7 @@ pub(crate) enum ResponseDelivery {
     NoResponse,
 }
 
-/// Changes the body of a successful response to a request for a path.
+/// Changes the body of a successful response, given the request's path.
 pub(crate) type ResponseEdit = Box<dyn FnMut(&str, &mut serde_json::Value) + Send>;
 
 pub(crate) struct FakeCloudModel {
@@ -138,15 +138,15 @@ impl FakeCloudModel {
     /// Returns the one-way network latency for a request or its response.
     pub(crate) fn travel_time(&mut self, request: &VendorRequest) -> Span {
         let request_hash = hash_name(&request.method) ^ mix(hash_name(&request.path));
-        let nth = self.request_counts.entry(request_hash).or_insert(0);
-        *nth += 1;
-        let mut rng = self.seed.stream_of(mix(request_hash) ^ *nth, "travel");
+        let count = self.request_counts.entry(request_hash).or_insert(0);
+        *count += 1;
+        let mut rng = self.seed.stream_of(mix(request_hash) ^ *count, "travel");
         Span(self.vendor.account().profile.request.draw(&mut rng).0 / 2)
     }
 
     /// Executes a request as far as the faults allow, and logs it.
     pub(crate) fn receive(&mut self, now: Time, request: &VendorRequest) -> ResponseDelivery {
-        let (delivery, outcome) = self.decide(now, request);
+        let (delivery, outcome) = self.execute(now, request);
         self.requests.push(LoggedRequest {
             at: now,
             method: request.method.clone(),
@@ -156,39 +156,41 @@ impl FakeCloudModel {
         delivery
     }
 
-    fn decide(&mut self, now: Time, request: &VendorRequest) -> (ResponseDelivery, RequestOutcome) {
+    fn execute(
+        &mut self,
+        now: Time,
+        request: &VendorRequest,
+    ) -> (ResponseDelivery, RequestOutcome) {
         let target = VendorFaultTarget {
             method: &request.method,
             path: &request.path,
             ..VendorFaultTarget::default()
         };
-        let mut interference = RequestFaults::default();
+        let mut effects = RequestFaults::default();
         if let Some(outage) = self.faults.trigger(now, VendorFaultVerb::Outage, target) {
             let Some(status) = outage.status else {
                 return (ResponseDelivery::NoResponse, RequestOutcome::Ignored);
             };
-            interference.failed = Some((status, outage.code.clone()));
+            effects.failed = Some((status, outage.code.clone()));
         }
-        let lost = self.faults.lost_reply(now, target);
-        if lost == Some(false) {
+        let reply_loss = self.faults.lost_reply(now, target);
+        if reply_loss == Some(false) {
             return (ResponseDelivery::Cut, RequestOutcome::Dropped);
         }
-        interference.throttled = self.faults.throttle_wait(now, target);
-        if interference.failed.is_none()
+        effects.throttled = self.faults.throttle_wait(now, target);
+        if effects.failed.is_none()
             && let Some(error) = self.faults.trigger(now, VendorFaultVerb::Error, target)
         {
-            interference.failed = Some((error.status.unwrap_or(500), error.code.clone()));
+            effects.failed = Some((error.status.unwrap_or(500), error.code.clone()));
         }
         let faults = &mut self.faults;
-        let mut response = self
-            .vendor
-            .handle_request(now, request, faults, &interference);
+        let mut response = self.vendor.handle_request(now, request, faults, &effects);
         if let (..300, Some(edit), Some(body)) =
             (response.status, &mut self.edit, &mut response.body)
         {
             edit(&request.path, body);
         }
-        if lost == Some(true) {
+        if reply_loss == Some(true) {
             return (
                 ResponseDelivery::Cut,
                 RequestOutcome::ResponseLost(response.status),

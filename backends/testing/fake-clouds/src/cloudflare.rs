@@ -1,6 +1,6 @@
 //! A model of the DNS part of Cloudflare's API v4: zones and their records.
 //!
-//! Messages and codes come from recorded responses and from reports by users of its clients. An account starts without
+//! Messages and codes come from recorded responses and from reports by Cloudflare users. An account starts without
 //! zones; `POST /zones` creates one, which is active immediately.
 //!
 //! Not modeled: proxied records, and everything other than DNS.
@@ -46,13 +46,13 @@ pub(crate) struct FakeCloudflare {
 }
 
 /// Formats an ID as 32 hexadecimal digits.
-fn id_text(id: u64) -> String {
+fn format_id(id: u64) -> String {
     format!("{id:032x}")
 }
 
-fn id_of(text: &str) -> Option<u64> {
+fn parse_id(text: &str) -> Option<u64> {
     let id = u64::from_str_radix(text, 16).ok()?;
-    (id_text(id) == text).then_some(id)
+    (format_id(id) == text).then_some(id)
 }
 
 /// Returns the vendor's error for a denied request.
@@ -89,7 +89,7 @@ impl FakeCloudflare {
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         match (request.method.as_str(), parts.as_slice()) {
             ("GET", ["accounts"]) => {
-                let account = json!({"id": id_text(0), "name": "simulated", "type": "standard"});
+                let account = json!({"id": format_id(0), "name": "simulated", "type": "standard"});
                 paginate(request, ZONES_PER_PAGE, vec![account])
             }
             ("GET", ["zones"]) => {
@@ -101,14 +101,14 @@ impl FakeCloudflare {
             }
             ("POST", ["zones"]) => self.create_zone(&request.body),
             (method, ["zones", zone, rest @ ..]) => {
-                let known = id_of(zone).filter(|id| self.zones.contains_key(id));
+                let zone_id = parse_id(zone).filter(|id| self.zones.contains_key(id));
                 let why = "Invalid zone identifier";
-                let id = known.ok_or_else(|| CloudflareRefusal::new(404, 1001, why))?;
+                let id = zone_id.ok_or_else(|| CloudflareRefusal::new(404, 1001, why))?;
                 match (method, rest) {
                     ("GET", []) => Ok(success(&self.zones[&id].to_json(id))),
                     ("DELETE", []) => {
                         self.zones.remove(&id);
-                        Ok(success(&json!({"id": id_text(id)})))
+                        Ok(success(&json!({"id": format_id(id)})))
                     }
                     (_, ["dns_records", rest @ ..]) => self.handle_records(now, request, id, rest),
                     (_, _) => Err(CloudflareRefusal::no_route()),
@@ -139,22 +139,22 @@ impl FakeCloudflare {
             name: name.to_ascii_lowercase(),
             records: BTreeMap::new(),
         };
-        let shown = zone.to_json(id);
+        let rendered = zone.to_json(id);
         self.zones.insert(id, zone);
-        Ok(success(&shown))
+        Ok(success(&rendered))
     }
 }
 
 impl DnsZone {
     fn to_json(&self, id: u64) -> Value {
         json!({
-            "id": id_text(id),
+            "id": format_id(id),
             "name": self.name,
             "status": "active",
             "paused": false,
             "type": "full",
             "name_servers": ["anna.ns.cloudflare.com", "john.ns.cloudflare.com"],
-            "account": {"id": id_text(0), "name": "simulated"},
+            "account": {"id": format_id(0), "name": "simulated"},
         })
     }
 }

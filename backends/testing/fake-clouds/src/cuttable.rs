@@ -24,7 +24,7 @@ impl ConnectionCutter {
 
 impl Connected<IncomingStream<'_, CuttableListener>> for ConnectionCutter {
     fn connect_info(stream: IncomingStream<'_, CuttableListener>) -> Self {
-        Self(Arc::clone(&stream.io().cut))
+        Self(Arc::clone(&stream.io().is_cut))
     }
 }
 
@@ -39,8 +39,8 @@ impl Listener for CuttableListener {
         let (stream, peer) = Listener::accept(&mut self.0).await;
         // Send small responses immediately. If setting the option fails, they are only slower.
         let _ = stream.set_nodelay(true);
-        let cut = Arc::new(AtomicBool::new(false));
-        (CuttableStream { stream, cut }, peer)
+        let is_cut = Arc::new(AtomicBool::new(false));
+        (CuttableStream { stream, is_cut }, peer)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -51,12 +51,12 @@ impl Listener for CuttableListener {
 #[derive(Debug)]
 pub(crate) struct CuttableStream {
     stream: TcpStream,
-    cut: Arc<AtomicBool>,
+    is_cut: Arc<AtomicBool>,
 }
 
 impl CuttableStream {
     fn check_open(&self) -> io::Result<()> {
-        if self.cut.load(Ordering::Acquire) {
+        if self.is_cut.load(Ordering::Acquire) {
             Err(io::ErrorKind::ConnectionReset.into())
         } else {
             Ok(())

@@ -1,8 +1,8 @@
 //! A model of DigitalOcean's API v2 as of August 2026.
 //!
-//! Types and limits come from the vendor's OpenAPI document, messages from reports by users of its clients, and delays
-//! from the provider's profile. Any slow work is an action, which changes a droplet when it completes. Time advances
-//! only with requests.
+//! Types and limits come from the vendor's OpenAPI document, messages from reports by its users, and delays from the
+//! simulator's profile of the provider. Any slow work is an action, which changes a droplet when it completes. Time
+//! advances only with requests.
 //!
 //! Not modeled: domains, load balancers, volumes, reserved IPs, snapshots and custom images, backups, autoscale pools,
 //! and several droplets in one request.

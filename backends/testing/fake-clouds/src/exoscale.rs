@@ -1,8 +1,8 @@
 //! A model of Exoscale's API v2, from the vendor's OpenAPI document and documentation.
 //!
-//! `/v2` serves the zone `ch-gva-2`, and `GET /zone` lists an endpoint for each zone. The token is the secret of every
-//! API key. An operation finishes before its first poll, even if its instance is still starting or stopping. The vendor
-//! does not document its error messages, so the messages of this model are assumptions.
+//! `/v2` serves the zone `ch-gva-2`, and `GET /zone` lists an endpoint for each zone. The fake cloud's token is the
+//! secret of every API key. An operation finishes before its first poll, even if its instance is still starting or
+//! stopping. The vendor does not document its error messages, so the messages of this model are assumptions.
 
 mod catalog;
 mod instances;
@@ -48,7 +48,7 @@ struct FakeExoscale {
     operations: BTreeMap<String, Value>,
 }
 
-/// A request for a collection.
+/// A request, with the collection of objects that it addresses.
 struct Scope<'a> {
     kind: &'static str,
     zone: &'a str,
@@ -59,7 +59,7 @@ struct Scope<'a> {
 
 impl Scope<'_> {
     /// Returns the ID in a field such as `"instance": {"id": ...}`.
-    fn reference(&self, field: &str) -> VendorResult<String> {
+    fn referenced_id(&self, field: &str) -> VendorResult<String> {
         match self.fields.object(field)? {
             Some(object) => Ok(object.text("id")?.to_owned()),
             None => self.fields.reject(field, "is missing"),
@@ -96,7 +96,7 @@ fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Returns a list in a body for modification, and creates it if necessary: the API omits it until it has an item.
+/// Returns a JSON list for modification, and creates it if necessary, because the API omits lists without items.
 fn items_mut(list: &mut Value) -> &mut Vec<Value> {
     if list.is_null() {
         *list = json!([]);
@@ -131,8 +131,14 @@ impl FakeExoscale {
             }
             [DOMAIN, rest @ ..] => (DOMAIN, "dns-domains", "", rest),
             _ if method != "GET" => return Err(not_found()),
-            ["operation", id] => return self.operations.get(*id).cloned().ok_or_else(not_found),
-            other => return catalog::read(store, request, zone, other).ok_or_else(not_found),
+            ["operation", operation_id] => {
+                return self
+                    .operations
+                    .get(*operation_id)
+                    .cloned()
+                    .ok_or_else(not_found);
+            }
+            other => return catalog::handle_get(store, request, zone, other).ok_or_else(not_found),
         };
         let fields = JsonFields::read(&request.body)?;
         let scope = Scope {
@@ -141,7 +147,7 @@ impl FakeExoscale {
             parent,
             fields,
         };
-        let id = JsonStore::uuid((1 << 32) + self.operations.len() as u64);
+        let operation_id = JsonStore::uuid((1 << 32) + self.operations.len() as u64);
         let changed_id = match (method, rest) {
             ("GET", []) => return Ok(json!({plural: objects::list(store, context.now, &scope)})),
             ("GET", [object]) => return Ok(find(store, kind, parent, object)?.body.clone()),
@@ -155,7 +161,7 @@ impl FakeExoscale {
                     ("PUT", INSTANCE | NETWORK | VOLUME | RECORD, []) => {
                         scope.copy(&["name", "labels", "content", "ttl"], &mut found.body);
                     }
-                    ("POST", GROUP, ["rules"]) => objects::add_rule(found, &scope, &id)?,
+                    ("POST", GROUP, ["rules"]) => objects::add_rule(found, &scope, &operation_id)?,
                     ("DELETE", GROUP, ["rules", rule]) => {
                         items_mut(&mut found.body["rules"]).retain(|it| it["id"] != *rule);
                     }
@@ -166,9 +172,9 @@ impl FakeExoscale {
             }
             _ => return Err(not_found()),
         };
-        let operation =
-            |state: &str| json!({"id": id, "state": state, "reference": {"id": changed_id}});
-        self.operations.insert(id.clone(), operation("success"));
+        let operation = |state: &str| json!({"id": operation_id, "state": state, "reference": {"id": changed_id}});
+        self.operations
+            .insert(operation_id.clone(), operation("success"));
         Ok(operation("pending"))
     }
 }
@@ -190,10 +196,10 @@ impl JsonVendor for FakeExoscale {
         let message = format!("{method} {path}\n{body}\n{values}\n\n{expires}");
         let key = hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes());
         let signature = STANDARD.decode(parts.get("signature")?).ok()?;
-        let matches = hmac::verify(&key, message.as_bytes(), &signature).is_ok();
+        let is_authentic = hmac::verify(&key, message.as_bytes(), &signature).is_ok();
         // The client's clock does not follow jumps of the simulated time.
         let is_fresh = expires >= account.calendar.unix_seconds(Time::ZERO);
-        (is_fresh && (matches || account.token.is_none())).then_some(token)
+        (is_fresh && (is_authentic || account.token.is_none())).then_some(token)
     }
 
     fn login_refusal_status(&self) -> u16 {
@@ -216,7 +222,7 @@ impl JsonVendor for FakeExoscale {
         json!({"message": refusal.code.as_ref().unwrap_or(&refusal.message)})
     }
 
-    /// The security groups of an instance are shown among its labels.
+    /// Describes an object. The security groups of an instance are shown among its labels.
     fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
         let mut description = object.describe("state", "labels");
         for group in items(&object.body["security-groups"]) {

@@ -1,7 +1,7 @@
 //! The faults of a fake cloud, as files and control requests describe them. They include the provider faults of
 //! scenarios, and some that only apply to HTTP requests.
 //!
-//! Does not know any vendor. `active.rs` decides which requests a fault affects.
+//! Independent of vendors. `active.rs` decides which requests a fault affects.
 
 mod active;
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub(crate) struct RequestFields<E> {
 }
 
 impl<E: FieldErrors> RequestFields<E> {
-    /// An empty body counts as an empty object.
+    /// Parses a request's body. An empty body counts as an empty object.
     pub(crate) fn read(body: &[u8]) -> VendorResult<Self> {
         let map = match serde_json::from_slice(body) {
             _ if body.is_empty() => Map::new(),
@@ -108,20 +108,20 @@ impl<E: FieldErrors> RequestFields<E> {
     }
 
     pub(crate) fn numbers(&self, name: &str) -> VendorResult<Vec<u64>> {
-        let each = self.list(name)?.iter().map(|value| {
+        let items = self.list(name)?.iter().map(|value| {
             value
                 .as_u64()
                 .map_or_else(|| self.reject(name, "must hold integers"), Ok)
         });
-        each.collect()
+        items.collect()
     }
 
     pub(crate) fn texts(&self, name: &str) -> VendorResult<Vec<String>> {
-        let each = self.list(name)?.iter().map(|value| match value.as_str() {
+        let items = self.list(name)?.iter().map(|value| match value.as_str() {
             Some(text) => Ok(text.to_owned()),
             None => self.reject(name, "must hold strings"),
         });
-        each.collect()
+        items.collect()
     }
 
     pub(crate) fn object(&self, name: &str) -> VendorResult<Option<Self>> {
@@ -130,15 +130,15 @@ impl<E: FieldErrors> RequestFields<E> {
     }
 
     pub(crate) fn objects(&self, name: &str) -> VendorResult<Vec<Self>> {
-        let each = self.list(name)?.iter().enumerate();
-        let each = each.map(|(index, value)| match value {
+        let items = self.list(name)?.iter().enumerate();
+        let items = items.map(|(index, value)| match value {
             Value::Object(map) => {
                 let prefix = format!("{}.{index}.", self.field_path(name));
                 Ok(Self::with_prefix(map.clone(), prefix))
             }
             _ => self.reject(name, "must hold objects"),
         });
-        each.collect()
+        items.collect()
     }
 
     pub(crate) fn maybe_address(&self, name: &str) -> VendorResult<Option<Ipv4Addr>> {
@@ -151,7 +151,7 @@ impl<E: FieldErrors> RequestFields<E> {
         }
     }
 
-    pub(crate) fn maybe_block(&self, name: &str) -> VendorResult<Option<Ipv4Net>> {
+    pub(crate) fn maybe_cidr(&self, name: &str) -> VendorResult<Option<Ipv4Net>> {
         let Some(text) = self.maybe_text(name)? else {
             return Ok(None);
         };
@@ -168,8 +168,8 @@ impl<E: FieldErrors> RequestFields<E> {
         Ok(Some(block))
     }
 
-    pub(crate) fn block(&self, name: &str) -> VendorResult<Ipv4Net> {
-        self.maybe_block(name)
+    pub(crate) fn cidr(&self, name: &str) -> VendorResult<Ipv4Net> {
+        self.maybe_cidr(name)
             .and_then(|found| self.require(name, found))
     }
 

@@ -1,8 +1,8 @@
 //! A model of Google's Compute Engine API v1 as of November 2026, for one project with any name.
 //!
-//! Fields and patterns are from the vendor's discovery document, errors from reports by users of its clients, and
-//! delays from the provider's profile. Every change is an operation that continues after the response; a lack of quota
-//! or capacity only shows in its result. A request that repeats an earlier request's ID gets that request's operation.
+//! Fields and patterns are from the vendor's discovery document, errors from reports by its users, and delays from the
+//! simulator's profile of the provider. Every change is an operation that continues after the response; a lack of quota
+//! or capacity only shows in its result. A repeated request ID returns the first request's operation.
 //!
 //! The only other project is the host of the company's Shared VPC: see `company.rs`.
 //!
@@ -53,9 +53,9 @@ pub(crate) struct FakeGoogle {
     store: GoogleStore,
     /// The access token that the OAuth server issues.
     token: String,
-    /// The project is a service project of the company's Shared VPC.
+    /// Whether the project is a service project of the company's Shared VPC.
     has_shared_vpc: bool,
-    /// The organization enforces the policies in `landing_zone.rs`.
+    /// Whether the organization enforces the policies in `landing_zone.rs`.
     has_policies: bool,
 }
 

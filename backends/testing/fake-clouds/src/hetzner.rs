@@ -1,8 +1,8 @@
 //! A model of Hetzner Cloud's API as of October 2026.
 //!
-//! Types, error codes and limits are from the API reference, and delays from the provider's profile. A request changes
-//! objects immediately. Work that takes time is an action, which changes the objects again when it finishes. Time
-//! advances only with requests.
+//! Types, error codes and limits are from the API reference, and delays from the simulator's profile of the provider. A
+//! request changes objects immediately. Work that takes time is an action, which changes the objects again when it
+//! finishes. Time advances only with requests.
 //!
 //! Not modelled: changes of volumes, load balancers, floating IPs, certificates, zones, custom images, rescue systems,
 //! metrics.

@@ -1,6 +1,6 @@
 //! The common parts of models that store each object as the JSON that their API returns.
 //!
-//! A vendor implements [`JsonVendor`]. This module admits requests, and applies pending changes as time passes.
+//! A vendor implements [`JsonVendor`]. This module checks tokens and rate limits, and applies scheduled changes.
 
 use crate::account::{DeniedRequest, FakeAccount, MachineShortage, VendorContext};
 use crate::clock::ScaledCalendar;
@@ -46,7 +46,7 @@ pub(crate) struct JsonObject {
     pub(crate) kind: &'static str,
     /// A sequence number, unique across all kinds.
     pub(crate) number: u64,
-    /// The ID in the API. It is a UUID, unless the vendor replaces it.
+    /// The ID in the API. It is a UUID, unless the vendor's model overwrites it.
     pub(crate) id: String,
     pub(crate) name: String,
     /// The JSON that the API returns.
@@ -81,7 +81,7 @@ pub(crate) struct JsonStore {
     pub(crate) account: FakeAccount,
     /// In the order of their creation.
     pub(crate) objects: Vec<JsonObject>,
-    count: u64,
+    last_number: u64,
 }
 
 impl JsonStore {
@@ -97,13 +97,13 @@ impl JsonStore {
         name: &str,
         mut body: Value,
     ) -> &mut JsonObject {
-        self.count += 1;
-        let id = Self::uuid(self.count);
+        self.last_number += 1;
+        let id = Self::uuid(self.last_number);
         body["id"] = id.as_str().into();
         let listed_from = self.account.register(context, kind, name);
         self.objects.push(JsonObject {
             kind,
-            number: self.count,
+            number: self.last_number,
             id,
             name: name.to_owned(),
             body,
@@ -201,7 +201,7 @@ pub(crate) trait JsonVendor: Send {
         401
     }
 
-    /// Executes an admitted request.
+    /// Executes a request that has passed the checks of its token and of the rate limits.
     fn route(
         &mut self,
         store: &mut JsonStore,
@@ -240,7 +240,7 @@ pub(crate) fn json_model(
     let store = JsonStore {
         account: FakeAccount::new(settings, calendar, kind),
         objects: Vec::new(),
-        count: 0,
+        last_number: 0,
     };
     Box::new(JsonCloud { vendor, store })
 }

@@ -1,9 +1,8 @@
 //! Fake clouds: local servers that speak the vendors' APIs, for tests and rehearsals.
 //!
-//! Adapters and the vendors' own clients use them like the real clouds. Delays come from the profiles in
+//! Adapters and the vendors' own clients use the fakes like real clouds. Delays come from the provider profiles in
 //! [`quorate_world::cloud`], and responses follow the vendors' documentation. Each vendor's model is a state machine
-//! without a clock; this crate adds a socket, a clock of adjustable speed, and faults with the names that scenarios
-//! use.
+//! without a clock; this crate adds a socket, a clock of adjustable speed, and faults that are named as in scenarios.
 //!
 //! The fakes prove nothing about the real vendors: only documented behaviour is modelled.
 
@@ -63,7 +62,7 @@ pub struct FakeCloudSettings {
     pub free_plan: bool,
     /// Whether an account at AWS, Azure or Google Cloud has a company's network, with NAT and a machine in it.
     pub existing_network: bool,
-    /// Whether such an account enforces the policies of the vendor's reference landing zone.
+    /// Whether an account at AWS, Azure or Google Cloud enforces the policies of the vendor's reference landing zone.
     pub landing_zone: bool,
     /// The maximum number of regions of an AWS account; by default all simulated regions.
     pub regions: usize,
@@ -89,7 +88,7 @@ impl FakeCloudSettings {
             existing_network: false,
             landing_zone: false,
             regions: usize::MAX,
-            addresses: vendor.loopback(),
+            addresses: vendor.loopback_range(),
             faults: Vec::new(),
         }
     }
@@ -123,8 +122,9 @@ pub enum CloudVendor {
 }
 
 impl CloudVendor {
-    /// The vendor's own part of the loopback range, so that machines of different vendors have different addresses.
-    fn loopback(self) -> Ipv4Net {
+    /// Returns the vendor's own part of the loopback range, so that machines of different vendors never share
+    /// addresses.
+    fn loopback_range(self) -> Ipv4Net {
         Ipv4Net::new_assert(Ipv4Addr::new(127, 16 + self as u8, 0, 0), 16)
     }
 

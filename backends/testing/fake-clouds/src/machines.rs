@@ -1,7 +1,7 @@
 //! The machines behind a simulated cloud. A [`MachineHost`] starts a machine for each server in the vendor's model, and
 //! stops the machine when the server is deleted.
 //!
-//! Knows neither the vendors nor a hypervisor. The API's power actions do not affect the machines.
+//! Independent of vendors and hypervisors. The API's power actions do not affect the machines.
 
 use crate::FakeCloudObject;
 use ipnet::Ipv4Net;
@@ -45,8 +45,8 @@ pub struct SimulatedMachine {
 }
 
 impl SimulatedMachine {
-    /// Creates a machine behind 1:1 NAT. `public` is its public address, and `network` and `range` describe its private
-    /// network, all in the form that responses use.
+    /// Creates a machine behind 1:1 NAT. `public` is its public address, and `network` and `range` are the ID and the
+    /// CIDR of its private network. The two JSON values are strings, as in the vendor's responses.
     pub(crate) fn behind_nat(
         object: FakeCloudObject,
         public: &Value,
@@ -74,7 +74,7 @@ impl SimulatedMachine {
     }
 }
 
-/// A host's work on a machine. The host reports failures itself, because the cloud's API does not know of them.
+/// The start or stop of a machine. The host reports failures itself, because the cloud's API does not know of them.
 pub type MachineTask<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// Runs the machines of one simulated cloud.
@@ -94,7 +94,7 @@ pub(crate) enum MachineChange {
     Stop(String),
 }
 
-/// Stops the machines of deleted servers first, because new machines may need their memory.
+/// Returns the next change. Machines of deleted servers stop first, because new machines may need their memory.
 pub(crate) fn next_change(
     desired: Vec<SimulatedMachine>,
     running: &BTreeSet<String>,

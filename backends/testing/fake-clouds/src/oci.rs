@@ -46,14 +46,14 @@ pub(crate) const API: ServedApi = ServedApi {
 const STATE: &str = "lifecycleState";
 const GROUP: &str = "networkSecurityGroup";
 
-/// The kinds of objects. The name of a kind's collection is the kind with an `s` appended.
+/// The kinds of objects, separated by spaces. A collection's name is its kind with an `s` appended.
 const KINDS: &str = "instance vnic vnicAttachment volume volumeAttachment vcn subnet internetGateway \
     routeTable securityList networkSecurityGroup";
 
 #[derive(Default)]
 struct FakeOci {
     /// The OCID of the object that each retry token created.
-    tokens: BTreeMap<String, String>,
+    retry_tokens: BTreeMap<String, String>,
     /// Terminated instances, which lists still show.
     terminated: Vec<JsonObject>,
     dns: dns::OciZones,
@@ -128,11 +128,11 @@ impl OciCall<'_, '_> {
         self.context.request.parameter(name).ok_or_else(missing)
     }
 
-    /// Returns the requested page of the entries that match these query parameters.
-    fn page(&self, mut all: Vec<Value>, filters: &str) -> VendorResponse {
+    /// Returns the requested page of the entries that match the query parameters named in `filters` (space-separated).
+    fn page(&self, mut entries: Vec<Value>, filters: &str) -> VendorResponse {
         let request = self.context.request;
         for name in filters.split(' ') {
-            all.retain(|it| {
+            entries.retain(|it| {
                 request
                     .parameter(name)
                     .is_none_or(|value| it[name] == value)
@@ -144,9 +144,9 @@ impl OciCall<'_, '_> {
             number("page").unwrap_or(0),
             number("limit").unwrap_or(25).clamp(1, 25),
         );
-        let page = all.iter().skip(start).take(size).cloned();
+        let page = entries.iter().skip(start).take(size).cloned();
         let mut response = VendorResponse::new(200, page.collect());
-        if all.len().saturating_sub(start) > size {
+        if entries.len().saturating_sub(start) > size {
             response
                 .headers
                 .push(("opc-next-page", (start + size).to_string()));
@@ -158,7 +158,10 @@ impl OciCall<'_, '_> {
 impl FakeOci {
     fn create(&mut self, call: &mut OciCall<'_, '_>, kind: &'static str) -> VendorResult<Value> {
         let token = call.context.request.headers.get("opc-retry-token").cloned();
-        if let Some(id) = token.as_ref().and_then(|token| self.tokens.get(token)) {
+        if let Some(id) = token
+            .as_ref()
+            .and_then(|token| self.retry_tokens.get(token))
+        {
             let message = "The token's object was deleted.";
             let invalidated = VendorRefusal::coded(409, "InvalidatedRetryToken", message);
             let object = call.get(kind, id).map_err(|_| invalidated)?;
@@ -180,7 +183,7 @@ impl FakeOci {
             "volumeAttachment" => call.attach_volume()?,
             _ => call.create_network_object(kind)?,
         };
-        self.tokens
+        self.retry_tokens
             .extend(token.map(|token| (token, text(&created, "id").to_owned())));
         Ok(created)
     }
@@ -229,7 +232,7 @@ impl FakeOci {
 
 impl JsonVendor for FakeOci {
     fn token(&self, account: &FakeAccount, now: Time, request: &VendorRequest) -> Option<String> {
-        if request.path == catalog::PRICES {
+        if request.path == catalog::PRICES_PATH {
             Some(account.token.as_deref().unwrap_or("anonymous").to_owned())
         } else {
             signature::token(account, now, request)
@@ -260,7 +263,7 @@ impl JsonVendor for FakeOci {
         context: &mut VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let request = context.request;
-        if request.path == catalog::PRICES {
+        if request.path == catalog::PRICES_PATH {
             return Ok(VendorResponse::new(200, catalog::prices()));
         }
         let region = request
@@ -298,7 +301,7 @@ impl JsonVendor for FakeOci {
         json!({"code": refusal.code.as_deref().unwrap_or(default_code), "message": refusal.message})
     }
 
-    /// The labels of an instance include its network security groups.
+    /// Describes an object. The labels of an instance include its network security groups.
     fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
         let mut description = object.describe(STATE, "freeformTags");
         let vnic = &object.hidden["vnic"];

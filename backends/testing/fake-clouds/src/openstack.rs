@@ -117,7 +117,7 @@ impl VendorModel for FakeOpenStack {
         let admitted = self.account.admit(context, password.as_deref());
         let outcome = admitted.map_err(refusal::denied);
         let outcome = outcome.and_then(|()| self.route(context, service));
-        let mut response = outcome.unwrap_or_else(|refused| refusal::response(refused, service));
+        let mut response = outcome.unwrap_or_else(|error| refusal::response(error, service));
         if response.status == 429 {
             self.account
                 .add_retry_after(context, DEFAULT_RATE_LIMIT.1, &mut response);

@@ -1,6 +1,6 @@
 //! The HTTP server of a fake cloud, and its handle for tests.
 //!
-//! Does not know any vendor. Paths under `/_quorate/` control the server itself. They need no token, because the server
+//! Independent of vendors. Paths under `/_quorate/` control the server itself. They need no token, because the server
 //! listens only on loopback.
 //!
 //! | request | effect |
@@ -47,15 +47,15 @@ const MAX_BODY_BYTES: usize = 1 << 20;
 const OUTAGE_HANG: Span = Span::from_secs(600);
 
 struct FakeCloudState {
-    world: Mutex<FakeCloudModel>,
+    model: Mutex<FakeCloudModel>,
     clock: ScaledClock,
     vendor: CloudVendor,
     closing: watch::Receiver<bool>,
 }
 
 impl FakeCloudState {
-    fn world(&self) -> MutexGuard<'_, FakeCloudModel> {
-        self.world.lock().expect("no request has panicked")
+    fn model(&self) -> MutexGuard<'_, FakeCloudModel> {
+        self.model.lock().expect("no request has panicked")
     }
 }
 
@@ -83,8 +83,8 @@ pub async fn serve_with_machines(
         ..settings
     };
     let mut cloud = serve(listener, settings).await?;
-    let follow = machines::sync_machines(Arc::clone(&cloud.shared), host);
-    cloud.machines = Some(tokio::spawn(follow));
+    let sync = machines::sync_machines(Arc::clone(&cloud.shared), host);
+    cloud.machines = Some(tokio::spawn(sync));
     Ok(cloud)
 }
 
@@ -110,7 +110,7 @@ pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Re
     let vendor = new_vendor_model(&settings, clock.calendar());
     let (close, closing) = watch::channel(false);
     let shared = Arc::new(FakeCloudState {
-        world: Mutex::new(FakeCloudModel::new(seed, vendor, faults)),
+        model: Mutex::new(FakeCloudModel::new(seed, vendor, faults)),
         clock,
         vendor: settings.vendor,
         closing: closing.clone(),
@@ -131,7 +131,7 @@ pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Re
     })
 }
 
-/// Completes when the handle is dropped or stops the server.
+/// Completes when the [`FakeCloud`] is stopped or dropped.
 async fn closed(mut closing: watch::Receiver<bool>) {
     // An error means that the handle was dropped.
     let _ = closing.wait_for(|closing| *closing).await;
@@ -160,28 +160,28 @@ impl FakeCloud {
     #[must_use]
     pub fn objects(&self) -> Vec<FakeCloudObject> {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.at(now).cloud_objects()
+        self.shared.model().vendor.at(now).cloud_objects()
     }
 
-    /// The servers for which a host runs machines.
+    /// The servers that a [`MachineHost`], if there is one, runs as machines.
     #[must_use]
     pub fn machines(&self) -> Vec<SimulatedMachine> {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.at(now).machines()
+        self.shared.model().vendor.at(now).machines()
     }
 
-    /// The complete state of the company's network and its machine, which Quorate must never change.
+    /// The complete state of the company's existing network and machine, which Quorate must never change.
     #[must_use]
     pub fn company_objects(&self) -> Value {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.at(now).company_objects()
+        self.shared.model().vendor.at(now).company_objects()
     }
 
     /// Returns how often each object was created, by kind and name.
     #[must_use]
     pub fn creation_counts(&self) -> BTreeMap<(String, String), u64> {
         self.shared
-            .world()
+            .model()
             .vendor
             .account()
             .creation_counts()
@@ -191,30 +191,30 @@ impl FakeCloud {
     /// All requests so far, in order.
     #[must_use]
     pub fn requests(&self) -> Vec<LoggedRequest> {
-        self.shared.world().requests.clone()
+        self.shared.model().requests.clone()
     }
 
     /// Modifies the bodies of all later successful responses, to simulate a change of the vendor's API. `edit` receives
     /// the request's path, and replaces any earlier function. An XML document is passed as a string.
     pub fn edit_responses(&self, edit: impl FnMut(&str, &mut Value) + Send + 'static) {
-        self.shared.world().edit = Some(Box::new(edit));
+        self.shared.model().edit = Some(Box::new(edit));
     }
 
     /// Adds a fault.
     pub fn inject(&self, fault: VendorFault) -> VendorFaultId {
         let now = self.shared.clock.now();
-        self.shared.world().faults.inject(now, fault)
+        self.shared.model().faults.inject(now, fault)
     }
 
     /// Removes a fault. Returns false if it was already removed.
     pub fn remove_fault(&self, id: VendorFaultId) -> bool {
-        self.shared.world().faults.remove(id)
+        self.shared.model().faults.remove(id)
     }
 
     /// Returns how often a fault was triggered, even after its removal.
     #[must_use]
     pub fn hits(&self, id: VendorFaultId) -> u32 {
-        self.shared.world().faults.hits(id)
+        self.shared.model().faults.hits(id)
     }
 
     /// Advances the clock, which completes the pending actions that are due by then.
@@ -273,33 +273,33 @@ async fn handle_request(
         &parts.headers,
         body,
     );
-    if let Some(path) = shared.world().vendor.path_of(&request) {
+    if let Some(path) = shared.model().vendor.path_of(&request) {
         request.path = path;
     }
-    let latency = shared.world().travel_time(&request);
-    tokio::time::sleep(shared.clock.real(latency)).await;
+    let latency = shared.model().travel_time(&request);
+    tokio::time::sleep(shared.clock.real_duration(latency)).await;
     let delay = shared
-        .world()
+        .model()
         .vendor
         .queue_time(shared.clock.now(), &request);
     if delay > Span::ZERO {
-        tokio::time::sleep(shared.clock.real(delay)).await;
+        tokio::time::sleep(shared.clock.real_duration(delay)).await;
     }
     let delivery = {
-        let mut world = shared.world();
+        let mut model = shared.model();
         let now = shared.clock.now();
-        world.receive(now, &request)
+        model.receive(now, &request)
     };
     match delivery {
         ResponseDelivery::Response(reply) => {
-            tokio::time::sleep(shared.clock.real(latency)).await;
+            tokio::time::sleep(shared.clock.real_duration(latency)).await;
             return to_http(&reply);
         }
-        ResponseDelivery::Cut => tokio::time::sleep(shared.clock.real(latency)).await,
+        ResponseDelivery::Cut => tokio::time::sleep(shared.clock.real_duration(latency)).await,
         ResponseDelivery::NoResponse => {
             let mut closing = shared.closing.clone();
             tokio::select! {
-                () = tokio::time::sleep(shared.clock.real(OUTAGE_HANG)) => {}
+                () = tokio::time::sleep(shared.clock.real_duration(OUTAGE_HANG)) => {}
                 _ = closing.wait_for(|closing| *closing) => {}
             }
         }
@@ -316,10 +316,10 @@ fn to_vendor_request(
     body: Bytes,
 ) -> VendorRequest {
     let path = uri.path();
-    let rest = path
+    let unversioned = path
         .strip_prefix(shared.vendor.api().version)
-        .filter(|rest| rest.starts_with('/'));
-    let text = |(name, value): (&HeaderName, &HeaderValue)| {
+        .filter(|unversioned| unversioned.starts_with('/'));
+    let to_pair = |(name, value): (&HeaderName, &HeaderValue)| {
         Some((name.as_str().to_owned(), value.to_str().ok()?.to_owned()))
     };
     let query = Query::<Vec<(String, String)>>::try_from_uri(uri);
@@ -327,15 +327,15 @@ fn to_vendor_request(
     let target = target.map(|it| (":path".to_owned(), it.to_string()));
     VendorRequest {
         method: method.to_owned(),
-        path: rest.unwrap_or(path).to_owned(),
+        path: unversioned.unwrap_or(path).to_owned(),
         query: query.map(|Query(pairs)| pairs).unwrap_or_default(),
-        headers: headers.iter().filter_map(text).chain(target).collect(),
+        headers: headers.iter().filter_map(to_pair).chain(target).collect(),
         body: body.to_vec(),
     }
 }
 
 fn to_http(reply: &VendorResponse) -> Response {
-    let (body, media) = match &reply.body {
+    let (body, media_type) = match &reply.body {
         None => (Body::empty(), None),
         Some(Value::String(xml)) => (Body::from(xml.clone()), Some("text/xml")),
         Some(json) => (Body::from(json.to_string()), Some("application/json")),
@@ -343,8 +343,8 @@ fn to_http(reply: &VendorResponse) -> Response {
     let mut response = Response::new(body);
     *response.status_mut() = StatusCode::from_u16(reply.status).expect("a status has three digits");
     let headers = response.headers_mut();
-    if let Some(media) = media {
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
+    if let Some(media_type) = media_type {
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
     }
     for (name, value) in &reply.headers {
         let value = HeaderValue::from_str(value).expect("headers are plain text");

@@ -33,7 +33,7 @@ const TOKEN_PREFIX: &str = "access-";
 
 struct FakeVerda;
 
-/// The response to a creation has the ID as plain text.
+/// Returns the response to a creation, whose body is the new ID as plain text.
 fn created(status: u16, id: &str) -> VendorResponse {
     let mut response = VendorResponse::new(status, json!(id));
     response
@@ -149,7 +149,7 @@ impl JsonVendor for FakeVerda {
                 202,
                 &instances::create(store, context, &fields()?)?,
             )),
-            ("PUT", ["instances"]) => instances::act(store, context, &fields()?),
+            ("PUT", ["instances"]) => instances::apply_action(store, context, &fields()?),
             ("POST", ["volumes"]) => Ok(created(
                 202,
                 &instances::create_volume(store, context, &fields()?)?,

@@ -1,6 +1,4 @@
-//! HTTP requests and responses in the form that all models use.
-//!
-//! Does not know sockets.
+//! HTTP requests and responses in the form that all models use, independent of sockets.
 
 use quorate_manifest::time::Span;
 use serde_json::Value;
@@ -133,9 +131,9 @@ impl ListPage {
         let number = read("page", 1, usize::MAX)?;
         let size = read("per_page", default_size, max_size)?;
         let total = list.len();
-        let skipped = (number - 1).saturating_mul(size);
+        let offset = (number - 1).saturating_mul(size);
         Ok(Self {
-            items: list.into_iter().skip(skipped).take(size).collect(),
+            items: list.into_iter().skip(offset).take(size).collect(),
             number,
             size,
             last: total.div_ceil(size).max(1),
@@ -147,8 +145,8 @@ impl ListPage {
 /// The effects of faults on a request, which apply before the vendor's own rules.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct RequestFaults {
-    /// The request is rate-limited, and is allowed again after this time.
+    /// If set, the request is rate-limited, and is allowed again after this time.
     pub(crate) throttled: Option<Span>,
-    /// The request fails with this status, and with the vendor's error code if the fault sets one.
+    /// If set, the request fails with this status, and with the vendor's error code if the fault has one.
     pub(crate) failed: Option<(u16, Option<String>)>,
 }

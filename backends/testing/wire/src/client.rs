@@ -15,7 +15,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep_until, timeout};
 use turmoil::net::TcpStream;
 
-/// A client population, with the settings of its host.
+/// A client population (one entry of a scenario's `clients`), with the settings of its host.
 pub(crate) struct WirePopulation {
     pub(crate) index: usize,
     pub(crate) name: String,
@@ -46,14 +46,14 @@ pub(crate) async fn run_clients(
 ) -> turmoil::Result {
     let start = Instant::now();
     let end = start + duration(population.until);
-    let mut gaps = seed.stream(&population.name, "arrivals");
-    let mut next = start;
+    let mut arrivals = seed.stream(&population.name, "arrivals");
+    let mut next_at = start;
     for number in 0_u64.. {
-        next += duration(gaps.exponential(population.interval));
-        if next >= end {
+        next_at += duration(arrivals.exponential(population.interval));
+        if next_at >= end {
             break;
         }
-        sleep_until(next).await;
+        sleep_until(next_at).await;
         let (population, resolvers) = (Arc::clone(&population), Arc::clone(&resolvers));
         let log = log.clone();
         let rng = seed.stream(&format!("{}/{number}", population.name), "request");
@@ -72,7 +72,7 @@ async fn run_request(
     let os = draw_system(&population.systems, &mut rng);
     let request = send_request(&population, &resolvers, os, &mut rng);
     let outcome = timeout(duration(population.timeout), request).await;
-    log.record_request(WireRequest {
+    log.request(WireRequest {
         population: population.index,
         start,
         end: now(),
@@ -81,8 +81,8 @@ async fn run_request(
 }
 
 fn draw_system(systems: &[(ClientOs, u32)], rng: &mut SeededRng) -> ClientOs {
-    let all = systems.iter().map(|(_, weight)| u64::from(*weight)).sum();
-    let mut drawn = rng.below(all);
+    let total = systems.iter().map(|(_, weight)| u64::from(*weight)).sum();
+    let mut drawn = rng.below(total);
     for (os, weight) in systems {
         let weight = u64::from(*weight);
         if drawn < weight {
@@ -104,14 +104,14 @@ async fn send_request(
     shuffle(&mut addresses, rng);
     let limit = population.connect_timeout.unwrap_or(os.gives_up_after());
     let limit = duration(limit.min(os.gives_up_after()));
-    let mut cause = RequestError::Dns;
+    let mut last_error = RequestError::Dns;
     for address in addresses {
         match connect(address, population.port, limit).await {
             Ok(stream) => return exchange(stream).await,
-            Err(error) => cause = error,
+            Err(error) => last_error = error,
         }
     }
-    Err(cause)
+    Err(last_error)
 }
 
 async fn connect(address: Ipv4Addr, port: u16, limit: Duration) -> Result<TcpStream, RequestError> {

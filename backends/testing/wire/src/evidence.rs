@@ -1,4 +1,4 @@
-//! Builds the evidence and the outcome of a run in the `wire` world.
+//! Builds the evidence (the measurements that expectations are checked against) and the outcome of a `wire` run.
 
 use crate::WARM_UP;
 use crate::hosts::WireHosts;
@@ -34,7 +34,7 @@ pub(crate) fn conclude(
     let facts = RunFacts {
         seed: seed.0,
         trace_hash: log.chain.hash(),
-        events: log.chain.links(),
+        events: log.chain.event_count(),
         simulated,
         checks: validity("the run is valid", &invalid).into_iter().collect(),
         notes: log.notes,
@@ -87,15 +87,16 @@ fn parameters(hosts: &WireHosts) -> Vec<(String, String)> {
 fn invalid_reasons(scenario: &Scenario, evidence: &RunEvidence) -> Vec<String> {
     // Caches are cold in the first half of the warm-up.
     let from = Time(evidence.zero.0 - WARM_UP.0 / 2);
-    let steady = |clients: &ClientEvidence| {
+    let failure = |clients: &ClientEvidence| {
         let (ok, ended) = clients.requests.between(from, evidence.zero);
         unsteady(&clients.name, ok, ended)
     };
-    let mut reasons: Vec<String> = evidence.clients.iter().filter_map(steady).collect();
+    let mut reasons: Vec<String> = evidence.clients.iter().filter_map(failure).collect();
     reasons.extend(evidence.never_injected(scenario, |_| true));
     reasons
 }
 
+/// Returns why this world cannot take a measure, or `None` if it can.
 fn not_measured(measure: ScenarioMeasure) -> Option<String> {
     let reason = match measure {
         ScenarioMeasure::Availability | ScenarioMeasure::Latency | ScenarioMeasure::Recovery => {

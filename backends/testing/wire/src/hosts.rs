@@ -40,7 +40,7 @@ pub(crate) struct LoadBalancerHost {
     /// The ID of its machine.
     pub(crate) id: ResourceId,
     pub(crate) address: Ipv4Addr,
-    /// The indexes of its services.
+    /// The indexes of its services in [`WireHosts::services`].
     pub(crate) services: Vec<usize>,
 }
 
@@ -95,17 +95,17 @@ impl WireHosts {
         };
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = Path::root().field("clients").index(index).field("through");
-            let refused = |why: &str, fix: &str| Box::new(unsupported(&at, why, fix));
+            let refuse = |why: &str, fix: &str| Box::new(unsupported(&at, why, fix));
             let (balancer, listener) = clients.through.split_once('/').unwrap_or_default();
             let (balancer, listener) =
                 find_listener(&manifest, balancer, listener).ok_or_else(|| {
-                    refused(
+                    refuse(
                         "there is no such load balancer listener",
                         "name a `balancer/role`",
                     )
                 })?;
             if listener.protocol != manifest::Protocol::Tcp {
-                return Err(refused(
+                return Err(refuse(
                     "`--world wire` supports only TCP clients",
                     "choose a listener with protocol TCP",
                 ));
@@ -116,7 +116,7 @@ impl WireHosts {
                 .iter()
                 .find(|dns| dns.load_balancer == balancer.name);
             let dns = dns.ok_or_else(|| {
-                refused(
+                refuse(
                     "the load balancer has no DNS name",
                     "give it one in `spec.dns`",
                 )
@@ -155,7 +155,7 @@ impl WireHosts {
         if let Some(known) = self.services.iter().position(|known| known.name == name) {
             return known;
         }
-        let number = self.services.len();
+        let index = self.services.len();
         let is_backend = |node: &&Node| {
             let pool = self.topology.pool_name(node);
             let is_chosen = listener.target_pools.iter().any(|target| target == pool);
@@ -182,18 +182,18 @@ impl WireHosts {
             .collect();
         for id in machines {
             match self.load_balancers.iter_mut().find(|known| known.id == id) {
-                Some(known) => known.services.push(number),
+                Some(known) => known.services.push(index),
                 None => {
-                    let last = u8::try_from(self.load_balancers.len() + 1).unwrap_or(u8::MAX);
+                    let octet = u8::try_from(self.load_balancers.len() + 1).unwrap_or(u8::MAX);
                     self.load_balancers.push(LoadBalancerHost {
                         id,
-                        address: Ipv4Addr::new(198, 51, 100, last),
-                        services: vec![number],
+                        address: Ipv4Addr::new(198, 51, 100, octet),
+                        services: vec![index],
                     });
                 }
             }
         }
-        number
+        index
     }
 
     /// Adds a DNS record to its zone, unless it already exists.
@@ -215,11 +215,11 @@ impl WireHosts {
         });
         if !self.dns_configs.contains_key(&dns.provider) {
             for number in 1..=NAME_SERVERS {
-                let last = u8::try_from(self.name_servers.len() + 1).unwrap_or(u8::MAX);
+                let octet = u8::try_from(self.name_servers.len() + 1).unwrap_or(u8::MAX);
                 self.name_servers.push(NameServerHost {
                     name: format!("{}/{number}", dns.provider),
                     provider: dns.provider.clone(),
-                    address: Ipv4Addr::new(192, 0, 2, last),
+                    address: Ipv4Addr::new(192, 0, 2, octet),
                 });
             }
         }
@@ -248,7 +248,7 @@ impl WireHosts {
         }
     }
 
-    /// Returns the label of each load balancer machine, by the target of its health check.
+    /// Returns the [`label`] of each load balancer machine, by the target of its health check.
     pub(crate) fn check_labels(&self) -> BTreeMap<String, String> {
         let mut labels = BTreeMap::new();
         for balancer in &self.load_balancers {

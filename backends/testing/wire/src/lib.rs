@@ -8,10 +8,10 @@
 //! a connection where TCP would retransmit. [`find_unsupported`] refuses scenarios that need any of these, and
 //! expectations that need them are skipped.
 //!
-//! The hosted code uses tokio's clock, tasks and sockets, which turmoil virtualizes, so this is a separate crate
+//! The code on the hosts uses tokio's clock, tasks and sockets, which turmoil virtualizes, so this is a separate crate
 //! outside `ci/checks/purity`. A run still depends only on its seed: the seeds and the epoch are fixed, nothing reads
-//! the system's clock or entropy, and every `select!` in the hosted code is biased, because tokio's random choice can
-//! only be seeded under `tokio_unstable`.
+//! the system's clock or entropy, and every `select!` in that code is biased, because tokio's random choice can only be
+//! seeded under `tokio_unstable`.
 
 mod client;
 mod evidence;

@@ -1,4 +1,4 @@
-//! The events of all hosts in order, and the hash chain over them.
+//! The events of all hosts in order, and the hash chain from which the trace hash comes.
 //!
 //! One thread runs all hosts one after the other, so the order depends only on the seed.
 
@@ -62,15 +62,12 @@ impl WireLog {
         }
     }
 
-    pub(crate) fn record_request(&self, record_request: WireRequest) {
+    pub(crate) fn request(&self, request: WireRequest) {
         let mut entries = self.entries();
-        let code = record_request
-            .outcome
-            .err()
-            .map_or(0, |cause| 1 + cause as u64);
-        let event = (record_request.population as u64) << 8 | code;
-        entries.chain.add(event, record_request.start.0);
-        entries.chain.add(event, record_request.end.0);
-        entries.requests.push(record_request);
+        let code = request.outcome.err().map_or(0, |cause| 1 + cause as u64);
+        let event = (request.population as u64) << 8 | code;
+        entries.chain.add(event, request.start.0);
+        entries.chain.add(event, request.end.0);
+        entries.requests.push(request);
     }
 }

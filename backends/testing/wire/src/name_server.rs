@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 pub(crate) const PORT: u16 = 53;
 
-/// The label of each machine, by the target of its health check.
+/// The label (`pool/number`) of each load balancer machine, by the target of its health check.
 pub(crate) type CheckLabels = Arc<BTreeMap<String, String>>;
 
 /// Serves the zones as long as the host runs.
@@ -23,7 +23,7 @@ pub(crate) async fn run_name_server(
     labels: CheckLabels,
     log: WireLog,
 ) -> turmoil::Result {
-    let note = move |event: &DnsServerEvent| {
+    let on_event = move |event: &DnsServerEvent| {
         if let Some(text) = note_text(&name, event, &labels) {
             log.note(now(), TimelineTrack::Entry, text);
         }
@@ -33,7 +33,7 @@ pub(crate) async fn run_name_server(
         workers: 1,
         seed,
     };
-    let _server = serve_on(WireNetwork, settings, config, Arc::new(note)).await?;
+    let _server = serve_on(WireNetwork, settings, config, Arc::new(on_event)).await?;
     std::future::pending().await
 }
 

@@ -43,8 +43,8 @@ impl DatagramSocket for WireUdpSocket {
         self.0.readable().await
     }
 
-    fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize> {
-        into.receive_one(|packet| self.0.try_recv_from(packet))
+    fn try_receive(&self, batch: &mut ReceivedDatagrams) -> io::Result<usize> {
+        batch.receive_one(|packet| self.0.try_recv_from(packet))
     }
 
     fn try_send(&self, datagrams: &OutgoingDatagrams) {

@@ -1,7 +1,7 @@
 //! The resolvers of a client population, which cache answers and send real DNS messages to the name servers.
 //!
-//! Their number, their timeouts and the share that caches answers beyond their TTL come from the traffic model
-//! (`ResolverSettings`), so that the two worlds differ only in their name servers.
+//! The number of resolvers, their timeouts and the fraction of them that cache answers beyond the TTL come from the
+//! traffic model (`ResolverSettings`), so that `--world model` and `--world wire` differ only in their name servers.
 
 use crate::log::{WireLog, now};
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
@@ -31,7 +31,7 @@ struct ResolverCache {
 pub(crate) struct WireResolvers {
     settings: ResolverSettings,
     caches: Mutex<Vec<ResolverCache>>,
-    name: Name,
+    hostname: Name,
     servers: Vec<SocketAddr>,
     log: WireLog,
 }
@@ -41,20 +41,20 @@ impl WireResolvers {
         seed: Seed,
         population: &str,
         strict_ttl: bool,
-        name: Name,
+        hostname: Name,
         servers: Vec<SocketAddr>,
         log: WireLog,
     ) -> Arc<Self> {
         let settings = ResolverSettings::default();
-        let mut extending = seed.stream(population, "resolver-extends-ttl");
+        let mut rng = seed.stream(population, "resolver-extends-ttl");
         let cache = |_| ResolverCache {
-            extends_ttl: !strict_ttl && extending.chance(settings.extending_share),
+            extends_ttl: !strict_ttl && rng.chance(settings.extending_share),
             ..ResolverCache::default()
         };
         Arc::new(Self {
             settings,
-            caches: Mutex::new((0..settings.resolvers).map(cache).collect()),
-            name,
+            caches: Mutex::new((0..settings.count).map(cache).collect()),
+            hostname,
             servers,
             log,
         })
@@ -62,8 +62,8 @@ impl WireResolvers {
 
     /// Resolves the host name at a random resolver. Returns `None` if no name server responds.
     pub(crate) async fn look_up(&self, rng: &mut SeededRng) -> Option<Vec<Ipv4Addr>> {
-        let index = rng.below(u64::from(self.settings.resolvers)) as usize;
-        let first = rng.below(self.servers.len() as u64) as usize;
+        let index = rng.below(u64::from(self.settings.count)) as usize;
+        let first_server = rng.below(self.servers.len() as u64) as usize;
         let cached = self.with_cache(index, |cache| cache.clone());
         if now() < cached.expires {
             return Some(cached.addresses);
@@ -72,7 +72,7 @@ impl WireResolvers {
             return None;
         }
         for attempt in 0..usize::from(self.settings.attempts) {
-            let server = self.servers[(first + attempt) % self.servers.len()];
+            let server = self.servers[(first_server + attempt) % self.servers.len()];
             let timeout = Duration::from_nanos(self.settings.query_timeout.0);
             let response = tokio::time::timeout(timeout, self.query(server, rng.bits() as u16));
             let Ok(Some((addresses, ttl))) = response.await else {
@@ -103,7 +103,7 @@ impl WireResolvers {
     /// Sends one query. Returns `None` if the response has no addresses.
     async fn query(&self, server: SocketAddr, id: u16) -> Option<(Vec<Ipv4Addr>, Span)> {
         let mut query = Message::new(id, MessageType::Query, OpCode::Query);
-        query.add_query(Query::query(self.name.clone(), RecordType::A));
+        query.add_query(Query::query(self.hostname.clone(), RecordType::A));
         let mut edns = Edns::new();
         edns.set_max_payload(MAX_PAYLOAD);
         query.edns = Some(edns);

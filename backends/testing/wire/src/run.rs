@@ -1,4 +1,4 @@
-//! One run: sets up the hosts, and injects the faults of the scenario's timeline, which hold links and stop hosts.
+//! One run: sets up the hosts, and injects the faults of the scenario's timeline, which block links and stop hosts.
 
 mod faults;
 pub(crate) mod setup;
@@ -33,7 +33,7 @@ pub(crate) struct WireRun<'a> {
     held_links: BTreeMap<(IpAddr, IpAddr), u32>,
     stopped_hosts: BTreeMap<IpAddr, u32>,
     dead_machines: BTreeMap<ResourceId, u32>,
-    /// Injected faults that have not ended, by number.
+    /// Injected faults that have not ended, by the number that the timeline gave them.
     active: BTreeMap<usize, WireFault>,
 }
 
@@ -46,8 +46,8 @@ impl WireRun<'_> {
         };
         self.run_timeline(&mut evidence);
         let clients = self.scenario.clients.iter();
-        let longest = clients.map(|clients| clients.timeout.0).max();
-        let end = self.now() + longest.unwrap_or_default() + Span::from_secs(1);
+        let max_timeout = clients.map(|clients| clients.timeout.0).max();
+        let end = self.now() + max_timeout.unwrap_or_default() + Span::from_secs(1);
         self.run_until(end);
         let simulated = Span(self.now().0);
         let log = std::mem::take(&mut *self.log.entries());
@@ -90,7 +90,7 @@ impl WireRun<'_> {
         self.inject(&fault);
         self.log
             .note(now, TimelineTrack::Fault, fault.label.clone());
-        let number = timeline.injected(InjectedFault {
+        let number = timeline.record_injected(InjectedFault {
             phase: due.phase,
             fault: due.number,
             label: fault.label.clone(),

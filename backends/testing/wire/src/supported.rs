@@ -170,8 +170,8 @@ fn unsupported_options(fault: &Fault) -> Option<(&'static str, &'static str)> {
         return Some(("`--world wire` has no workloads", "remove `workload`"));
     }
     let target = fault.target.as_ref();
-    let leader = target.is_some_and(|target| target.pick == TargetPick::Leader);
-    leader.then_some((
+    let picks_leader = target.is_some_and(|target| target.pick == TargetPick::Leader);
+    picks_leader.then_some((
         "`--world wire` has no etcd, so there is no leader",
         "use another `pick`",
     ))

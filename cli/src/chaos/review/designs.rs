@@ -1,8 +1,8 @@
-//! Compares a summary's manifests with the base manifest: their quorum and price, and whether the failures that are not
-//! survived were survived before the change.
+//! Compares the tested manifests with the base manifest, for the Markdown summary: their quorum and price, and whether
+//! the failures that are not survived were survived before the change.
 
 use crate::args::ChaosArgs;
-use crate::campaign::{bar, jobs};
+use crate::campaign::{jobs, progress_bar};
 use crate::chaos::gated::GatedCampaign;
 use crate::exit::Exit;
 use crate::input;
@@ -104,24 +104,24 @@ impl ReviewedDesigns {
             None => EarlierResult::Absent,
         };
         let failed: Vec<&ScenarioRuns> = failed.collect();
-        let bar = bar(args, failed.len());
-        let mut found = BTreeMap::new();
+        let bar = progress_bar(args, failed.len());
+        let mut results = BTreeMap::new();
         for runs in failed {
             bar.set_message(format!("{} before the change", plain(&runs.title)));
             let survived = suite::survives_with(base, runs, jobs(args));
-            found.insert(runs.scenario.clone(), result(survived));
+            results.insert(runs.scenario.clone(), result(survived));
             bar.inc(1);
         }
         bar.finish_and_clear();
-        found
+        results
     }
 
     fn quorum_and_price(&self) -> Vec<PageBlock> {
         let base = self.base.as_ref();
         let designs = self.current.iter().enumerate();
         // This cannot fail: each manifest's suite was built, so its mesh has enough addresses.
-        let sections = designs.filter_map(|(at, (file, now))| {
-            let section = review::section(at, base, now, &self.data).ok()?;
+        let sections = designs.filter_map(|(at, (file, current))| {
+            let section = review::section(at, base, current, &self.data).ok()?;
             let title = format!("{} of {file}", section.title);
             Some([
                 PageBlock::Text(section.lead),

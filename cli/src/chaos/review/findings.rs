@@ -46,9 +46,9 @@ pub(super) fn failures(
         };
         for run in suite.failed_runs() {
             let (object_file, diagnostic) = match suite.demand {
-                _ if suite.is_search => (None, random_failure(suite, run, file, cluster)),
-                Some(_) => failure(suite, run, file, cluster),
-                None => (None, expectation(suite, run, file)),
+                _ if suite.is_search => (None, search_diagnostic(suite, run, file, cluster)),
+                Some(_) => suite_diagnostic(suite, run, file, cluster),
+                None => (None, scenario_diagnostic(suite, run, file)),
             };
             let (name, diagnostic) = file.file_of(&diagnostic);
             results.push(SarifResult {
@@ -102,7 +102,7 @@ fn identity(suite: &ScenarioRuns, run: &RunOutcome) -> String {
 
 /// Locates a failure of the standard suite at the part of the manifest that causes the outage. If that part is an
 /// imported workload, the diagnostic points to its object, and the path of the object's file is returned too.
-fn failure<'a>(
+fn suite_diagnostic<'a>(
     suite: &ScenarioRuns,
     run: &RunOutcome,
     file: &'a CheckedInput,
@@ -113,11 +113,11 @@ fn failure<'a>(
         include(manifest, &file.included);
     }
     let cause = run.diagnosis.cause.as_ref();
-    let place = match (
+    let path = match (
         cause.and_then(|it| it.path.as_ref()),
         loaded.manifest.clone(),
     ) {
-        (Some(place), _) => Path::root().field(place),
+        (Some(path), _) => Path::root().field(path),
         (None, Some(manifest)) => {
             let is_down = |name: &str| run.diagnosis.affected.iter().any(|it| it.name == name);
             match manifest
@@ -132,8 +132,8 @@ fn failure<'a>(
         }
         (None, None) => Path::root(),
     };
-    let mut diagnostic = loaded.locate(finding("failure-not-survived", &place, suite, run));
-    let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, place.as_str()));
+    let mut diagnostic = loaded.locate(finding("failure-not-survived", &path, suite, run));
+    let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, path.as_str()));
     let object_file = workload.and_then(|(_, workload)| {
         let object = workload.object.as_ref()?;
         let included = file
@@ -150,36 +150,36 @@ fn failure<'a>(
 }
 
 /// Locates a run with random faults at the whole `spec`, because no single part of the manifest explains it.
-fn random_failure(
+fn search_diagnostic(
     suite: &ScenarioRuns,
     run: &RunOutcome,
     file: &CheckedInput,
     cluster: Option<&str>,
 ) -> Diagnostic {
     let loaded = file.load(cluster);
-    let place = Path::root().field("spec");
-    loaded.locate(finding("random-run-failed", &place, suite, run))
+    let path = Path::root().field("spec");
+    loaded.locate(finding("random-run-failed", &path, suite, run))
 }
 
 /// Locates a scenario's failure at the expectation that failed.
-fn expectation(suite: &ScenarioRuns, run: &RunOutcome, file: &CheckedInput) -> Diagnostic {
-    let at = |place: &Path| finding("expectation-failed", place, suite, run);
+fn scenario_diagnostic(suite: &ScenarioRuns, run: &RunOutcome, file: &CheckedInput) -> Diagnostic {
+    let finding_at = |path: &Path| finding("expectation-failed", path, suite, run);
     let Ok(document) = document::read::<Scenario>(&file.bytes, &[]) else {
         // The file was replaced by a manifest after the shards ran.
-        return file.load(None).locate(at(&Path::root()));
+        return file.load(None).locate(finding_at(&Path::root()));
     };
     let outcome = run.decisive();
     let index = outcome.and_then(|outcome| expectation_of(outcome, &document.value));
-    let place = match index {
+    let path = match index {
         Some(index) => Path::root().field("expect").index(index),
         None => Path::root().field("phases"),
     };
-    document.locate(at(&place))
+    document.locate(finding_at(&path))
 }
 
-fn finding(code: &'static str, place: &Path, suite: &ScenarioRuns, run: &RunOutcome) -> Finding {
+fn finding(code: &'static str, path: &Path, suite: &ScenarioRuns, run: &RunOutcome) -> Finding {
     let message = format!("{}: {}", suite.heading(), failure_cause(run));
-    Finding::error(code, place, message)
+    Finding::error(code, path, message)
         .fix(format!("to replay the run: {}", suite.replay(run.seed)))
 }
 

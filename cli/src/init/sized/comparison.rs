@@ -1,4 +1,4 @@
-//! Finds the losses that the old cluster survives but the design does not.
+//! Finds the losses that the old cluster survives but the design (the proposed new cluster) does not.
 
 use crate::init::design::StarterCluster;
 use quorate_impact::SurvivedLosses;
@@ -21,8 +21,12 @@ pub(super) fn weaknesses(
     }
     let old = SurvivedLosses::of(objects);
     let mut worse = BTreeMap::<Domain, BTreeSet<String>>::new();
-    for (name, fatal) in &verdict.down {
-        if let Some((kind, _)) = old.workloads.range(*fatal..).find(|it| it.1.contains(name)) {
+    for (name, fatal_domain) in &verdict.down {
+        if let Some((kind, _)) = old
+            .workloads
+            .range(*fatal_domain..)
+            .find(|it| it.1.contains(name))
+        {
             worse.entry(*kind).or_default().insert(name.clone());
         }
     }

@@ -1,4 +1,4 @@
-//! The first line that `quorate init --from` prints: what the design survives, and under which conditions.
+//! The first line that `quorate init --from` prints: what the new cluster survives, and under which conditions.
 
 use crate::init::design::StarterCluster;
 use quorate_impact::PortableWorkloads;
@@ -15,13 +15,13 @@ pub(super) fn workers(manifest: &Manifest) -> impl Iterator<Item = &NodePool> {
 
 /// Returns the total CPU and memory of all worker nodes.
 pub(super) fn capacity(manifest: &Manifest) -> Resources {
-    let mut all = Resources::default();
+    let mut total = Resources::default();
     for pool in workers(manifest) {
-        let each = pool_size(manifest, pool, None).unwrap_or_default();
-        all.cpu.0 += each.cpu.0 * pool.node_range().0;
-        all.memory.0 += each.memory.0 * pool.node_range().0;
+        let per_node = pool_size(manifest, pool, None).unwrap_or_default();
+        total.cpu.0 += per_node.cpu.0 * pool.node_range().0;
+        total.memory.0 += per_node.memory.0 * pool.node_range().0;
     }
-    all
+    total
 }
 
 pub(super) fn size_text(size: Resources) -> String {
@@ -30,7 +30,7 @@ pub(super) fn size_text(size: Resources) -> String {
     format!("{cpus} and {gib:.0} GiB")
 }
 
-/// Returns the sentences after the verdict: what the user must provide, and where the design may be weaker than before.
+/// Returns the sentences after the verdict: what the user must provide, and where the new cluster may be weaker.
 pub(super) fn conditions(
     cluster: &StarterCluster,
     manifest: &Manifest,
@@ -68,7 +68,7 @@ pub(super) fn verdict_text(
     cluster: &StarterCluster,
     manifest: &Manifest,
     verdict: &SizingVerdict,
-    is_known: bool,
+    is_certain: bool,
 ) -> String {
     let nodes: u64 = workers(manifest).map(|it| it.node_range().0).sum();
     let (pods, nodes) = (
@@ -81,10 +81,10 @@ pub(super) fn verdict_text(
     );
     let fits = format!("{nodes} can run the {pods}");
     match (verdict.unplaced.len(), verdict.reduced.len()) {
-        (0, 0) if is_known && verdict.has_spare_replicas => {
+        (0, 0) if is_certain && verdict.has_spare_replicas => {
             format!("{fits}, and each workload keeps enough of them after {loss}.")
         }
-        (0, 0) if is_known => format!("{fits}, also after {loss}."),
+        (0, 0) if is_certain => format!("{fits}, also after {loss}."),
         (0, 0) => format!("{fits}, but it is unknown whether all of them survive {loss}."),
         (0, reduced) => format!(
             "{fits}, but {} may lack pods after {loss}.",

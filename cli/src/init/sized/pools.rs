@@ -35,9 +35,9 @@ pub(super) fn prefer_cheap_providers(cluster: &mut StarterCluster, data: &Planni
 fn existing_hosts(manifest: &Manifest) -> Option<NodePool> {
     let pools = manifest.spec.node_pools.iter();
     let pools = pools.filter(|it| !it.hosts.is_empty() && it.roles.contains(&Role::Worker));
-    pools.cloned().reduce(|mut all, more| {
-        all.hosts.extend(more.hosts);
-        all
+    pools.cloned().reduce(|mut merged, pool| {
+        merged.hosts.extend(pool.hosts);
+        merged
     })
 }
 
@@ -72,7 +72,11 @@ pub(super) fn domains(
 }
 
 /// Replaces a cluster's worker nodes with these pools, and removes the regions that have no machines.
-pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &[Vec<NodePool>]) {
+pub(super) fn set_worker_pools(
+    cluster: &mut StarterCluster,
+    groups: &[NodeGroup],
+    pools: &[Vec<NodePool>],
+) {
     let is_in = |pool: &NodePool, location: &StarterLocation| {
         pool.region.as_ref() == Some(&location.region)
     };

@@ -1,4 +1,4 @@
-//! The output of `quorate init --from`: the verdict, the pools, what needs attention, and the ties to the old cloud.
+//! The output of `quorate init --from`: the verdict, pools, warnings, and dependencies (*ties*) on the old cloud.
 
 use super::headline::{capacity, conditions, size_text, verdict_text, workers};
 use crate::args::InitArgs;
@@ -32,7 +32,7 @@ pub(super) fn text(
         .filter(|it| it.affects_verdict)
         .map(|it| it.message)
         .collect();
-    let list = |title: &str, names: &BTreeSet<String>| titled(title, names, args.full);
+    let list = |title: &str, names: &BTreeSet<String>| titled_list(title, names, args.full);
     let pools = workers(manifest).map(|it| {
         format!(
             "{} ({} × {})",
@@ -73,7 +73,7 @@ pub(super) fn text(
             format!("Unknown (1 of {}): {}.", unknown.len(), plain(first))
         });
     }
-    lines.extend(limits(cluster, manifest, portable, args.full));
+    lines.extend(limitations(cluster, manifest, portable, args.full));
     lines.extend(portable.notes.iter().map(|(note, names)| list(note, names)));
     if !args.full && lines.len() > MAX_LINES {
         let hidden = lines.split_off(MAX_LINES - 1).len();
@@ -86,7 +86,7 @@ pub(super) fn text(
     )
 }
 
-fn titled(title: &str, names: &BTreeSet<String>, full: bool) -> String {
+fn titled_list(title: &str, names: &BTreeSet<String>, full: bool) -> String {
     if full {
         names
             .iter()
@@ -97,7 +97,7 @@ fn titled(title: &str, names: &BTreeSet<String>, full: bool) -> String {
 }
 
 /// Describes the limitations of the cluster itself.
-fn limits(
+fn limitations(
     cluster: &StarterCluster,
     manifest: &Manifest,
     portable: &PortableWorkloads,
@@ -112,7 +112,7 @@ fn limits(
         };
         let names = portable.databases.keys();
         let names = names.map(|[_, namespace, name]| format!("{namespace}/{name}"));
-        lines.push(titled(title, &names.collect(), full));
+        lines.push(titled_list(title, &names.collect(), full));
     }
     if spec.moves_volumes_by_force() {
         lines.push("Failover is off, so volumes move without fencing, and a network partition can lose writes.".to_owned());
@@ -138,7 +138,7 @@ fn limits(
     });
     let unsized_disks: BTreeSet<String> = unsized_disks.map(|it| it.name.clone()).collect();
     if !unsized_disks.is_empty() {
-        lines.push(titled(
+        lines.push(titled_list(
             "Check that the volumes fit on these pools' disks, whose size is unknown",
             &unsized_disks,
             full,

@@ -27,7 +27,7 @@ fn design_at(providers: &str, dump: &str, flags: &str) -> (StarterFiles, Vec<Nod
     let cluster = questions::cluster(&args, "shop".to_owned(), &mut |_: &str| None).unwrap();
     let mut objects = Objects::with_ties().also_sanitizing();
     objects.read(&mut dump.as_bytes()).unwrap();
-    let files = sized(cluster, &objects, &args).unwrap();
+    let files = size_cluster(cluster, &objects, &args).unwrap();
     assert!(files.summary.lines().count() <= 30, "{}", files.summary);
     let loaded = manifest::load(files.manifest.as_bytes(), None);
     let mut pools = loaded.manifest.unwrap().spec.node_pools;

@@ -1,4 +1,4 @@
-//! Writes the workloads file, and the `workloads` entries for what its objects cannot express.
+//! Writes the workloads file, and the manifest's `workloads` entries for what Kubernetes objects cannot express.
 
 use quorate_impact::{ObjectKey, PortableWorkloads};
 use quorate_manifest::manifest::{Manifest, Workload};

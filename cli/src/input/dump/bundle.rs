@@ -135,9 +135,9 @@ fn stem(path: &Path) -> &str {
 
 /// Infers the kind from a path such as `pods/NAMESPACE.json`, `NAMESPACE/pods.json` or `pod/NAMESPACE/NAME.json`.
 pub(super) fn kind_of(path: &Path) -> Option<Kind> {
-    let directory = |up| path.ancestors().nth(up)?.file_name()?.to_str();
+    let directory = |level| path.ancestors().nth(level)?.file_name()?.to_str();
     // A directory named `namespaces` contains objects of all kinds.
-    let of_directory = |up| Kind::named(directory(up)?).filter(|it| *it != Kind::Namespace);
-    let nearest = of_directory(1).or_else(|| Kind::named(stem(path)));
-    nearest.or_else(|| of_directory(2).filter(|it| it.is_namespaced()))
+    let directory_kind = |level| Kind::named(directory(level)?).filter(|it| *it != Kind::Namespace);
+    let nearest = directory_kind(1).or_else(|| Kind::named(stem(path)));
+    nearest.or_else(|| directory_kind(2).filter(|it| it.is_namespaced()))
 }

@@ -12,10 +12,10 @@ pub(super) async fn confirm(deletes: bool) -> bool {
     } else {
         "Continue?"
     };
-    let (answer, answered) = oneshot::channel();
+    let (sender, receiver) = oneshot::channel();
     // Nothing waits for this thread, so the program can end before the user answers.
-    thread::spawn(move || answer.send(ask(question)));
-    let line = answered.await.ok().flatten();
+    thread::spawn(move || sender.send(ask(question)));
+    let line = receiver.await.ok().flatten();
     line.is_some_and(|line| means_yes(&line, deletes))
 }
 

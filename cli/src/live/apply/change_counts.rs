@@ -49,7 +49,7 @@ impl ChangeKind {
 /// The changes counted from a run's events.
 #[derive(Debug, Default)]
 pub(super) struct ChangeCounts {
-    /// The kind of each resource that this run changes. The journal may confirm other resources, which are not counted.
+    /// The kind of each resource that this run sent a mutating call for. Journal entries for others are not counted.
     kinds: BTreeMap<ResourceId, Kind>,
     changes: BTreeMap<(ChangeKind, Kind), BTreeSet<ResourceId>>,
     /// The machines to which each note applies.
@@ -103,7 +103,7 @@ impl ChangeCounts {
     pub(super) fn text(&self) -> String {
         let mut text = String::new();
         for (change, word, _) in ChangeKind::ALL {
-            let entries = self.changes.iter().filter(|((of, _), _)| *of == change);
+            let entries = self.changes.iter().filter(|((key, _), _)| *key == change);
             let counts: Vec<_> = entries
                 .map(|((_, kind), ids)| format_count(*kind, ids.len()))
                 .collect();
@@ -123,28 +123,25 @@ impl ChangeCounts {
     }
 
     pub(super) fn json(&self) -> Value {
-        let mut all = json!({});
+        let mut object = json!({});
         for (change, _, field) in ChangeKind::ALL {
-            let entries = self.changes.iter().filter(|((of, _), _)| *of == change);
+            let entries = self.changes.iter().filter(|((key, _), _)| *key == change);
             let counts = entries.map(|((_, kind), ids)| (kind.to_string(), ids.len().into()));
-            all[field] = Value::Object(counts.collect());
+            object[field] = Value::Object(counts.collect());
         }
         let notes = self.notes.iter();
         let notes = notes.map(|(note, machines)| json!({"text": note, "machines": machines}));
-        all["notes"] = notes.collect();
-        all
+        object["notes"] = notes.collect();
+        object
     }
 }
 
-fn format_count(kind: Kind, format_count: usize) -> String {
-    match (kind, format_count) {
-        (Kind::Links, _) => format!(
-            "{kind} of {}",
-            self::format_count(Kind::Machine, format_count)
-        ),
+fn format_count(kind: Kind, count: usize) -> String {
+    match (kind, count) {
+        (Kind::Links, _) => format!("{kind} of {}", self::format_count(Kind::Machine, count)),
         (_, 1) => format!("1 {kind}"),
-        (Kind::ApiProxy, _) => format!("{format_count} API proxies"),
-        _ => format!("{format_count} {kind}s"),
+        (Kind::ApiProxy, _) => format!("{count} API proxies"),
+        _ => format!("{count} {kind}s"),
     }
 }
 

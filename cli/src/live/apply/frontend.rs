@@ -24,7 +24,7 @@ impl ApplyFrontend for ApplyRequest<'_> {
 
     fn command_line(&self, subcommand: &str) -> String {
         match self.cluster_args {
-            Some(given) => command_line(given, subcommand),
+            Some(args) => command_line(args, subcommand),
             None => format!("quorate {subcommand} MANIFEST --state DIR"),
         }
     }
@@ -43,7 +43,7 @@ impl ApplyFrontend for ApplyRequest<'_> {
     }
 
     fn start_progress(&self) -> ProgressDisplay {
-        ProgressDisplay::new(self.progress && !self.json)
+        ProgressDisplay::new(self.show_progress && !self.json)
     }
 
     fn stop_progress(&self, progress: &mut ProgressDisplay) {

@@ -20,7 +20,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Displays a run's progress and counts its changes.
 pub(super) struct ProgressDisplay {
-    /// The board and the handle of the task that refreshes it. `None` if progress is not shown.
+    /// The shared display state, and the handle of the task that refreshes it. `None` if progress is not shown.
     board: Option<(Arc<Mutex<ProgressBoard>>, AbortHandle)>,
     pub(super) counts: ChangeCounts,
 }
@@ -31,14 +31,14 @@ impl ProgressDisplay {
     pub(super) fn new(is_visible: bool) -> Self {
         let board = is_visible.then(|| {
             let board = Arc::new(Mutex::new(ProgressBoard::new()));
-            let ticking = Arc::clone(&board);
-            let ticks = tokio::spawn(async move {
+            let task_board = Arc::clone(&board);
+            let ticker = tokio::spawn(async move {
                 loop {
                     tokio::time::sleep(Duration::from_secs(1)).await;
-                    lock(&ticking).tick();
+                    lock(&task_board).tick();
                 }
             });
-            (board, ticks.abort_handle())
+            (board, ticker.abort_handle())
         });
         Self {
             board,
@@ -48,8 +48,8 @@ impl ProgressDisplay {
 
     /// Removes the running steps from the terminal.
     pub(super) fn end(&mut self) {
-        if let Some((board, ticks)) = self.board.take() {
-            ticks.abort();
+        if let Some((board, ticker)) = self.board.take() {
+            ticker.abort();
             if let Some(bar) = lock(&board).bar.take() {
                 bar.finish_and_clear();
             }
@@ -74,7 +74,7 @@ struct ProgressBoard {
     /// `None` if the output is a log.
     bar: Option<ProgressBar>,
     progress: PlanProgress,
-    /// The start of the run and the time of its last event on the engine's clock, then that event's time on our clock.
+    /// The times of the run's first and last events on the engine's clock, and of its last event on the system clock.
     last_event: Option<(Time, Time, Instant)>,
     last_printed_at: Instant,
     printed_advice: BTreeSet<&'static str>,
@@ -113,10 +113,10 @@ impl ProgressBoard {
     }
 
     fn print_line(&mut self, now: Time, text: &str) {
-        let since = self
+        let elapsed = self
             .last_event
-            .map_or(Span::ZERO, |(began, ..)| now.since(began));
-        let seconds = since.as_ms() as f64 / 1e3;
+            .map_or(Span::ZERO, |(started_at, ..)| now.since(started_at));
+        let seconds = elapsed.as_ms() as f64 / 1e3;
         let line = format!("{seconds:>7.1} s  {}", plain(text));
         match &self.bar {
             Some(bar) => bar.println(line),
@@ -132,7 +132,7 @@ impl ProgressBoard {
         match event {
             RunEvent::Notice(notice) => self.print_notice(now, notice),
             RunEvent::Signal { signal, first } => {
-                let what = if signal == quorate_driver::StopRequest::Hangup {
+                let effect = if signal == quorate_driver::StopRequest::Hangup {
                     "no new steps start, and running steps finish"
                 } else if first {
                     "no new steps start, and running steps finish; repeat the signal to stop at \
@@ -140,7 +140,7 @@ impl ProgressBoard {
                 } else {
                     "stopping at once"
                 };
-                self.print_line(now, &format!("{signal}: {what}"));
+                self.print_line(now, &format!("{signal}: {effect}"));
             }
             RunEvent::Plan(plan) => {
                 for warning in &plan.warnings {
@@ -162,8 +162,8 @@ impl ProgressBoard {
         }
     }
 
-    fn print_notice(&mut self, now: Time, print_notice: &Notice) {
-        match print_notice {
+    fn print_notice(&mut self, now: Time, notice: &Notice) {
+        match notice {
             Notice::Planned { blocked, .. } => {
                 for blocked in blocked {
                     self.print_line(now, &format!("blocked: {blocked}"));

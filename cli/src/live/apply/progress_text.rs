@@ -14,27 +14,27 @@ const CALLS_SHOWN: usize = 6;
 const WAITING_SHOWN: usize = 3;
 
 /// Renders a line for the plan, followed by a line for each running call and for each of the next steps.
-pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> String {
-    let mut text = plan_progress(board, now);
-    for step in board.overdue(now).take(WAITING_SHOWN) {
+pub(super) fn progress_lines(progress: &PlanProgress, now: Time, indent: usize) -> String {
+    let mut text = plan_progress(progress, now);
+    for step in progress.overdue(now).take(WAITING_SHOWN) {
         let _ = write!(text, "\n{:indent$}{}", "", plain(&overdue_text(&step)));
     }
-    let mut list: Vec<(String, String)> = Vec::new();
-    for call in board.calls().iter().take(CALLS_SHOWN) {
-        let since = Span::from_secs(now.since(call.since).as_secs());
-        let timing = format!("{since} of about {}", call.expected);
-        list.push((call.title(), timing));
+    let mut rows: Vec<(String, String)> = Vec::new();
+    for call in progress.calls().iter().take(CALLS_SHOWN) {
+        let elapsed = Span::from_secs(now.since(call.since).as_secs());
+        let timing = format!("{elapsed} of about {}", call.expected);
+        rows.push((call.title(), timing));
     }
-    let more = board.calls().len().saturating_sub(CALLS_SHOWN);
+    let more = progress.calls().len().saturating_sub(CALLS_SHOWN);
     if more > 0 {
-        list.push((format!("and {more} more"), String::new()));
+        rows.push((format!("and {more} more"), String::new()));
     }
-    let waits = board.data_waits().take(WAITING_SHOWN);
-    list.extend(waits.map(|(title, why)| (title, format!("waits: {why}"))));
-    list.extend(waiting_steps(board, now));
-    let lengths = list.iter().map(|(title, _)| title.chars().count());
+    let waits = progress.data_waits().take(WAITING_SHOWN);
+    rows.extend(waits.map(|(title, why)| (title, format!("waits: {why}"))));
+    rows.extend(waiting_steps(progress, now));
+    let lengths = rows.iter().map(|(title, _)| title.chars().count());
     let width = lengths.max().unwrap_or_default();
-    for (title, detail) in list {
+    for (title, detail) in rows {
         let line = format!("{:indent$}{title:<width$}  {detail}", "");
         let _ = write!(text, "\n{}", plain(line.trim_end()));
     }
@@ -42,8 +42,8 @@ pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> 
 }
 
 /// Renders the progress on one line, for logs.
-pub(super) fn progress_line(board: &PlanProgress, now: Time) -> String {
-    let (calls, mut text) = (board.calls(), plan_progress(board, now));
+pub(super) fn progress_line(progress: &PlanProgress, now: Time) -> String {
+    let (calls, mut text) = (progress.calls(), plan_progress(progress, now));
     for (nth, call) in calls.iter().take(WAITING_SHOWN).enumerate() {
         let separator = if nth == 0 { "; running: " } else { ", " };
         let _ = write!(text, "{separator}{}", call.title());
@@ -51,9 +51,9 @@ pub(super) fn progress_line(board: &PlanProgress, now: Time) -> String {
     if calls.len() > WAITING_SHOWN {
         let _ = write!(text, " and {} more", calls.len() - WAITING_SHOWN);
     }
-    if let Some(step) = board.overdue(now).next() {
+    if let Some(step) = progress.overdue(now).next() {
         let _ = write!(text, "; {}", overdue_text(&step));
-    } else if let Some((title, why)) = board.data_waits().next() {
+    } else if let Some((title, why)) = progress.data_waits().next() {
         let _ = write!(text, "; {title} waits: {why}");
     }
     text
@@ -72,16 +72,16 @@ fn overdue_text(step: &OverdueStep) -> String {
 }
 
 /// Renders a line such as `12 of 40 steps done, about 3m left`. Omits the estimate while a step is overdue.
-fn plan_progress(board: &PlanProgress, now: Time) -> String {
-    let rows = board.rows();
+fn plan_progress(progress: &PlanProgress, now: Time) -> String {
+    let rows = progress.rows();
     if rows.is_empty() {
         return "observing the cluster".to_owned();
     }
     let done = |stage: &StepProgress| matches!(stage, StepProgress::Done { .. });
     let done = rows.iter().filter(|row| done(&row.stage)).count();
     let mut text = format!("{done} of {} steps done", rows.len());
-    let left = board.remaining(now);
-    if left > Span::ZERO && board.overdue(now).next().is_none() {
+    let left = progress.remaining(now);
+    if left > Span::ZERO && progress.overdue(now).next().is_none() {
         let _ = write!(text, ", about {} left", round_up(left));
     }
     text
@@ -95,8 +95,8 @@ fn round_up(span: Span) -> Span {
 }
 
 /// Returns the titles of the first waiting steps, each with the reason that it waits.
-fn waiting_steps(board: &PlanProgress, now: Time) -> Vec<(String, String)> {
-    let rows = board.rows().into_iter();
+fn waiting_steps(progress: &PlanProgress, now: Time) -> Vec<(String, String)> {
+    let rows = progress.rows().into_iter();
     let changes = rows.filter(|row| !is_read_step(&row.title));
     let waiting = changes.filter_map(|row| match row.stage {
         StepProgress::Retrying { at, .. } => {
@@ -154,13 +154,13 @@ spec:
             &resolve_desired(&manifest, TopologyInputs::default(), &seen).unwrap(),
             &seen,
         );
-        let mut board = PlanProgress::default();
-        assert_eq!(progress_lines(&board, at(0), 4), "observing the cluster");
+        let mut progress = PlanProgress::default();
+        assert_eq!(progress_lines(&progress, at(0), 4), "observing the cluster");
 
-        board.notify(at(0), RunEvent::Plan(&plan));
+        progress.notify(at(0), RunEvent::Plan(&plan));
         let first = &plan.steps[0];
         let (step, index) = (first.title(), 0);
-        board.notify(at(0), RunEvent::Notice(&Notice::Started { step, index }));
+        progress.notify(at(0), RunEvent::Notice(&Notice::Started { step, index }));
         let call = RunningCall {
             id: CallId(1),
             call: Arc::new(Call {
@@ -178,40 +178,40 @@ spec:
             deadline: at(600),
             expected: first.expected,
         };
-        board.notify(at(0), RunEvent::InFlight(&[&call]));
-        (board, first.title())
+        progress.notify(at(0), RunEvent::InFlight(&[&call]));
+        (progress, first.title())
     }
 
     #[test]
     fn overdue_step_says_what_it_waits_for_in_place_of_an_estimate() {
-        let (mut board, step) = started_plan();
+        let (mut progress, step) = started_plan();
         let retrying = Notice::Retrying {
             step,
             index: 0,
             error: ApiError::new(ErrorClass::Busy, "cloud-init is still running"),
             after: Span::from_secs(5),
         };
-        board.notify(at(20), RunEvent::Notice(&retrying));
-        assert!(progress_line(&board, at(180)).contains(" left"));
+        progress.notify(at(20), RunEvent::Notice(&retrying));
+        assert!(progress_line(&progress, at(180)).contains(" left"));
         let overdue = "create shop/w/1/host is overdue (8m, usually 1m30s) and waits for a response from \
                        the machine; its last error: busy: cloud-init is still running";
         assert_eq!(
-            progress_line(&board, at(480)),
+            progress_line(&progress, at(480)),
             format!("0 of 6 steps done; running: create shop/w/1/host; {overdue}")
         );
         assert_eq!(
-            progress_lines(&board, at(480), 0).lines().nth(1),
+            progress_lines(&progress, at(480), 0).lines().nth(1),
             Some(overdue)
         );
-        board.notify(at(480), RunEvent::InFlight(&[]));
-        assert!(progress_line(&board, at(480)).contains("waits for its next attempt; its last"));
+        progress.notify(at(480), RunEvent::InFlight(&[]));
+        assert!(progress_line(&progress, at(480)).contains("waits for its next attempt; its last"));
     }
 
     #[test]
     fn progress_shows_running_and_waiting_steps_and_the_time_left() {
-        let (mut board, step) = started_plan();
+        let (mut progress, step) = started_plan();
         assert_eq!(
-            progress_lines(&board, at(5), 4),
+            progress_lines(&progress, at(5), 4),
             "0 of 6 steps done, about 2m left\n    \
              create shop/w/1/host   5s of about 1m30s\n    \
              create shop/w/1/peer   waits for create shop/w/1/host\n    \
@@ -219,12 +219,12 @@ spec:
              create shop/w/1/links  waits for create shop/w/1/peer"
         );
         assert_eq!(
-            progress_line(&board, at(5)),
+            progress_line(&progress, at(5)),
             "0 of 6 steps done, about 2m left; running: create shop/w/1/host"
         );
 
         let (index, reason) = (0, "2 GiB left to copy".to_owned());
-        board.notify(
+        progress.notify(
             at(6),
             RunEvent::Notice(&Notice::Waiting {
                 step,
@@ -232,7 +232,7 @@ spec:
                 reason,
             }),
         );
-        assert!(progress_line(&board, at(60)).ends_with("/host waits: 2 GiB left to copy"));
+        assert!(progress_line(&progress, at(60)).ends_with("/host waits: 2 GiB left to copy"));
     }
 
     #[test]

@@ -44,18 +44,18 @@ pub(super) fn print_summary(
     };
     let mut operations = request.recorded_operations(store);
     if request.json {
-        if let Some(seen) = engine
+        if let Some(observation) = engine
             .observation()
             .filter(|_| exit != EngineExit::Converged)
         {
-            operations.extend(request.observed_operations(seen));
+            operations.extend(request.observed_operations(observation));
         }
-        let mut text = counts.json();
-        text["unfinished"] = json!(operations);
-        text["ending"] = json!(exit);
-        text["seconds"] = json!(elapsed.as_secs_f64());
-        text["mesh"] = json!(mesh);
-        terminal::print(&format!("{text:#}\n"));
+        let mut document = counts.json();
+        document["unfinished"] = json!(operations);
+        document["ending"] = json!(exit);
+        document["seconds"] = json!(elapsed.as_secs_f64());
+        document["mesh"] = json!(mesh);
+        terminal::print(&format!("{document:#}\n"));
     } else {
         terminal::eprint(&summary_text(
             request,
@@ -104,14 +104,14 @@ fn summary_text(
             let mut out = format!(
                 "\nIncomplete after {elapsed:.1} s: all steps are done except those listed below.\n{changes}"
             );
-            let what = if request.mode == Mode::Destroy {
+            let label = if request.mode == Mode::Destroy {
                 "not deleted"
             } else {
                 "not done"
             };
             for (steps, error) in group_by_policy(failures) {
                 let (steps, fault_text) = (list_names(&steps), plain(&error.to_string()));
-                let _ = writeln!(out, "  {what}: {}: {fault_text}", plain(&steps));
+                let _ = writeln!(out, "  {label}: {}: {fault_text}", plain(&steps));
                 let _ = writeln!(out, "    fix: {}", advice(error));
             }
             out.push_str("Then run the same command again: it continues from there.\n");
@@ -172,10 +172,10 @@ fn next_commands(request: &ApplyRequest<'_>, state: &Path) -> String {
             format!("quorate destroy --state {dir}"),
         ));
     }
-    let width = lines.iter().map(|(what, _)| what.len()).max();
+    let width = lines.iter().map(|(label, _)| label.len()).max();
     let width = width.unwrap_or_default();
     let lines = lines.into_iter();
-    let lines = lines.map(|(what, line)| format!("  {what:<width$}  {line}\n"));
+    let lines = lines.map(|(label, line)| format!("  {label:<width$}  {line}\n"));
     format!("Next:\n{}", lines.collect::<String>())
 }
 

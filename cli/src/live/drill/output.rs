@@ -51,8 +51,8 @@ impl DrillReportFiles {
         predicted: &[RunOutcome],
     ) -> Result<Exit, DrillError> {
         let scenario = &input.document.value;
-        let rows = predicted_times(scenario, predicted, &runs);
-        let campaign = campaign(input, runs, rows);
+        let times = predicted_times(scenario, predicted, &runs);
+        let campaign = campaign(input, runs, times);
         terminal::print(&summary(&campaign, terminal::width()));
         let texts = [
             (self.json, json::json(&campaign)),
@@ -85,10 +85,10 @@ fn campaign(
         shard: None,
         suites: vec![ScenarioRuns {
             file: prepared.file,
-            scenario: prepared.scenario,
+            scenario: prepared.name,
             title: prepared.title,
-            manifest: prepared.manifest,
-            data: prepared.data,
+            fingerprint: prepared.manifest_hash,
+            data_dir: prepared.data_dir,
             demand: prepared.demand,
             runs,
             times,
@@ -126,21 +126,21 @@ pub(super) fn predict(
         Some(rest.to_owned())
     };
     let labels: Vec<String> = topology.nodes.iter().filter_map(label).collect();
-    let mirrored = series::scenario_for_simulator(scenario, &manifest, &labels, round_trips);
-    let prepared = PreparedScenario::new(mirrored, &manifests);
+    let sim_scenario = series::scenario_for_simulator(scenario, &manifest, &labels, round_trips);
+    let prepared = PreparedScenario::new(sim_scenario, &manifests);
     simulate(&prepared, args.predict)
 }
 
-/// Runs seeds 1 to `seeds`. Of each run's notes and series, keeps only the costs of its faults.
+/// Runs seeds 1 to `seeds`. Drops each run's notes and time series, except for the costs of its faults.
 fn simulate(prepared: &PreparedScenario, seeds: u64) -> Vec<RunOutcome> {
-    let next = AtomicU64::new(1);
+    let next_seed = AtomicU64::new(1);
     let outcomes: Mutex<Vec<RunOutcome>> = Mutex::new(Vec::new());
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
                 loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    let seed = next_seed.fetch_add(1, Ordering::Relaxed);
                     if seed > seeds {
                         break;
                     }

@@ -18,7 +18,7 @@ pub(crate) fn run(args: &ClusterArgs, as_json: bool) -> Exit {
         return Exit::Failed;
     };
     let ProviderCheck {
-        found,
+        found: reports,
         common,
         logins,
     } = match provider_check::check(&context) {
@@ -27,16 +27,16 @@ pub(crate) fn run(args: &ClusterArgs, as_json: bool) -> Exit {
     };
     let manifest = context.manifest;
     if as_json {
-        terminal::print(&json_report(&manifest, &logins, &found, &common));
+        terminal::print(&json_report(&manifest, &logins, &reports, &common));
     } else {
-        terminal::print(&summary(&manifest, &logins, &found));
+        terminal::print(&summary(&manifest, &logins, &reports));
         STDERR.notes(&common.notes);
-        for (name, report) in &found {
+        for (name, report) in &reports {
             for note in &report.notes {
                 STDERR.line(&format!("note: provider {name}: {note}"));
             }
         }
-        let per_provider = found.values().flat_map(|it| &it.problems);
+        let per_provider = reports.values().flat_map(|it| &it.problems);
         let all: Vec<_> = common
             .problems
             .iter()
@@ -45,7 +45,7 @@ pub(crate) fn run(args: &ClusterArgs, as_json: bool) -> Exit {
             .collect();
         STDERR.problems(&all);
     }
-    if common.problems.is_empty() && found.values().all(|it| it.problems.is_empty()) {
+    if common.problems.is_empty() && reports.values().all(|it| it.problems.is_empty()) {
         Exit::Fine
     } else {
         Exit::Failed
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &ClusterArgs, as_json: bool) -> Exit {
 fn json_report(
     manifest: &Manifest,
     logins: &Logins,
-    found: &FoundProblems,
+    reports: &FoundProblems,
     common: &PreflightReport,
 ) -> String {
     let to_json = |problems: &[PreflightProblem]| -> Vec<Value> {
@@ -64,14 +64,14 @@ fn json_report(
             .collect()
     };
     let providers = manifest.spec.providers.iter().map(|provider| {
-        let found = found.get(&provider.name).cloned().unwrap_or_default();
+        let reports = reports.get(&provider.name).cloned().unwrap_or_default();
         let account = logins.account(&provider.name);
         json!({
             "name": provider.name,
             "type": provider.kind,
             "account": account,
-            "problems": to_json(&found.problems),
-            "notes": found.notes,
+            "problems": to_json(&reports.problems),
+            "notes": reports.notes,
         })
     });
     let report = json!({
@@ -83,9 +83,11 @@ fn json_report(
     format!("{report:#}\n")
 }
 
-fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> String {
+fn summary(manifest: &Manifest, logins: &Logins, reports: &FoundProblems) -> String {
     let rows = manifest.spec.providers.iter().map(|provider| {
-        let problems = found.get(&provider.name).map_or(0, |it| it.problems.len());
+        let problems = reports
+            .get(&provider.name)
+            .map_or(0, |it| it.problems.len());
         let result = match problems {
             0 => "ready".to_owned(),
             count => count_text(count, "problem"),

@@ -58,9 +58,9 @@ pub(crate) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
 fn announcement(manifest: &Arc<Manifest>) -> String {
     let spec = &manifest.spec;
     let machines = spec.node_pools.iter().map(|pool| {
-        let [kind, region] =
+        let [machine_type, region] =
             [&pool.machine_type, &pool.region].map(|it| it.as_deref().unwrap_or_default());
-        format!("{}: {kind} in {region}", pool.provider)
+        format!("{}: {machine_type} in {region}", pool.provider)
     });
     let records = spec
         .dns

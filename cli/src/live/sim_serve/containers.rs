@@ -24,10 +24,11 @@ const SPECIAL_IMAGES: [(CloudVendor, ProviderKind); 3] = [
 pub(super) struct Containers {
     libvirt: ContainerHost,
     addresses: Ipv4Net,
+    /// The provider whose image the containers imitate. `None` for a plain distribution.
     image_of: Option<ProviderKind>,
 }
 
-fn report(result: Result<(), ApiError>) {
+fn print_error(result: Result<(), ApiError>) {
     if let Err(error) = result {
         terminal::eprint(&format!("error: {}\n", plain(&error.to_string())));
     }
@@ -60,7 +61,7 @@ impl Containers {
 
     /// Removes the resources that the machines share.
     pub(super) async fn clear(&self) {
-        report(self.libvirt.clear().await);
+        print_error(self.libvirt.clear().await);
     }
 }
 
@@ -84,10 +85,10 @@ impl MachineHost for Containers {
             user_data: machine.user_data.clone(),
             image_of: self.image_of,
         };
-        Box::pin(async move { report(self.libvirt.start(&order).await) })
+        Box::pin(async move { print_error(self.libvirt.start(&order).await) })
     }
 
     fn stop<'a>(&'a self, id: &'a str) -> MachineTask<'a> {
-        Box::pin(async move { report(self.libvirt.stop(id).await) })
+        Box::pin(async move { print_error(self.libvirt.stop(id).await) })
     }
 }

@@ -1,4 +1,4 @@
-//! Warns about claims that have neither a replica nor a recent backup, and about failed backups.
+//! Warns about PersistentVolumeClaims that have neither a replica nor a recent backup, and about failed backups.
 
 use super::notes::Notes;
 use quorate_model::call::{BackupGap, BackupsView};

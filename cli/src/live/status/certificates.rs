@@ -37,7 +37,7 @@ pub(super) fn add_notes(notes: &mut Notes, observed: &Observation) {
     let leaf_certs = leaf_certs.map(|it| (it.expires_s, it.age)).min();
     let cas = reports().filter_map(|it| it.cas);
     let cas = cas.map(|it| (it.expires_s, it.age)).min();
-    for (short, long, earliest) in [
+    for (label, subject, earliest) in [
         ("certificates", "Control plane certificates", leaf_certs),
         ("CAs", "The cluster's CAs", cas),
     ] {
@@ -46,12 +46,14 @@ pub(super) fn add_notes(notes: &mut Notes, observed: &Observation) {
         };
         let expiry = calendar::format_minute(expires_s.saturating_mul(1_000));
         match age {
-            CertificateAge::Fresh => notes.healthy.push(short.to_owned()),
+            CertificateAge::Fresh => notes.healthy.push(label.to_owned()),
             CertificateAge::Due => {
-                let warning = format!("{long} expire on {expiry}, and are due for renewal.");
+                let warning = format!("{subject} expire on {expiry}, and are due for renewal.");
                 notes.warnings.push(warning);
             }
-            CertificateAge::Expired => notes.problems.push(format!("{long} expired on {expiry}.")),
+            CertificateAge::Expired => notes
+                .problems
+                .push(format!("{subject} expired on {expiry}.")),
         }
     }
 }
@@ -61,15 +63,15 @@ pub(super) fn text(statuses: &[CertificateStatus]) -> String {
     if statuses.is_empty() {
         return String::new();
     }
-    let rows = statuses.iter().map(|view| {
-        let CertificateReport { expires_s, age } = view.certificates;
+    let rows = statuses.iter().map(|status| {
+        let CertificateReport { expires_s, age } = status.certificates;
         let renewal = match age {
             CertificateAge::Fresh => "not needed yet",
             CertificateAge::Due => "due",
             CertificateAge::Expired => "overdue: expired",
         };
         [
-            view.machine.to_string(),
+            status.machine.to_string(),
             calendar::format_minute(expires_s.saturating_mul(1_000)),
             renewal.to_owned(),
         ]

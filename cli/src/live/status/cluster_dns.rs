@@ -4,7 +4,7 @@ use super::notes::Notes;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 
-/// Adds a note on the state of CoreDNS, unless the cluster has no CoreDNS or was not observed.
+/// Adds a note on CoreDNS, if it was observed. Omits the nodes that an incident explains (`is_explained`).
 pub(super) fn add_notes(
     notes: &mut Notes,
     observed: &Observation,
@@ -18,15 +18,15 @@ pub(super) fn add_notes(
         return;
     };
     let nodes = cluster.nodes.iter().map(|node| &node.machine);
-    let without = nodes.filter(|node| !dns.machines.contains(node));
-    let (explained, without): (Vec<_>, Vec<_>) = without.partition(|node| is_explained(node));
-    let without: Vec<&str> = without.iter().map(|node| node.as_str()).collect();
-    match without.as_slice() {
+    let unready = nodes.filter(|node| !dns.machines.contains(node));
+    let (explained, unready): (Vec<_>, Vec<_>) = unready.partition(|node| is_explained(node));
+    let unready: Vec<&str> = unready.iter().map(|node| node.as_str()).collect();
+    match unready.as_slice() {
         [] if !explained.is_empty() => {}
         [] => notes.healthy.push("cluster DNS".to_owned()),
         _ => notes.problems.push(format!(
             "Cluster DNS is not ready on {}.",
-            without.join(", ")
+            unready.join(", ")
         )),
     }
 }

@@ -91,18 +91,18 @@ fn note_local_volumes(notes: &mut Notes, data: &DataView) {
     }
 }
 
-/// Explains which proof of fencing the volumes on a node that is not ready are waiting for.
+/// Explains which proof of fencing is needed before volumes can move from `machine`, whose node is not ready.
 fn fencing_message(observed: &Observation, machine: &ResourceId) -> String {
-    let next = "the next plan of `quorate run` or `apply` moves the volumes";
+    let next_step = "the next plan of `quorate run` or `apply` moves the volumes";
     let why = match observed.listed().find(|(_, it)| it.id == *machine) {
         _ if observed.responds(machine) => {
             "it is still running. Repair its kubelet or network, or power it off".to_owned()
         }
         Some((provider, it)) if it.powered_off => {
-            return format!("{provider} confirms that the machine is off: {next}.");
+            return format!("{provider} confirms that the machine is off: {next_step}.");
         }
         Some((provider, _)) => format!("{provider} does not show it as off. Power it off there"),
-        None if observed.is_off(machine) => return format!("The machine is gone: {next}."),
+        None if observed.is_off(machine) => return format!("The machine is gone: {next_step}."),
         None => "no provider reports its state. If you know that it is off, taint its Node with \
                  node.kubernetes.io/out-of-service=nodeshutdown:NoExecute until it is back"
             .to_owned(),

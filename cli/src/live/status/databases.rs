@@ -10,14 +10,14 @@ pub(super) fn add_notes(notes: &mut Notes, guard: &DataGuard<'_>) {
             continue;
         };
         let mut retained = database.replicas.iter().filter(|it| it.retained.is_some());
-        let returnable = retained
+        let reusable = retained
             .clone()
             .find_map(|it| database.next_to_roll_back(&it.machine));
-        let Some(old) = returnable.or_else(|| retained.next()) else {
+        let Some(old) = reusable.or_else(|| retained.next()) else {
             notes.warnings.push(format!("Data: {reason}."));
             continue;
         };
-        let advice = returnable.map_or(
+        let advice = reusable.map_or(
             "",
             |_| " To use it again, put that machine back into the manifest and apply it.",
         );

@@ -4,7 +4,7 @@ use super::notes::Notes;
 use quorate_model::call::{ClusterView, DatabaseView, FAST_FAILOVER};
 use quorate_model::topology::Topology;
 
-/// Adds nothing without failover agents, because the label then has no effect.
+/// Adds nothing unless `failover.endpoints` is enabled, because the fast failover label has no effect otherwise.
 pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, cluster: &ClusterView) {
     if !topology
         .manifest

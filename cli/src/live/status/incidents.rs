@@ -1,4 +1,4 @@
-//! The incidents that open the status, and the symptoms that they explain.
+//! Renders the incidents (machine and network failures) at the top of the status, and finds the symptoms they explain.
 
 use super::Status;
 use super::notes::Notes;
@@ -9,7 +9,7 @@ use quorate_model::resource::ResourceId;
 use quorate_operations::health::{Cause, Incident, IncidentScope, TrafficResponse};
 use serde_json::{Value, json};
 
-/// More incidents would leave no space for the rest of the summary.
+/// The maximum number of incidents without `--full`. More would leave no space for the rest of the summary.
 const MAX_SHOWN: usize = 3;
 
 /// Returns a line for each incident. The lines are not wrapped, so that a script can read the first line.

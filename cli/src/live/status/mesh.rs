@@ -58,16 +58,16 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status) {
 
 /// Renders a table with a row for each machine.
 pub(super) fn text(statuses: &[MeshStatus]) -> String {
-    let rows = statuses.iter().map(|view| {
-        let total = view.healthy_peers + view.trouble.len();
-        let rtt = view.rtt_ms.map(|rtt| format!("{rtt:.1} ms"));
-        let age = view.handshake_s.map(|age| format!("{age} s"));
+    let rows = statuses.iter().map(|status| {
+        let total = status.healthy_peers + status.trouble.len();
+        let rtt = status.rtt_ms.map(|rtt| format!("{rtt:.1} ms"));
+        let age = status.handshake_s.map(|age| format!("{age} s"));
         [
-            view.machine.to_string(),
-            format!("{} of {total}", view.healthy_peers),
+            status.machine.to_string(),
+            format!("{} of {total}", status.healthy_peers),
             rtt.unwrap_or_default(),
             age.unwrap_or_default(),
-            view.trouble.join("; "),
+            status.trouble.join("; "),
         ]
     });
     let titles = ["mesh", "reaches", "slowest", "oldest handshake", "problems"];

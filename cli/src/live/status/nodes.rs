@@ -27,7 +27,7 @@ const UNREACHABLE: &str = "unreachable";
 /// The machine responds, but the login, its host key or `sudo` fails.
 const NO_ACCESS: &str = "no access";
 
-/// This problem omits its cause, which is reported once for the provider or for Kubernetes.
+/// Returns the problem "state unknown". Its cause is reported once, for the provider or for Kubernetes.
 fn unknown() -> Problem {
     ("unknown", "state unknown".to_owned())
 }
@@ -44,36 +44,36 @@ fn nodes_with_problems(status: &Status) -> Vec<(&StatusRow, Vec<Problem>)> {
 /// Returns a text such as `7 nodes, 2 with a problem`.
 pub(super) fn count(status: &Status) -> String {
     let nodes = nodes_with_problems(status);
-    let all = count_text(nodes.len(), "node");
+    let total = count_text(nodes.len(), "node");
     match nodes.iter().filter(|(_, it)| !it.is_empty()).count() {
-        0 => format!("{all}, none with a problem"),
-        unhealthy => format!("{all}, {unhealthy} with a problem"),
+        0 => format!("{total}, none with a problem"),
+        unhealthy => format!("{total}, {unhealthy} with a problem"),
     }
 }
 
 /// Adds the problems of nodes, and then those of other resources.
 pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
     let nodes = nodes_with_problems(status);
-    let mut found: Vec<(&str, String, String)> = Vec::new();
+    let mut entries: Vec<(&str, String, String)> = Vec::new();
     for (machine, problems) in &nodes {
         let name = short_name(&machine.resource);
         let reported = problems.iter().filter(|(_, text)| !text.is_empty());
         let is_explained = !full && incidents::cause_at(status, &machine.resource).is_some();
         let reported = reported
             .filter(|it| !is_explained || !matches!(it.0, UNREACHABLE | "unknown" | "etcd"));
-        found.extend(reported.map(|(word, text)| (*word, text.clone(), name.to_owned())));
+        entries.extend(reported.map(|(label, text)| (*label, text.clone(), name.to_owned())));
     }
-    if found.iter().any(|it| it.0 == UNREACHABLE) {
+    if entries.iter().any(|it| it.0 == UNREACHABLE) {
         let fix = "check that each unreachable machine is up and accepts your SSH login from here";
         notes.fixes.push(fix.to_owned());
     }
-    if found.iter().any(|it| it.0 == NO_ACCESS) {
+    if entries.iter().any(|it| it.0 == NO_ACCESS) {
         let fix = "check that each machine accepts your SSH login from here";
         notes.fixes.push(fix.to_owned());
     }
-    // A lost machine causes a mesh problem on all other machines. These problems must not push their cause out of view.
-    found.sort_by_key(|it| matches!(it.0, "mesh" | "differs"));
-    let mut pairs: Vec<_> = found
+    // A lost machine causes a mesh problem on all other machines. List those last, so that their cause stays in view.
+    entries.sort_by_key(|it| matches!(it.0, "mesh" | "differs"));
+    let mut pairs: Vec<_> = entries
         .into_iter()
         .map(|(_, text, name)| (text, name))
         .collect();
@@ -93,15 +93,15 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
         pairs.extend(drift.map(|it| (format!("differs: {it}"), name.to_owned())));
     }
     notes.problems.extend(by_reason(pairs, full));
-    if let fine @ 1.. = nodes.iter().filter(|(_, it)| it.is_empty()).count() {
-        notes.healthy.insert(0, count_text(fine, "node"));
+    if let healthy @ 1.. = nodes.iter().filter(|(_, it)| it.is_empty()).count() {
+        notes.healthy.insert(0, count_text(healthy, "node"));
     }
 }
 
 pub(super) fn table(status: &Status) -> String {
     let nodes = nodes_with_problems(status);
     let rows = nodes.iter().map(|(machine, problems)| {
-        let state = problems.first().map_or("ok", |(word, _)| word);
+        let state = problems.first().map_or("ok", |(label, _)| label);
         table_row(status, &machine.resource, state)
     });
     let titles = ["node", "state", "role", "provider", "address", "Kubernetes"];
@@ -127,7 +127,7 @@ fn table_row(status: &Status, machine: &ResourceId, state: &str) -> [String; 6] 
     let is_private = is_in_private_pool(&status.desired.topology.manifest, machine);
     let address = listed.and_then(|(_, it)| it.address.or(it.private.filter(|_| is_private)));
     let address = address.map(|it| it.to_string());
-    let version = status
+    let k8s_node = status
         .observed
         .cluster()
         .and_then(|it| node_view(it, machine));
@@ -137,7 +137,7 @@ fn table_row(status: &Status, machine: &ResourceId, state: &str) -> [String; 6] 
         Some(roles.collect::<Vec<_>>().join(", ")),
         provider.or(listed.map(|(name, _)| name)).map(str::to_owned),
         address.or_else(|| node?.existing.clone()),
-        version.map(|it| it.version.clone()),
+        k8s_node.map(|it| it.version.clone()),
     ]
     .map(Option::unwrap_or_default)
 }
@@ -187,7 +187,7 @@ fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     found
 }
 
-/// Returns the node's state in an incident (which has its own line), or the tunnel problems that none explains.
+/// Returns the node's label if it is in an incident, or else the tunnel problems that no incident explains.
 fn mesh_problem(status: &Status, id: &ResourceId) -> Option<Problem> {
     if let Some(Err(error)) = status.health.network.reports.get(id) {
         return Some(("mesh", format!("the mesh test failed: {error}")));
@@ -209,7 +209,7 @@ fn cluster_problem(status: &Status, node: &Node) -> Option<Problem> {
     if node.roles.iter().all(|role| *role == Role::LoadBalancer) {
         return None;
     }
-    let problem = |word, full: &str| Some((word, full.to_owned()));
+    let problem = |label, text: &str| Some((label, text.to_owned()));
     let cluster = match &status.observed.cluster {
         Some(Ok(cluster)) => cluster,
         Some(Err(_)) => return Some(unknown()),

@@ -35,14 +35,14 @@ impl Notes {
         let height = |text: &str| item(text, 2, Width::Columns(COLUMNS)).lines().count();
         let fixes: Vec<String> = self.fixes.iter().map(|it| format!("fix: {it}")).collect();
         let warnings = self.warnings.iter().map(|it| format!("warning: {it}"));
-        let all: Vec<String> = self.problems.iter().cloned().chain(warnings).collect();
-        let mut used: usize = fixes.iter().map(|it| height(it)).sum();
+        let notes: Vec<String> = self.problems.iter().cloned().chain(warnings).collect();
+        let mut lines_used: usize = fixes.iter().map(|it| height(it)).sum();
         let mut out = String::new();
-        for (index, text) in all.iter().enumerate() {
+        for (index, text) in notes.iter().enumerate() {
             let text = if full { text.clone() } else { shortened(text) };
-            used += height(&text);
-            if !full && used > MAX_LINES {
-                let _ = writeln!(out, "  and {} more; use --full", all.len() - index);
+            lines_used += height(&text);
+            if !full && lines_used > MAX_LINES {
+                let _ = writeln!(out, "  and {} more; use --full", notes.len() - index);
                 break;
             }
             out.push_str(&item(&text, 2, width));

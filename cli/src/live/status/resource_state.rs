@@ -8,7 +8,7 @@ use std::fmt::{self, Display};
 pub(super) enum ResourceState {
     Running,
     Exists,
-    /// The user provides it, so no provider lists it.
+    /// The user supplies the resource, such as an existing host, so no provider lists it.
     UserProvided,
     Creating,
     Stopped,
@@ -63,7 +63,7 @@ impl ResourceState {
         }
     }
 
-    /// JSON keeps the wording of its first release.
+    /// Returns the wording for JSON, which is unchanged since the first release.
     fn json_text(self) -> &'static str {
         match self {
             Self::Exists => "there",

@@ -53,24 +53,30 @@ pub(super) fn rows(desired: &Desired, observed: &Observation) -> Vec<StatusRow> 
 
 fn row(resource: &Resource, desired: &Desired, observation: &Observation) -> StatusRow {
     let kind = resource.spec.kind();
-    let (observed, drift) = if kind.at_provider() {
-        at_provider(resource, observation)
+    let (state, drift) = if kind.at_provider() {
+        state_at_provider(resource, observation)
     } else {
         let machine = desired.get(&resource.id.machine());
         let provider = machine.map_or(&resource.provider, |machine| &machine.provider);
-        (on_machine(resource, provider, observation), Vec::new())
+        (
+            state_on_machine(resource, provider, observation),
+            Vec::new(),
+        )
     };
     StatusRow {
         resource: resource.id.clone(),
         kind,
-        fine: drift.is_empty() && observed.state.is_healthy(),
-        seen: observed,
+        fine: drift.is_empty() && state.state.is_healthy(),
+        seen: state,
         drift,
     }
 }
 
-fn at_provider(resource: &Resource, seen: &Observation) -> (ObservedState, Vec<Drift>) {
-    match seen.provider_view(&resource.provider, &resource.id) {
+fn state_at_provider(
+    resource: &Resource,
+    observation: &Observation,
+) -> (ObservedState, Vec<Drift>) {
+    match observation.provider_view(&resource.provider, &resource.id) {
         None => (ResourceState::UserProvided.into(), Vec::new()),
         Some(ProviderView::Unreachable(error)) => {
             (ResourceState::Unobserved.because(error), Vec::new())
@@ -101,11 +107,15 @@ fn at_provider(resource: &Resource, seen: &Observation) -> (ObservedState, Vec<D
     }
 }
 
-/// `provider` is the provider of the resource's machine.
-fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> ObservedState {
+/// Returns the state of a resource that is installed on a machine. `provider` is that machine's provider.
+fn state_on_machine(
+    resource: &Resource,
+    provider: &str,
+    observation: &Observation,
+) -> ObservedState {
     let machine = resource.id.machine();
-    let view = seen.provider_view(provider, &machine);
-    match seen.machines.get(&machine) {
+    let view = observation.provider_view(provider, &machine);
+    match observation.machines.get(&machine) {
         None if matches!(view, Some(ProviderView::Unreachable(_))) => {
             ResourceState::Unknown.because(format!("the API of {provider} does not answer"))
         }
@@ -113,11 +123,13 @@ fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> Observ
         Some(Err(error)) => {
             ResourceState::Unknown.because(format!("its machine does not answer: {error}"))
         }
-        Some(Ok(_)) => match seen.installed(&machine, resource.spec.kind()) {
+        Some(Ok(_)) => match observation.installed(&machine, resource.spec.kind()) {
             None => ResourceState::Absent.into(),
             // Links depend on the whole mesh, so only the plan compares them.
             Some(_) if resource.spec.kind() == Kind::Links => ResourceState::Exists.into(),
-            Some(print) if print == resource.spec.fingerprint() => ResourceState::Exists.into(),
+            Some(fingerprint) if fingerprint == resource.spec.fingerprint() => {
+                ResourceState::Exists.into()
+            }
             Some(_) => ResourceState::Differs.into(),
         },
     }
@@ -160,7 +172,7 @@ mod tests {
         ] {
             let mut seen = Observation::default();
             seen.providers.insert("htz".to_owned(), response);
-            assert_eq!(on_machine(&host, "htz", &seen).to_string(), expected);
+            assert_eq!(state_on_machine(&host, "htz", &seen).to_string(), expected);
         }
     }
 

@@ -10,7 +10,7 @@ use quorate_operations::health::{Cause, ListenerState, ListenerStatus};
 /// The maximum number of workloads that one summary line lists.
 const MAX_NAMED: usize = 4;
 
-/// During an incident, the parts that still work matter as much as the failures, so they get their own lines.
+/// Adds the notes. During an incident, working parts matter as much as failures, so they get their own lines.
 pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
     let has_incident = status.health.incidents.iter().any(|it| it.is_active());
     for listener in &status.health.listeners {
@@ -18,8 +18,11 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
     }
     let max_named = if full { usize::MAX } else { MAX_NAMED };
     match &status.health.workloads {
-        Some(Ok(all)) => {
-            let mut short_of_pods: Vec<_> = all.iter().filter(|it| it.ready < it.desired).collect();
+        Some(Ok(workloads)) => {
+            let mut short_of_pods: Vec<_> = workloads
+                .iter()
+                .filter(|it| it.ready < it.desired)
+                .collect();
             short_of_pods.sort_by_key(|it| it.ready);
             let short_of_pods: Vec<_> = short_of_pods
                 .iter()
@@ -33,8 +36,8 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
             }
             if has_stale_readiness(status) {
                 notes.problems.push("Kubernetes has not noticed the unreachable nodes yet, and may count their pods as ready.".to_owned());
-            } else if short_of_pods.is_empty() && !all.is_empty() {
-                notes.healthy.push(count_text(all.len(), "workload"));
+            } else if short_of_pods.is_empty() && !workloads.is_empty() {
+                notes.healthy.push(count_text(workloads.len(), "workload"));
             }
         }
         Some(Err(error)) if status.observed.cluster().is_some() => {
@@ -52,7 +55,7 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
         note_primaries(notes, status, cluster);
         let lost = cluster.pod_risks.lost_redundancy.iter();
         let lost: Vec<_> = lost
-            .map(|(name, empty)| format!("{name} (no pod at {})", list_names(empty)))
+            .map(|(name, providers)| format!("{name} (no pod at {})", list_names(providers)))
             .collect();
         if !lost.is_empty() {
             notes.problems.push(format!(
@@ -88,13 +91,13 @@ fn note_listener(notes: &mut Notes, listener: &ListenerStatus, has_incident: boo
     } else if serving == total {
         (&mut notes.problems, format!("Listener {name} serves."))
     } else if serving > 0 {
-        let rest = match unknown {
+        let suffix = match unknown {
             0 => String::new(),
             _ => format!("; {unknown} could not be read"),
         };
         (
             &mut notes.problems,
-            format!("Listener {name} serves at {serving} of {total} load balancers{rest}."),
+            format!("Listener {name} serves at {serving} of {total} load balancers{suffix}."),
         )
     } else if unknown > 0 {
         let unread = count_text(unknown, "load balancer");

@@ -15,11 +15,12 @@ pub(super) fn add_notes(
     let (mut warnings, mut versions) = (Vec::new(), Vec::new());
     for (machine, report) in &observed.machines {
         let Ok(report) = report else { continue };
-        let of_machine = |text| (text, machine.to_string());
+        let with_machine = |text| (text, machine.to_string());
         let texts = warnings_of(&report.software, manifest);
-        warnings.extend(texts.into_iter().map(of_machine));
+        warnings.extend(texts.into_iter().map(with_machine));
         let agents = report.software.agents.iter();
-        versions.extend(agents.map(|it| of_machine(format!("{} {:.12}", it.agent, it.installed))));
+        versions
+            .extend(agents.map(|it| with_machine(format!("{} {:.12}", it.agent, it.installed))));
     }
     notes.warnings.extend(by_reason(warnings, full));
     notes.details.extend(by_reason(versions, full));

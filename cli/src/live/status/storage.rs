@@ -9,7 +9,7 @@ use quorate_model::topology::Topology;
 use quorate_operations::restore::storage_warning;
 use std::collections::BTreeSet;
 
-/// Adds nothing without replicated storage.
+/// Adds the storage warnings. Adds nothing without replicated storage.
 pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, data: &DataView) {
     notes.warnings.extend(crowded_monitors(topology, data));
     let (pools, claims) = (

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::live::unready_nodes;
 use crate::plan::disks;
-use crate::plan::lists::{item, unchanged};
+use crate::plan::lists::{item, unchanged_lines};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::text::{count_text, plain};
 use quorate_model::call::ErrorClass;
@@ -19,18 +19,18 @@ use std::fmt::Write as _;
 
 /// The output options from the command line. If either table is requested, no note is omitted.
 pub(super) struct View {
-    pub(super) nodes: bool,
-    pub(super) resources: bool,
+    pub(super) show_nodes: bool,
+    pub(super) show_resources: bool,
     pub(super) width: Width,
-    /// The command that shows the steps.
+    /// The `quorate plan` command line to suggest.
     pub(super) plan: String,
-    /// The command that runs the steps.
+    /// The `quorate apply` command line to suggest.
     pub(super) apply: String,
 }
 
 /// Renders the status. `standbys` explains why the standbys are waiting, or is empty.
 pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
-    let full = view.nodes || view.resources;
+    let full = view.show_nodes || view.show_resources;
     let mut notes = collect_notes(status, full);
     if !standbys.is_empty() {
         // This comes first, because no other problem is repaired while the standbys wait.
@@ -42,20 +42,20 @@ pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
     out.push_str(&notes.list(full, view.width));
     out.push_str(&next_command(status, &notes, view));
     if !notes.healthy.is_empty() {
-        let fine = format!("OK: {}.", notes.healthy.join("; "));
-        out.push_str(&item(&fine, 0, view.width));
+        let ok_line = format!("OK: {}.", notes.healthy.join("; "));
+        out.push_str(&item(&ok_line, 0, view.width));
     }
     if !full {
         return out + "Use `--nodes` to list the nodes, or `--full` to show everything.\n";
     }
     out.push('\n');
-    if view.nodes {
+    if view.show_nodes {
         out.push_str(&nodes::table(status));
     }
-    if view.resources {
+    if view.show_resources {
         out.push_str(&resources::text(&status.rows));
     }
-    if view.resources && !status.mesh.is_empty() {
+    if view.show_resources && !status.mesh.is_empty() {
         out.push_str(&mesh::text(&status.mesh));
     }
     out.push_str(&certificates::text(&certificates::statuses(
@@ -111,7 +111,7 @@ fn collect_notes(status: &Status, full: bool) -> Notes {
     mesh::add_notes(&mut notes, status);
     cluster_dns::add_notes(&mut notes, observed, is_explained);
     software::add_notes(&mut notes, observed, &topology.manifest, full);
-    for line in unchanged(&status.plan.blocked, full) {
+    for line in unchanged_lines(&status.plan.blocked, full) {
         notes.problems.push(format!("blocked: {line}"));
     }
     if let Some(cluster) = observed.cluster() {

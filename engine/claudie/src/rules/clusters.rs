@@ -32,9 +32,9 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
             .map(|(n, c)| (&*c.name, base.index(n).field("name")))
     };
     report.check_unique("cluster", names());
-    let mut folded: BTreeMap<String, &str> = BTreeMap::new();
+    let mut by_lowercase: BTreeMap<String, &str> = BTreeMap::new();
     for (name, path) in names() {
-        let first = folded.entry(name.to_lowercase()).or_insert(name);
+        let first = by_lowercase.entry(name.to_lowercase()).or_insert(name);
         if *first != name {
             let message = format!("{} differs from {} only in case", quote(name), quote(first));
             let fix = "rename one: Claudie builds both under one name, in lower case";
@@ -101,7 +101,7 @@ fn check_version(text: &str, path: &Path, report: &mut FindingCollector<'_>) {
     }
 }
 
-/// The user of a static pool. Existing machines can serve only one purpose.
+/// What a static pool is used for. Existing machines can serve only one purpose.
 enum StaticPoolUser {
     Kubernetes,
     LoadBalancer,
@@ -131,7 +131,7 @@ pub(super) fn check_shared_static_pools(
         let entries = balancer.pools.iter().enumerate();
         uses.extend(entries.map(|(n, p)| (p, pools.index(n), StaticPoolUser::LoadBalancer)));
     }
-    let mut first: BTreeMap<&str, (Path, StaticPoolUser)> = BTreeMap::new();
+    let mut first_use: BTreeMap<&str, (Path, StaticPoolUser)> = BTreeMap::new();
     for (name, path, user) in uses {
         if !matches!(
             index.pools.get(name.as_str()),
@@ -139,9 +139,9 @@ pub(super) fn check_shared_static_pools(
         ) {
             continue;
         }
-        match (first.get(name.as_str()), user) {
+        match (first_use.get(name.as_str()), user) {
             (None, user) => {
-                first.insert(name, (path, user));
+                first_use.insert(name, (path, user));
             }
             (Some((other, StaticPoolUser::LoadBalancer)), StaticPoolUser::LoadBalancer) => {
                 let (name, line) = (quote(name), report.line_of(other));

@@ -1,4 +1,4 @@
-//! Validates load balancers: their roles, machines and DNS records.
+//! Validates load balancers: their roles (Claudie's term for listeners), machines and DNS records.
 
 use super::super::API_PORT;
 use super::super::collector::FindingCollector;
@@ -73,7 +73,7 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
     let names = balancers.iter().enumerate();
     let names = names.map(|(n, b)| (&*b.name, base.index(n).field("name")));
     report.check_unique("load balancer", names);
-    let mut api: BTreeMap<&str, Path> = BTreeMap::new();
+    let mut api_balancers: BTreeMap<&str, Path> = BTreeMap::new();
     let mut hosts = Vec::new();
     for (number, balancer) in balancers.iter().enumerate() {
         let path = base.index(number);
@@ -89,14 +89,14 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
             hosts.extend(names.map(|(n, name)| (name, &dns.dns_zone, at.index(n))));
         }
         if roles.iter().any(|role| role.is_api()) {
-            if let Some(first) = api.get(balancer.targeted_k8s.as_str()) {
+            if let Some(first) = api_balancers.get(balancer.targeted_k8s.as_str()) {
                 let line = report.line_of(first);
                 let message =
                     format!("the API servers have a load balancer already, at line {line}");
                 let fix = "keep one role with target port 6443 for each cluster";
                 report.error("claudie-api", &path.field("roles"), message, fix);
             }
-            api.entry(&balancer.targeted_k8s).or_insert(path);
+            api_balancers.entry(&balancer.targeted_k8s).or_insert(path);
         }
     }
     let names: Vec<_> = hosts
@@ -125,8 +125,8 @@ fn validate_load_balancer<'i>(
     let at = path.field("targetedK8s");
     match target {
         None => {
-            let known = clusters.iter().map(|cluster| cluster.name.as_str());
-            report.undefined("cluster", &at, &balancer.targeted_k8s, known);
+            let in_cluster = clusters.iter().map(|cluster| cluster.name.as_str());
+            report.undefined("cluster", &at, &balancer.targeted_k8s, in_cluster);
         }
         Some(target) => {
             if target.name.to_lowercase() != target.name {
@@ -142,11 +142,11 @@ fn validate_load_balancer<'i>(
             for role in &roles {
                 let control = &target.pools.control;
                 for pool in &role.target_pools {
-                    let known = control.contains(pool) || target.pools.compute.contains(pool);
+                    let in_cluster = control.contains(pool) || target.pools.compute.contains(pool);
                     let fits = if role.is_api() {
                         control.contains(pool)
                     } else {
-                        known
+                        in_cluster
                     };
                     if !fits && index.pools.contains_key(pool.as_str()) {
                         let what = if role.is_api() { "a control" } else { "a" };
@@ -165,8 +165,8 @@ fn validate_load_balancer<'i>(
     }
     index.validate_references(report, &path.field("pools"), &balancer.pools);
     check_machines(index, balancer, path, report);
-    let api = roles.iter().any(|role| role.is_api());
-    check_dns(index, balancer.dns.as_ref(), api, path, report);
+    let serves_api = roles.iter().any(|role| role.is_api());
+    check_dns(index, balancer.dns.as_ref(), serves_api, path, report);
     roles
 }
 
@@ -176,7 +176,7 @@ fn defined_roles<'i>(
     path: &Path,
     report: &mut FindingCollector<'_>,
 ) -> Vec<&'i ClaudieLbRole> {
-    let all = &index.input.spec.load_balancers.roles;
+    let roles = &index.input.spec.load_balancers.roles;
     if balancer.roles.len() > ROLES_MAX {
         let message = format!(
             "there are {} roles, and {ROLES_MAX} are allowed",
@@ -195,15 +195,15 @@ fn defined_roles<'i>(
     }
     let mut seen = BTreeSet::new();
     let mut ports: BTreeMap<(i32, bool), &str> = BTreeMap::new();
-    let mut found: Vec<&ClaudieLbRole> = Vec::new();
+    let mut defined: Vec<&ClaudieLbRole> = Vec::new();
     for (number, name) in balancer.roles.iter().enumerate() {
         let path = path.index(number);
-        let Some(role) = all.iter().find(|role| role.name == *name) else {
+        let Some(role) = roles.iter().find(|role| role.name == *name) else {
             report.undefined(
                 "role",
                 &path,
                 name,
-                all.iter().map(|role| role.name.as_str()),
+                roles.iter().map(|role| role.name.as_str()),
             );
             continue;
         };
@@ -212,8 +212,8 @@ fn defined_roles<'i>(
             report.warning("claudie-role", &path, message, "name it once");
             continue;
         }
-        let tcp = role.protocol == quorate_manifest::manifest::Protocol::Tcp;
-        if let Some(other) = ports.get(&(role.port, tcp)) {
+        let is_tcp = role.protocol == quorate_manifest::manifest::Protocol::Tcp;
+        if let Some(other) = ports.get(&(role.port, is_tcp)) {
             let (name, other) = (quote(name), quote(other));
             let message = format!(
                 "{other} already uses the port {}, so {name} is left out",
@@ -222,15 +222,15 @@ fn defined_roles<'i>(
             let fix = "give each role a port of its own: only one can listen";
             report.warning("claudie-port-twice", &path, message, fix);
         }
-        ports.entry((role.port, tcp)).or_insert(name);
-        if role.is_api() && found.iter().any(|role| role.is_api()) {
+        ports.entry((role.port, is_tcp)).or_insert(name);
+        if role.is_api() && defined.iter().any(|role| role.is_api()) {
             let message = "a second role forwards to the API servers";
             let fix = "keep one role with target port 6443";
             report.warning("claudie-api", &path, message, fix);
         }
-        found.push(role);
+        defined.push(role);
     }
-    found
+    defined
 }
 
 /// Warns of a load balancer without pools, or with an autoscaled pool, which would stay at its minimum size.

@@ -124,17 +124,20 @@ fn check_dynamic_pool(
 fn check_provider_support(
     index: &ClaudieIndex<'_>,
     pool: &DynamicPool,
-    kind: ProviderType,
+    vendor: ProviderType,
     path: &Path,
     report: &mut FindingCollector<'_>,
 ) {
     let spec = path.field("providerSpec");
-    if !kind.kind().has_machines() {
-        let message = format!("`{}` hosts DNS zones only and has no machines", kind.kind());
+    if !vendor.kind().has_machines() {
+        let message = format!(
+            "`{}` hosts DNS zones only and has no machines",
+            vendor.kind()
+        );
         let fix = "name a provider that has machines";
         report.error("claudie-dns-only", &spec.field("name"), message, fix);
     }
-    if kind == ProviderType::Openstack && pool.provider_spec.external_network_name.is_none() {
+    if vendor == ProviderType::Openstack && pool.provider_spec.external_network_name.is_none() {
         let message = "`externalNetworkName` is missing, which OpenStack needs for Claudie";
         let fix = "name the network that has public addresses";
         report.warning("claudie-external-network", &spec, message, fix);
@@ -142,8 +145,8 @@ fn check_provider_support(
     if !pool.spot {
         return;
     }
-    if !kind.has_spot() {
-        let message = format!("there are no spot machines at `{}`", kind.kind());
+    if !vendor.has_spot() {
+        let message = format!("there are no spot machines at `{}`", vendor.kind());
         let fix = "remove `spot`, or choose gcp, verda, aws, azure or oci";
         report.error("claudie-spot", &path.field("spot"), message, fix);
     }
@@ -200,8 +203,8 @@ fn check_machine_spec(
         return;
     };
     let path = path.field("machineSpec");
-    let given = |number: Option<i32>| number.filter(|n| *n != 0);
-    if given(spec.cpu_count).is_some() != given(spec.memory).is_some() {
+    let nonzero = |number: Option<i32>| number.filter(|n| *n != 0);
+    if nonzero(spec.cpu_count).is_some() != nonzero(spec.memory).is_some() {
         let message = "`cpuCount` and `memory` must be given together";
         report.error(
             "claudie-machine-spec",
@@ -226,11 +229,11 @@ fn check_machine_spec(
             );
         }
     }
-    let typed = spec
+    let has_type = spec
         .nvidia_gpu_type
         .as_ref()
         .is_some_and(|kind| !kind.is_empty());
-    if kind == Some(ProviderType::Gcp) && spec.gpus() > 0 && !typed {
+    if kind == Some(ProviderType::Gcp) && spec.gpus() > 0 && !has_type {
         let message = "`nvidiaGpuType` is missing, which gcp needs";
         let fix = "add `nvidiaGpuType:` with the accelerator's name";
         report.error("claudie-machine-spec", &path, message, fix);
@@ -240,7 +243,7 @@ fn check_machine_spec(
 fn check_static_pool<'i>(
     pool: &'i StaticPool,
     path: &Path,
-    addresses: &mut BTreeMap<&'i str, Path>,
+    seen: &mut BTreeMap<&'i str, Path>,
     report: &mut FindingCollector<'_>,
 ) {
     if pool.nodes.is_empty() || pool.nodes.len() > NODES_MAX as usize {
@@ -256,7 +259,7 @@ fn check_static_pool<'i>(
             let fix = "write the address at which the machine accepts SSH connections";
             report.error("claudie-address", &endpoint, message, fix);
         }
-        if let Some(first) = addresses.get(node.endpoint.as_str()) {
+        if let Some(first) = seen.get(node.endpoint.as_str()) {
             let message = format!(
                 "{} is given twice: first at line {}",
                 quote(&node.endpoint),
@@ -269,7 +272,7 @@ fn check_static_pool<'i>(
                 "list each machine once",
             );
         } else {
-            addresses.insert(&node.endpoint, endpoint);
+            seen.insert(&node.endpoint, endpoint);
         }
         let secret = path.field("secretRef");
         report.require_text(&secret.field("name"), &node.secret_ref.name);
@@ -327,9 +330,9 @@ fn check_labels_and_taints(
         .iter()
         .map(|(key, value)| (key, value, path.field("labels").field(key)));
     let taints = taints.iter().enumerate();
-    let all = keys
+    let entries = keys
         .chain(taints.map(|(n, taint)| (&taint.key, &taint.value, path.field("taints").index(n))));
-    for (key, value, at) in all {
+    for (key, value, at) in entries {
         if let Some(error) = names::key_error(key) {
             let message = format!("{} is not a valid key: {error}", quote(key));
             report.error("claudie-label", &at, message, syntax);

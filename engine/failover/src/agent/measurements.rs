@@ -1,7 +1,7 @@
 //! The pings with which a witness measures the quality of its paths. All times are in ticks.
 //!
 //! Loss and delay come from the pings that also detect lost machines. While traffic is relayed, the direct tunnel is
-//! measured, because that shows when the relay can end.
+//! measured, to find out when traffic can return to it.
 
 use super::reachability::Reports;
 use super::{AgentMessages, FailoverAgent, GONE_AFTER, PING_INTERVAL, rank};
@@ -71,8 +71,9 @@ impl FailoverAgent {
     /// Records the small pings of this tick, and adds the other kinds.
     pub(super) fn measure(&mut self, messages: &mut AgentMessages) {
         let (sequence, ticks, own) = (messages.sequence, self.ticks, self.settings.address);
-        let is_regular = ticks.is_multiple_of(PING_INTERVAL);
-        let checks_all = is_regular && self.peers.values().any(|it| it.quality.needs_comparison());
+        let is_ping_tick = ticks.is_multiple_of(PING_INTERVAL);
+        let checks_all =
+            is_ping_tick && self.peers.values().any(|it| it.quality.needs_comparison());
         for (address, peer) in &mut self.peers {
             let pings = match peer.measured_kind() {
                 PingKind::Direct => &messages.direct_pings,
@@ -86,7 +87,7 @@ impl FailoverAgent {
                 // After a reboot, the pod has a new address, which the API server may not know yet.
                 (quality.pod, quality.large_packets) = Default::default();
             }
-            if !is_regular || peer.path.is_unreachable() {
+            if !is_ping_tick || peer.path.is_unreachable() {
                 continue;
             }
             let is_due = |check: PairedCheck, interval| {

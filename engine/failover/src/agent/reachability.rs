@@ -63,15 +63,15 @@ impl FailoverAgent {
         unreachable_for: u32,
         reports: &Reports<'a>,
     ) -> PeerHealth {
-        let [of_witnesses, of_relay_nodes] = reports.get_or_init(|| {
+        let [from_witnesses, from_relays] = reports.get_or_init(|| {
             [&self.settings.witnesses, &self.settings.relay_nodes].map(|senders| {
                 let peers = senders.iter().filter_map(|it| self.peers.get(it));
                 peers.filter_map(|it| it.report.as_ref()).collect()
             })
         });
-        // An older report describes an earlier outage.
-        let current = |it: &&'a (AgentReport, u32)| (it.1 <= unreachable_for).then_some(&it.0);
-        let others = of_witnesses.iter().filter_map(current);
+        // A report from before this agent's last reply describes an earlier outage.
+        let if_current = |it: &&'a (AgentReport, u32)| (it.1 <= unreachable_for).then_some(&it.0);
+        let others = from_witnesses.iter().filter_map(if_current);
         let durations = others.filter_map(|it| it.unreachable.get(&machine).copied());
         let (mut lost_votes, mut gone_votes) = (0, 0);
         for ticks in durations.chain(self.is_witness().then_some(unreachable_for)) {
@@ -79,11 +79,11 @@ impl FailoverAgent {
             gone_votes += usize::from(ticks >= GONE_AFTER);
         }
         let majority = self.settings.majority();
-        let mut all = of_witnesses
+        let mut fresh = from_witnesses
             .iter()
-            .chain(of_relay_nodes)
-            .filter_map(current);
-        if gone_votes >= majority && !all.any(|it| it.reaches.contains(&machine)) {
+            .chain(from_relays)
+            .filter_map(if_current);
+        if gone_votes >= majority && !fresh.any(|it| it.reaches.contains(&machine)) {
             PeerHealth::Gone
         } else if lost_votes >= majority {
             PeerHealth::Lost

@@ -1,11 +1,11 @@
 //! Relays: two machines that cannot reach each other send through a node that reaches both. All times are in ticks.
 //!
-//! WireGuard accepts an address from only one peer, so a relay works only if both ends choose the same relay node. They
-//! cannot communicate, but they have the same reports and rank the nodes alike. While their choices differ, both get no
+//! WireGuard accepts an address from only one peer, so a relay works only if both ends choose the same relay node. The
+//! ends cannot communicate, but have the same reports and rank the nodes alike. While their choices differ, both get no
 //! replies and choose again. A path that is degraded but not down is relayed on a witness's order.
 //!
-//! Two machines behind different NATs have no tunnel, but a default relay node. They return to it when its reports show
-//! that it reaches both again.
+//! Two machines behind different NATs have no tunnel, but a default relay node. They return to that node when its
+//! reports show that it reaches both again.
 
 use super::{FailoverAgent, Peer, REPORT_TTL, SLOW_QUERY_INTERVAL, rank};
 use crate::ballot::Symptom;
@@ -16,8 +16,8 @@ use std::net::Ipv4Addr;
 /// After this many ticks without a reply, choose a relay.
 const RELAY_AFTER: u32 = 20;
 
-/// How long to try a relay that gets no replies. The default route then gets [`RELAY_AFTER`] ticks again, because the
-/// other end may have no agent. This is the longer of the two periods, so that both ends' attempts overlap.
+/// How long to try a relay that gets no replies. The default route is then tried for [`RELAY_AFTER`] ticks again,
+/// because the other end may have no agent. This period is the longer one, so that both ends' attempts overlap.
 const ATTEMPT_DURATION: u32 = 40;
 
 /// The direct tunnel must work for this long before traffic returns to it.
@@ -30,7 +30,7 @@ pub(super) struct RelayRoute {
     pub(super) direct: PathWatch,
     /// The tick at which the relay started, if a witness ordered it.
     ordered_at: Option<u64>,
-    /// When the default relay node was replaced, if its reports have shown no failure since. They then cannot show a
+    /// When the default relay node was replaced, if its reports have shown no failure since. Such reports cannot show a
     /// recovery either, so the return of traffic is delayed.
     unexplained_since: Option<u64>,
 }
@@ -65,7 +65,7 @@ impl Peer {
     }
 
     /// Whether others can use this machine as a relay to the peer. False if the peer has only just become reachable,
-    /// because the others are then about to reach it themselves.
+    /// because the others are then about to reach the peer directly.
     pub(super) fn can_be_relayed_to(&self) -> bool {
         self.has_tunnel && self.relay.is_none() && self.path.has_worked_for(RELAY_AFTER)
     }
@@ -159,8 +159,8 @@ impl FailoverAgent {
         }
     }
 
-    /// Starts and stops relays. Returns the direct tunnels to ping: every tick, so both ends return within a tick.
-    pub(super) fn review_relays(&mut self) -> Vec<Ipv4Addr> {
+    /// Starts and stops relays. Returns their direct tunnels, to be pinged every tick so both ends return together.
+    pub(super) fn update_relays(&mut self) -> Vec<Ipv4Addr> {
         self.follow_relay_orders();
         let unordered = self
             .peers
@@ -186,9 +186,9 @@ impl FailoverAgent {
             let ended = peer.relay.take_if(|relay| {
                 relay.direct.tick();
                 // A busy machine gets fewer ticks, so the other end may have returned already.
-                let follows = peer.path.is_overdue() && relay.direct.has_worked_for(0);
-                let is_proven = relay.direct.has_worked_for(RETURN_AFTER) && may_return;
-                follows || is_proven || self.settings.relay_nodes.is_empty()
+                let peer_returned = peer.path.is_overdue() && relay.direct.has_worked_for(0);
+                let is_stable = relay.direct.has_worked_for(RETURN_AFTER) && may_return;
+                peer_returned || is_stable || self.settings.relay_nodes.is_empty()
             });
             // A report does not prove that its relay node forwards packets, so such returns are always rate-limited.
             let is_limited =

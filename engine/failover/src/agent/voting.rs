@@ -1,5 +1,5 @@
-//! Every agent polls the witnesses' ballots and counts them itself, so the result needs neither a leader nor etcd, and
-//! also reaches the machines of a degraded provider. All times are in ticks.
+//! Every agent polls the witnesses' ballots (their votes on what to avoid) and counts them itself, so the result needs
+//! neither a leader nor etcd, and also reaches the machines of a degraded provider. All times are in ticks.
 
 use super::{FailoverAgent, PeerHealth, rank};
 use crate::ballot::{Avoidance, Ballot, RelayOrder, tally};
@@ -35,10 +35,10 @@ impl FailoverAgent {
 
     /// Records a witness's response to a poll. The ballot counts from the next tick.
     pub fn record_ballot(&mut self, from: Ipv4Addr, ballot: Ballot) {
-        let known = self.ballots.get(&from).and_then(|it| it.0.tick);
+        let last = self.ballots.get(&from).and_then(|it| it.0.tick);
         // A much lower tick means that the witness has restarted.
-        let is_overtaken = |(known, new): (u64, u64)| new < known && known - new < BALLOT_TTL;
-        if !known.zip(ballot.tick).is_some_and(is_overtaken) {
+        let is_reordered = |(last, new): (u64, u64)| new < last && last - new < BALLOT_TTL;
+        if !last.zip(ballot.tick).is_some_and(is_reordered) {
             self.ballots.insert(from, (ballot, self.ticks));
         }
     }
@@ -91,7 +91,7 @@ impl FailoverAgent {
         if self.record_returns() || ends_interval {
             let mut witness = std::mem::take(&mut self.witness);
             let others: Vec<_> = self.ballots.iter().map(|(at, it)| (*at, &it.0)).collect();
-            witness.review(&self.evidence(), &others);
+            witness.update(&self.evidence(), &others);
             let voted = witness
                 .ballot
                 .all_machines(&self.settings.degradation.providers);
@@ -156,7 +156,7 @@ impl FailoverAgent {
     /// Skips ticks in which no path changes. A simulation calls this instead of [`Self::tick`].
     pub fn skip(&mut self, ticks: u64) {
         self.witness.skip(self.now(), ticks);
-        self.skipped += ticks;
+        self.skipped_ticks += ticks;
         for (_, peer) in &mut self.peers {
             if ticks > ACTIVE_DURATION && peer.quality.recent().gaps == 0.0 {
                 peer.quality.long_term.gaps = 0.0;

@@ -17,7 +17,7 @@ pub(crate) struct MachineEvidence<'a> {
     pub(crate) is_lost: bool,
     /// Whether this witness has had no reply for several seconds.
     pub(crate) is_long_unreachable: bool,
-    /// Whether its agent polls ballots, and so follows relay orders.
+    /// Whether its agent polls the witnesses' ballots, and so follows their orders to use a relay.
     pub(crate) polls: bool,
     /// The time at which it last returned to service.
     pub(crate) returned_at: Option<u64>,
@@ -47,7 +47,7 @@ impl<'a> Evidence<'a> {
         machines.filter_map(|it| self.machines.get(it))
     }
 
-    /// Whether `test` is true for more than half of a provider's machines. It counts as false for the witness itself.
+    /// Whether `test` is true for more than half of a provider's machines. The witness's own machine counts as false.
     pub(super) fn most_at(
         &self,
         provider: &str,
@@ -105,7 +105,7 @@ impl<'a> Evidence<'a> {
 
     /// The share of ready pods that remains if traffic avoids some machines. It is 1 if no pod is known.
     pub(super) fn remaining_pods(&self, is_avoided: impl Fn(Ipv4Addr) -> bool) -> f32 {
-        let (mut avoided, mut all) = (0, 0);
+        let (mut avoided, mut total) = (0, 0);
         for (node, pods) in self.ready_pods {
             if is_avoided(*node) {
                 avoided += pods;
@@ -116,8 +116,8 @@ impl<'a> Evidence<'a> {
             {
                 continue;
             }
-            all += pods;
+            total += pods;
         }
-        1.0 - avoided as f32 / all.max(1) as f32
+        1.0 - avoided as f32 / total.max(1) as f32
     }
 }

@@ -7,10 +7,10 @@ use super::{Evidence, Witness};
 use crate::ballot::{Ballot, LinkHealth, RelayOrder, Symptom};
 use std::net::Ipv4Addr;
 
-/// How long a symptom must persist before a relay is ordered, in ticks. All agents are polling often by then.
+/// How long a symptom must persist before a relay is ordered, in ticks. By then all agents poll at the alert rate.
 const CONFIRMATION: u64 = 20;
 
-/// The limit keeps ballots small.
+/// The maximum number of relay nodes in an order. The limit keeps ballots small.
 const MAX_RELAY_NODES: usize = 4;
 
 impl Witness {

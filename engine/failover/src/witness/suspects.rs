@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// A symptom must be absent for this long before traffic returns.
 const RECOVERY: u64 = 600;
 
-/// A symptom counts as active for this long, because it can be absent from a measurement by chance.
+/// A symptom stays active for this long after it was last seen, because a measurement can miss it by chance.
 pub(crate) const ACTIVE_DURATION: u64 = 100;
 
 #[derive(Debug, Clone, Copy)]

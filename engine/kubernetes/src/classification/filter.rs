@@ -13,7 +13,7 @@ pub(crate) struct Filtered {
     pub(crate) unknown: Vec<UnknownField>,
     /// The assumptions about the fields that were left out.
     pub(crate) assumptions: Vec<&'static str>,
-    /// The fields that configure containers, each as a separate object. They are never saved.
+    /// The fields that configure containers, such as `env`, each as a separate JSON object. They are never saved.
     pub(crate) settings: Vec<u8>,
 }
 
@@ -26,7 +26,7 @@ pub(crate) struct UnknownField {
 }
 
 impl UnknownField {
-    /// The unknown rule that this field causes for a pod that depends on an object of this kind.
+    /// Describes why this field of an object of this kind makes the verdict unknown for the pods that depend on it.
     pub(crate) fn rule(&self, kind: &str) -> String {
         let unlisted = || format!("its {kind} has the unknown field `{}`", self.path);
         self.message.map_or_else(unlisted, str::to_owned)
@@ -43,10 +43,10 @@ pub(crate) fn filter(raw: &RawObject<'_>, type_name: &str) -> Result<Filtered, R
         path: Vec::new(),
         out: Filtered::default(),
     };
-    let beginning = format!(r#"{{"apiVersion":{api_version},"kind":{kind}"#);
+    let header = format!(r#"{{"apiVersion":{api_version},"kind":{kind}"#);
     filter.out.json.reserve(raw.json.len());
-    filter.out.json.extend(beginning.bytes());
-    match filter.fields(section) {
+    filter.out.json.extend(header.bytes());
+    match filter.copy_fields(section) {
         Some(()) => Ok(filter.out),
         None => Err(ReadError::malformed(raw.line, raw.json)),
     }
@@ -66,12 +66,12 @@ struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     /// Copies an object whose opening brace has already been written.
-    fn fields(&mut self, section: &Section) -> Option<()> {
+    fn copy_fields(&mut self, section: &Section) -> Option<()> {
         let mut has_more = self.cursor.open(b'{', b'}')?;
         while has_more {
             let key = self.cursor.key()?;
             self.path.push(key);
-            self.field(key, section)?;
+            self.copy_field(key, section)?;
             self.path.pop();
             has_more = self.cursor.has_more(b'}')?;
         }
@@ -79,7 +79,7 @@ impl<'a> Filter<'a> {
         Some(())
     }
 
-    fn field(&mut self, key: &'a [u8], section: &Section) -> Option<()> {
+    fn copy_field(&mut self, key: &'a [u8], section: &Section) -> Option<()> {
         let name = unquoted(key)?;
         let is_written = self.path.len() == 1 && matches!(&*name, b"apiVersion" | b"kind");
         if self.cursor.peek()? == b'n' {
@@ -94,23 +94,23 @@ impl<'a> Filter<'a> {
                 }
                 Some(())
             }
-            Some((Class::Modeled, content)) => self.modeled(key, content),
-            Some((Class::Unknown(message), _)) => self.unknown(key, Some(message)),
-            Some((Class::Custom, _)) | None => self.unknown(key, None),
+            Some((Class::Modeled, content)) => self.copy_modeled(key, content),
+            Some((Class::Unknown(message), _)) => self.mark_unknown(key, Some(message)),
+            Some((Class::Custom, _)) | None => self.mark_unknown(key, None),
         }
     }
 
-    fn modeled(&mut self, key: &[u8], content: Content) -> Option<()> {
+    fn copy_modeled(&mut self, key: &[u8], content: Content) -> Option<()> {
         match content {
             Content::Whole => {
                 let value = self.cursor.value()?;
                 self.write(key, value);
             }
             Content::Settings => {
-                self.setting(key)?;
+                self.take_setting(key)?;
             }
             Content::Flags => {
-                let flags = flags::modeled(self.setting(key)?);
+                let flags = flags::modeled(self.take_setting(key)?);
                 if !flags.is_empty() {
                     self.write(key, Value::from(flags).to_string().as_bytes());
                 }
@@ -119,7 +119,7 @@ impl<'a> Filter<'a> {
                 self.write(key, b"[");
                 let mut has_more = self.cursor.open(b'[', b']')?;
                 while has_more {
-                    self.object(&FIELDS.0[at])?;
+                    self.copy_object(&FIELDS.0[at])?;
                     has_more = self.cursor.has_more(b']')?;
                     self.out.json.extend(has_more.then_some(b','));
                 }
@@ -127,23 +127,23 @@ impl<'a> Filter<'a> {
             }
             Content::Fields(at) => {
                 self.write(key, b"");
-                self.object(&FIELDS.0[at])?;
+                self.copy_object(&FIELDS.0[at])?;
             }
         }
         Some(())
     }
 
-    /// Copies a value that is not an object unchanged, so that the decoder reports the error.
-    fn object(&mut self, section: &Section) -> Option<()> {
+    /// Filters a nested object. Copies any other value unchanged, so that the decoder reports the error.
+    fn copy_object(&mut self, section: &Section) -> Option<()> {
         if self.cursor.peek()? != b'{' {
             self.out.json.extend_from_slice(self.cursor.value()?);
             return Some(());
         }
         self.out.json.push(b'{');
-        self.fields(section)
+        self.copy_fields(section)
     }
 
-    fn setting(&mut self, key: &[u8]) -> Option<&'a [u8]> {
+    fn take_setting(&mut self, key: &[u8]) -> Option<&'a [u8]> {
         let value = self.cursor.value()?;
         for part in [b"{", key, b":", value, b"},"] {
             self.out.settings.extend_from_slice(part);
@@ -151,7 +151,7 @@ impl<'a> Filter<'a> {
         Some(value)
     }
 
-    fn unknown(&mut self, key: &[u8], message: Option<&'static str>) -> Option<()> {
+    fn mark_unknown(&mut self, key: &[u8], message: Option<&'static str>) -> Option<()> {
         if !is_empty(self.cursor.value()?) {
             self.write(key, b"true");
             let path = String::from_utf8_lossy(&self.path.join(&b'.')).replace('"', "");

@@ -15,7 +15,7 @@ const OTHERS: [&str; 5] = [
 /// the next argument, and the flags may be part of a shell script.
 pub(super) fn modeled(json: &[u8]) -> Vec<String> {
     let text = String::from_utf8_lossy(json);
-    let is_separator = |sign| matches!(sign, '"' | '\'' | ',' | '=' | ' ' | '\\' | '[' | ']');
+    let is_separator = |c| matches!(c, '"' | '\'' | ',' | '=' | ' ' | '\\' | '[' | ']');
     let mut words = text
         .split(is_separator)
         .filter(|it| !it.is_empty())

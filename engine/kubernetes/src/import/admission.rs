@@ -43,7 +43,7 @@ impl<'a> ClusterWebhook<'a> {
         })
     }
 
-    /// The dependency on this webhook, if the controller is known to create no pods while the webhook is down.
+    /// The dependency of `source` on this webhook, if it is known to create no pods while the webhook is down.
     pub(super) fn of_source(
         &self,
         objects: &Objects,
@@ -61,15 +61,15 @@ impl<'a> ClusterWebhook<'a> {
         &self,
         manifest: &Manifest,
         sources: &[ImportSource<'_>],
-        found: &mut ImportFindings<'_>,
+        report: &mut ImportFindings<'_>,
     ) {
         let running = sources.iter().filter(|it| it.is_running());
-        let blocked: Vec<_> = running.map(|it| self.blocks(found.objects, it)).collect();
-        let has_entries = manifest.spec.workloads.iter().any(|it| it.object.is_none());
+        let blocked: Vec<_> = running.map(|it| self.blocks(report.objects, it)).collect();
+        let has_unlabeled = manifest.spec.workloads.iter().any(|it| it.object.is_none());
         let accept = "check this by hand, and accept it in the baseline of `quorate chaos`";
         let (why, fix) = if self.webhook.scope.admits_nodes {
             ("it also admits changes of nodes", accept)
-        } else if !has_entries && blocked.iter().all(|it| *it == Some(false)) {
+        } else if !has_unlabeled && blocked.iter().all(|it| *it == Some(false)) {
             return;
         } else if self.backends.is_empty() {
             (
@@ -83,7 +83,7 @@ impl<'a> ClusterWebhook<'a> {
                 "it selects namespaces whose labels are unknown",
                 "add the Namespace objects to the files",
             )
-        } else if has_entries {
+        } else if has_unlabeled {
             (
                 "the labels of workloads without an object are unknown",
                 accept,
@@ -95,7 +95,7 @@ impl<'a> ClusterWebhook<'a> {
         let message = format!(
             "an outage of the webhook {name} may block more pods than are simulated: {why}"
         );
-        found.add_unknown(
+        report.add_unknown(
             format!("webhook/{name}"),
             self.webhook.line,
             not_understood(message, fix),
@@ -104,8 +104,8 @@ impl<'a> ClusterWebhook<'a> {
 }
 
 /// Reports the ResourceQuotas that do not admit all pods of their namespace.
-pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
-    let objects = found.objects;
+pub(super) fn quotas(manifest: &Manifest, report: &mut ImportFindings<'_>) {
+    let objects = report.objects;
     for (name, quota) in &objects.quotas {
         let requested = |resource: &str| {
             let amounts = manifest.spec.workloads.iter().filter_map(|it| {
@@ -129,7 +129,7 @@ pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
                 "the workloads request more {resource} than the ResourceQuota {name} allows, so it may reject pods"
             );
             let finding = not_understood(message, "raise the quota, or lower the requests");
-            found.add_unknown(format!("quota/{name}"), quota.line, finding);
+            report.add_unknown(format!("quota/{name}"), quota.line, finding);
         }
     }
 }
@@ -137,7 +137,7 @@ pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
 pub(super) fn pod_security(
     manifest: &Manifest,
     source: &ImportSource<'_>,
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let Some(security) = kubernetes.and_then(|it| it.api_server.pod_security.as_ref()) else {
@@ -146,7 +146,7 @@ pub(super) fn pod_security(
     let namespace = &source.name.namespace;
     let is_exempt = security.exempt_namespaces.contains(namespace)
         || manifest.spec.own_namespaces().contains(&namespace.as_str());
-    let violation = found
+    let violation = report
         .objects
         .pod_security_violation(&source.controller.pod, security.enforce);
     if let Some((level, setting)) = violation.filter(|_| !is_exempt) {
@@ -157,7 +157,7 @@ pub(super) fn pod_security(
         let finding = warning("pod-security-violated", message)
             .why("existing pods keep running, but no pod can be created or replaced")
             .fix(format!("add `{namespace}` to kubernetes.apiServer.podSecurity.exemptNamespaces, or change the pod template"));
-        found.add_unknown(
+        report.add_unknown(
             format!("pod-security/{title}"),
             source.controller.line,
             finding,

@@ -6,7 +6,7 @@ use super::unknown::not_understood;
 use crate::metadata::Name;
 use crate::objects::Objects;
 use crate::service::PodDisruptionBudget;
-use crate::software::{is_requirement, recognize, traits};
+use crate::software::{is_requirement, recognize, requirements_of};
 use quorate_manifest::manifest::WorkloadBudget;
 use quorate_manifest::units::Duration;
 use quorate_model::call::DRAIN_TIMEOUT;
@@ -44,20 +44,20 @@ impl<'a> SourceBudget<'a> {
                 .filter(|it| is_evicted(it) && it.is_selected(name, budget.selector.as_ref()));
             let declared: Vec<_> = members
                 .clone()
-                .map(|it| traits(it.kind, it.controller))
+                .map(|it| requirements_of(it.kind, it.controller))
                 .collect();
             let pods: usize = members.map(|it| it.replicas as usize).sum();
-            let others = pods - source.replicas as usize;
+            let other_pods = pods - source.replicas as usize;
             let min_available = budget
                 .rule
                 .desired_healthy(pods)
                 .min(pods)
-                .saturating_sub(others);
+                .saturating_sub(other_pods);
             Self {
                 name,
                 budget,
                 is_required: is_requirement(budget, &declared, false),
-                is_shared: others > 0,
+                is_shared: other_pods > 0,
                 min_available: min_available as u32,
             }
         });
@@ -77,10 +77,10 @@ impl<'a> SourceBudget<'a> {
 pub(super) fn shared_requirement(
     source: &ImportSource<'_>,
     sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let all = SourceBudget::all(found.objects, source, sources);
-    for it in all.iter().filter(|it| it.is_required && it.is_shared) {
+    let budgets = SourceBudget::all(report.objects, source, sources);
+    for it in budgets.iter().filter(|it| it.is_required && it.is_shared) {
         let message = format!(
             "the PodDisruptionBudget {} is required for several workloads, but `{}` is evaluated alone",
             it.name, source.workload
@@ -89,7 +89,7 @@ pub(super) fn shared_requirement(
             message,
             "replace `quorate.dev/budget` with `quorate.dev/needs`",
         );
-        found.add_unknown(
+        report.add_unknown(
             format!("shared-budget/{}", source.title()),
             it.budget.line,
             finding,
@@ -97,7 +97,7 @@ pub(super) fn shared_requirement(
     }
 }
 
-pub(super) fn grace_period(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
+pub(super) fn grace_period(source: &ImportSource<'_>, report: &mut ImportFindings<'_>) {
     let grace = source.controller.pod.grace;
     if grace < DRAIN_TIMEOUT || !source.is_running() || source.is_daemon_set() {
         return;
@@ -111,7 +111,7 @@ pub(super) fn grace_period(source: &ImportSource<'_>, found: &mut ImportFindings
     let finding = warning("grace-exceeds-drain", message)
         .why("an upgrade or a replacement of the node fails if a pod uses that time, which simulated pods do not")
         .fix(format!("set terminationGracePeriodSeconds to less than {}", limit.as_secs()));
-    found.add_unknown(
+    report.add_unknown(
         format!("grace-period/{title}"),
         source.controller.line,
         finding,

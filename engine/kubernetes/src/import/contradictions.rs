@@ -9,7 +9,7 @@ use quorate_manifest::time::Span;
 /// A field of an entry, and what its object has instead, as in `has 1 replica`.
 type Contradiction = (&'static str, String);
 
-/// A warning for each field of the entry at index `at` that `merged` did not take from the entry.
+/// Returns a warning for each field of `workloads[at]` that its object overrides in the `merged` workload.
 pub(super) fn findings(entry: &Workload, at: usize, merged: &Workload) -> Vec<Finding> {
     let Some(object) = &merged.object else {
         return Vec::new();

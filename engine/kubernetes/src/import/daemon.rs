@@ -28,7 +28,7 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
     };
     let mut cluster = Cluster::default();
     let template = cluster.add_template(PodTemplate::clone(&object.pod));
-    let (mut nodes, mut tolerations) = (0u64, Vec::new());
+    let (mut min_nodes, mut tolerations) = (0u64, Vec::new());
     let (mut omits_workers, mut can_have_nodes) = (false, false);
     for pool in &manifest.spec.node_pools {
         let region = pool.region.as_ref().unwrap_or(&pool.provider);
@@ -44,7 +44,7 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
             .iter()
             .any(|it| matches!(it, Role::Worker | Role::ControlPlane));
         if is_node && cluster.is_eligible(template, node) {
-            nodes += pool.node_range().0;
+            min_nodes += pool.node_range().0;
             can_have_nodes |= pool.node_range().1 > 0;
             let taints = cluster.node(node).taints.iter();
             tolerations.extend(taints.map(|it| Toleration::exists(&it.key, it.effect)));
@@ -77,20 +77,20 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
     pod.priority = LOWEST_PRIORITY_TO_GROW - 1;
     (object.budget, workload.min_available) = (0, None);
     workload.requests = Resources::default();
-    workload.replicas = u32::try_from(nodes).unwrap_or(u32::MAX);
+    workload.replicas = u32::try_from(min_nodes).unwrap_or(u32::MAX);
     Coverage {
-        is_confined: omits_workers && nodes > 0,
-        waits_for_nodes: omits_workers && nodes == 0 && can_have_nodes,
+        is_confined: omits_workers && min_nodes > 0,
+        waits_for_nodes: omits_workers && min_nodes == 0 && can_have_nodes,
     }
 }
 
 /// Reports a DaemonSet that receives traffic, but has no pod to evaluate.
-pub(super) fn report_no_nodes(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
+pub(super) fn report_no_nodes(source: &ImportSource<'_>, report: &mut ImportFindings<'_>) {
     let title = source.title();
     let message =
         format!("the {title} runs only in node pools with `min: 0`, so it is not evaluated");
     let fix = "set `autoscale.min` of one of these node pools to at least 1";
-    found.add_unknown(
+    report.add_unknown(
         format!("nodes/{title}"),
         source.controller.line,
         not_understood(message, fix),

@@ -31,9 +31,9 @@ pub(super) fn add_to(
     *entry = merged;
 }
 
-/// With `knows_replication`, the object defines its replication, and `imported` has the entry's compatible values.
-fn merge(entry: &Workload, imported: Workload, knows_replication: bool) -> Workload {
-    let (replication, operator, minimum) = if knows_replication {
+/// With `is_postgres`, the object defines its replication, and `imported` already has the entry's compatible values.
+fn merge(entry: &Workload, imported: Workload, is_postgres: bool) -> Workload {
+    let (replication, operator, minimum) = if is_postgres {
         (
             imported.data.and_then(|it| it.replication),
             imported.operator.clone(),

@@ -55,7 +55,7 @@ impl ImportFindings<'_> {
         self.findings.push(finding);
     }
 
-    /// Like [`Self::add`], for a finding that verdicts do not account for. `key` identifies it in baselines.
+    /// Like [`Self::add`], for input that verdicts ignore. `key` names it in a baseline (accepted findings).
     pub(super) fn add_unknown(
         &mut self,
         key: String,

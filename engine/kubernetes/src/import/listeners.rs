@@ -26,13 +26,13 @@ impl IngressListener<'_> {
         }
     }
 
-    fn target(&self) -> u16 {
+    fn target_port(&self) -> u16 {
         self.spec.target_port.unwrap_or(self.spec.port)
     }
 
     fn forwards_to(&self, port: &ServicePort) -> bool {
         !self.spec.service
-            && port.node_port == Some(self.target())
+            && port.node_port == Some(self.target_port())
             && port.protocol == self.protocol()
     }
 
@@ -52,9 +52,9 @@ impl IngressListener<'_> {
 pub(super) fn validate(
     manifest: &Manifest,
     sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let objects = found.objects;
+    let objects = report.objects;
     let mut listeners = Vec::new();
     for balancer in &manifest.spec.load_balancers {
         let specs = balancer
@@ -76,11 +76,11 @@ pub(super) fn validate(
         if service.kind == ServiceType::LoadBalancer
             && class.is_none_or(|it| it.starts_with(CLASS_PREFIX))
         {
-            claim_ports(name, service, &mut listeners, found);
+            claim_ports(name, service, &mut listeners, report);
         }
     }
     for listener in &listeners {
-        check_backend(manifest, listener, sources, found);
+        check_backend(manifest, listener, sources, report);
     }
 }
 
@@ -88,9 +88,9 @@ fn claim_ports<'a>(
     name: &'a Name,
     service: &Service,
     listeners: &mut [IngressListener<'a>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let mut closed = Vec::new();
+    let mut unopened = Vec::new();
     for port in &service.ports {
         let is_forwarded = listeners.iter().any(|it| it.forwards_to(port));
         let offered = listeners
@@ -108,33 +108,33 @@ fn claim_ports<'a>(
                 let finding = warning("service-without-listener", message)
                     .why("only the Service that is created first gets the port")
                     .fix("change the port or the type of one of them");
-                found.add(service.line, finding);
+                report.add(service.line, finding);
             }
             Some(free) => *free = Some(name),
             None if is_forwarded => {}
-            None => closed.push(port.port.to_string()),
+            None => unopened.push(port.port.to_string()),
         }
     }
-    if !closed.is_empty() {
+    if !unopened.is_empty() {
         let message = format!(
             "no listener with `service: true` offers port {} to the Service {name}",
-            closed.join(" or ")
+            unopened.join(" or ")
         );
         let finding = warning("service-without-listener", message)
             .why("a Service of type LoadBalancer gets no address for a port that the manifest does not open")
             .fix("add a listener with that port and `service: true`, or change the type of the Service");
-        found.add(service.line, finding);
+        report.add(service.line, finding);
     }
 }
 
-/// Skips workloads that are not exposed: they may be behind an ingress controller that is not in the files.
+/// Reports a listener that forwards to nothing. Skips unexposed workloads: their ingress may not be in the files.
 fn check_backend(
     manifest: &Manifest,
     listener: &IngressListener<'_>,
     sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let (services, target) = (&found.objects.services, listener.target());
+    let (services, target) = (&report.objects.services, listener.target_port());
     let mut ports = services.values().flat_map(|it| &it.ports);
     let mut host_ports = sources
         .iter()
@@ -150,15 +150,15 @@ fn check_backend(
         let traffic = source
             .entry
             .and_then(|at| manifest.spec.workloads[at].traffic.as_ref());
-        let mut open = services
+        let mut public = services
             .iter()
             .filter(|(_, it)| matches!(it.kind, ServiceType::NodePort | ServiceType::LoadBalancer));
         traffic.is_some_and(|it| it.through == through)
             && (!source.controller.pod.template.host_ports.is_empty()
-                || open.any(|(name, it)| is_backend(source, name, it)))
+                || public.any(|(name, it)| is_backend(source, name, it)))
     });
     let Some(source) = exposed else { return };
-    let (gap, fix) = if listener.spec.service {
+    let (problem, fix) = if listener.spec.service {
         (
             format!(
                 "no Service in the files gets its port {}",
@@ -173,10 +173,10 @@ fn check_backend(
         )
     };
     let message = format!(
-        "`{}` receives traffic through `{through}`, but {gap}",
+        "`{}` receives traffic through `{through}`, but {problem}",
         source.workload
     );
-    found.add_unknown(
+    report.add_unknown(
         format!("listener/{through}"),
         source.controller.line,
         warning("listener-without-backend", message).fix(fix),

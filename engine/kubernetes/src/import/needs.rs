@@ -3,13 +3,13 @@
 use super::findings::{ImportFindings, sources_path};
 use super::source::ImportSource;
 use super::unknown::not_understood;
-use crate::software::{Declared, Needed, is_stateful, traits};
+use crate::software::{Declared, Needed, is_stateful, requirements_of};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Manifest, PodsNeeded, Resilience, Workload};
 use quorate_manifest::units::Duration;
 use quorate_rules::Timers;
 
-/// Returns `None` if the default rule for workloads applies.
+/// How many pods the workload needs, or `None` if the default of [`Workload::needed_pods`] applies.
 pub(super) fn pods(
     source: &ImportSource<'_>,
     declared: &Declared,
@@ -30,7 +30,7 @@ pub(super) fn pods(
 /// Reports the workloads that are only assumed to need more than half of their pods.
 pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> Option<Finding> {
     let assumed = sources.iter().filter(|source| {
-        let declared = traits(source.kind, source.controller);
+        let declared = requirements_of(source.kind, source.controller);
         let entry = source.entry.map(|at| &manifest.spec.workloads[at]);
         declared.needs.is_none()
             && matches!(pods(source, &declared, entry), Some(PodsNeeded::Count(2..)))
@@ -50,27 +50,27 @@ pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> O
 pub(super) fn validate_times(
     manifest: &Manifest,
     source: &ImportSource<'_>,
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
     let (spec, title, line) = (&manifest.spec, source.title(), source.controller.line);
     let Some(workload) = spec.workloads.iter().find(|it| it.name == source.workload) else {
         return;
     };
-    let declared = traits(source.kind, source.controller);
+    let declared = requirements_of(source.kind, source.controller);
     let rto = spec
         .resilience
         .rto
         .map_or(Resilience::DEFAULT_RTO, |it| it.0);
-    if let Some(own) = declared.rto.filter(|own| *own != rto) {
+    if let Some(own_rto) = declared.rto.filter(|own_rto| *own_rto != rto) {
         let message = format!(
             "the {title} has an RTO of {}, but the manifest's RTO of {} applies to all workloads",
-            Duration(own),
+            Duration(own_rto),
             Duration(rto)
         );
         let fix = "set `resilience.rto` to the same time, or test the workload in a scenario";
-        found
+        report
             .add_unknown(format!("rto/{title}"), line, not_understood(message, fix))
-            .affects_verdict = own < rto;
+            .affects_verdict = own_rto < rto;
     }
     let detection = spec
         .kubernetes
@@ -85,7 +85,7 @@ pub(super) fn validate_times(
             Duration(failover)
         );
         let fix = "set `data.replication` in its entry in `workloads`, or raise `resilience.rto`";
-        found.add_unknown(
+        report.add_unknown(
             format!("failover/{title}"),
             line,
             not_understood(message, fix),

@@ -5,7 +5,7 @@ mod spec;
 
 use super::source::ImportSource;
 use crate::metadata::{Name, OwnerKind};
-use crate::software::{Declared, recognize, traits};
+use crate::software::{Declared, recognize, requirements_of};
 use quorate_manifest::manifest::{
     BudgetRule, Manifest, PodAmount, PodsNeeded, Replication, Workload, WorkloadBudget,
 };
@@ -28,7 +28,7 @@ const FAST_PROMOTION: Span = Span::from_secs(14);
 pub(super) struct PostgresClusters(BTreeMap<Name, ClusterSpec>);
 
 impl PostgresClusters {
-    /// Adds a Cluster's settings other than its pods and claims. Does not change the workloads of other sources.
+    /// Adds a Cluster's settings other than its pods and claims to `workload`. Does nothing if `source` is no Cluster.
     pub(super) fn complete(
         &self,
         workload: &mut Workload,
@@ -52,12 +52,12 @@ impl PostgresClusters {
             return;
         };
         match spec.commit() {
-            Commit::Standbys(number) if number >= instances => {
+            Commit::Standbys(standbys) if standbys >= instances => {
                 let rule = "its commits wait for more standbys than it has";
                 object.unknown_rule.get_or_insert_with(|| rule.to_owned());
             }
-            Commit::Standbys(number) if number >= needed => {
-                object.needs = Some(PodsNeeded::Count(number + 1));
+            Commit::Standbys(standbys) if standbys >= needed => {
+                object.needs = Some(PodsNeeded::Count(standbys + 1));
             }
             Commit::Standbys(_) | Commit::ReadyStandbys | Commit::Asynchronous => {}
         }
@@ -78,7 +78,7 @@ fn operator_of(source: &ImportSource<'_>, sources: &[ImportSource<'_>]) -> Optio
     operator.map(|it| it.workload.clone())
 }
 
-/// Takes from `described` only the durations that the object does not determine.
+/// Takes from `described`, the `workloads` entry's replication, only the durations that the object leaves open.
 fn replication(
     manifest: &Manifest,
     source: &ImportSource<'_>,
@@ -106,7 +106,7 @@ fn replication(
     }
 }
 
-/// Includes the time to detect a lost primary only without an operator. With one, the simulation adds that time.
+/// The failover time. It includes detecting the lost primary only without an operator; otherwise the simulation does.
 fn default_failover(
     manifest: &Manifest,
     source: &ImportSource<'_>,
@@ -120,7 +120,7 @@ fn default_failover(
     let promotion = if is_fast {
         annotated.failover.unwrap_or(FAST_PROMOTION)
     } else {
-        traits(source.kind, controller)
+        requirements_of(source.kind, controller)
             .failover
             .unwrap_or(Span::ZERO)
     };

@@ -55,9 +55,9 @@ fn with_policy(service: &Service, is_local: bool) -> Option<ServiceRouting> {
 }
 
 /// The routing that all Services share. If they differ, no traffic is assumed to stay local.
-fn common(mut all: impl Iterator<Item = Option<ServiceRouting>>) -> Option<ServiceRouting> {
-    let first = all.next()?;
-    if all.all(|other| other == first) {
+fn common(mut routings: impl Iterator<Item = Option<ServiceRouting>>) -> Option<ServiceRouting> {
+    let first = routings.next()?;
+    if routings.all(|other| other == first) {
         first
     } else {
         Some(ServiceRouting::AnyPod)

@@ -54,18 +54,18 @@ fn selects_kubernetes(name: &Name, service: &Service) -> bool {
 pub(super) fn resolve(
     manifest: &mut Manifest,
     sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let objects = found.objects;
+    let objects = report.objects;
     let mut backends = BTreeMap::<String, Vec<String>>::new();
     for (name, service) in objects.services.iter().filter(|it| it.1.selector.is_some()) {
         let selected = sources.iter().filter(|it| is_backend(it, name, service));
         let selected: Vec<_> = selected.map(|it| it.workload.clone()).collect();
-        if selected.is_empty() && !found.is_described(name) && !selects_kubernetes(name, service) {
+        if selected.is_empty() && !report.is_described(name) && !selects_kubernetes(name, service) {
             let message = format!("the Service {name} does not select the pods of any workload");
             let fix = "compare its selector with the labels of the pods; if an operator creates the \
                  pods, describe them in `workloads`, under the name of the Service";
-            found.add(
+            report.add(
                 service.line,
                 warning("service-without-pods", message).fix(fix),
             );

@@ -29,10 +29,10 @@ pub(super) struct ImportSource<'a> {
 
 impl<'a> ImportSource<'a> {
     pub(super) fn all(objects: &'a Objects, entries: &[Workload]) -> Vec<Self> {
-        let own = objects.controllers.iter().filter(|((kind, name), it)| {
+        let top_level = objects.controllers.iter().filter(|((kind, name), it)| {
             !has_controller(objects, name, it.owner.as_ref()) && !is_referenced(objects, kind, name)
         });
-        let sources = own.map(|((kind, name), controller)| Self {
+        let sources = top_level.map(|((kind, name), controller)| Self {
             kind,
             name,
             controller,
@@ -88,7 +88,7 @@ impl<'a> ImportSource<'a> {
         self.replicas > 0 && (!self.is_job() || self.entry.is_some())
     }
 
-    /// Whether the selector of the object named `by` matches this controller's pod template.
+    /// Whether `selector`, which belongs to the object named `by`, matches this controller's pod template.
     pub(super) fn is_selected(&self, by: &Name, selector: Option<&LabelSelector>) -> bool {
         self.name.namespace == by.namespace
             && selector.is_some_and(|it| it.matches(&self.controller.pod.template.labels))
@@ -152,8 +152,8 @@ fn name_workloads(sources: &mut [ImportSource<'_>], entries: &[Workload]) {
             .iter_mut()
             .filter(|it| it.is_postgres() == is_postgres)
         {
-            let [own, longer, longest] = choices(source);
-            let usable = [own, longer].into_iter();
+            let [short, longer, longest] = choices(source);
+            let usable = [short, longer].into_iter();
             let usable = usable.filter(|name| !is_reserved(name) && !taken.contains(name));
             let has_entry =
                 |name: &String| is_postgres && entries.iter().any(|it| it.name == *name);

@@ -30,12 +30,12 @@ pub(super) fn descriptions(manifest: &Manifest, sources: &[ImportSource<'_>]) ->
 pub(super) fn validate(
     manifest: &Manifest,
     sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    for unknown in found.objects.unknown() {
+    for unknown in report.objects.unknown() {
         let fix = match unknown.reason {
             UnknownReason::CustomResource => {
-                custom_resources(manifest, &unknown, found);
+                custom_resources(manifest, &unknown, report);
                 continue;
             }
             UnknownReason::EmptyFile => "render the file again, or remove it",
@@ -45,47 +45,48 @@ pub(super) fn validate(
             _ => "correct or remove it; to accept it, use the baseline of `quorate chaos`",
         };
         let key = format!("{}/{}", unknown.reason.word(), unknown.subject);
-        let input = found.add_unknown(key, unknown.line, not_understood(unknown.to_string(), fix));
+        let input = report.add_unknown(key, unknown.line, not_understood(unknown.to_string(), fix));
         // The workloads that an empty file should have contained are missing.
         input.affects_verdict =
             unknown.changes_verdict || unknown.reason == UnknownReason::EmptyFile;
     }
-    gateways(found);
-    uncounted_pods(found);
-    missing_targets(sources, found);
+    gateways(report);
+    uncounted_pods(report);
+    missing_targets(sources, report);
 }
 
-/// Each object with replicas or storage gets its own finding, so that a baseline does not accept a second database.
-fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFindings<'_>) {
-    let (objects, kind) = (found.objects, &unknown.subject);
+/// Reports the custom resources of one kind. Each object with replicas or storage gets its own finding, so that a
+/// baseline (a file of accepted findings) does not accept a second database.
+fn custom_resources(manifest: &Manifest, unknown: &Unknown, report: &mut ImportFindings<'_>) {
+    let (objects, kind) = (report.objects, &unknown.subject);
     let all = objects.custom.iter();
     let all = all.filter(|((its_kind, _), _)| its_kind.to_string() == *kind);
     let (sized, others): (Vec<_>, Vec<_>) =
         all.partition(|(_, it)| it.replicas.is_some() || it.storage.is_some());
     for ((_, name), object) in sized {
-        sized_resource(manifest, &format!("{kind} {name}"), name, object, found);
+        sized_resource(manifest, &format!("{kind} {name}"), name, object, report);
     }
     let others = others.into_iter().map(|((_, name), it)| (name, it.line));
-    possible_owners(kind, others, found);
+    possible_owners(kind, others, report);
 }
 
-/// Most controllers create a proxy for each Gateway.
-fn gateways(found: &mut ImportFindings<'_>) {
-    let all = found
+/// Reports Gateways, because most controllers create a proxy pod for each one.
+fn gateways(report: &mut ImportFindings<'_>) {
+    let all = report
         .objects
         .gateways
         .iter()
         .map(|(name, it)| (name, it.line));
-    possible_owners("Gateway.gateway.networking.k8s.io", all, found);
+    possible_owners("Gateway.gateway.networking.k8s.io", all, report);
 }
 
-/// Reports one finding for all `objects` of a kind, which are given with their lines.
+/// Reports one finding for all `objects` of a kind that may own pods. Each object is given with its line.
 fn possible_owners<'a>(
     kind: &str,
     objects: impl Iterator<Item = (&'a Name, usize)>,
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
-    let undescribed = Vec::from_iter(objects.filter(|it| !found.is_described(it.0)));
+    let undescribed = Vec::from_iter(objects.filter(|it| !report.is_described(it.0)));
     if let [(name, line), more @ ..] = undescribed.as_slice() {
         let more = match more.len() {
             0 => String::new(),
@@ -96,7 +97,7 @@ fn possible_owners<'a>(
         );
         let fix =
             format!("{DESCRIBE}; if it has none, accept it in the baseline of `quorate chaos`");
-        found.add_unknown(
+        report.add_unknown(
             format!("custom-resource/{kind}"),
             *line,
             not_understood(message, &fix),
@@ -110,7 +111,7 @@ fn sized_resource(
     title: &str,
     name: &Name,
     object: &CustomResource,
-    found: &mut ImportFindings<'_>,
+    report: &mut ImportFindings<'_>,
 ) {
     let mut entries = manifest.spec.workloads.iter();
     let Some(entry) = entries.find(|it| it.object.is_none() && is_named_after(&it.name, name))
@@ -118,7 +119,7 @@ fn sized_resource(
         let message =
             format!("the pods that an operator creates for the {title} are not simulated");
         let finding = not_understood(message, DESCRIBE);
-        found.add_unknown(format!("custom-resource/{title}"), object.line, finding);
+        report.add_unknown(format!("custom-resource/{title}"), object.line, finding);
         return;
     };
     if let Some(replicas) = object.replicas.filter(|it| *it != entry.replicas) {
@@ -133,19 +134,19 @@ fn sized_resource(
         );
         // A baseline accepts only this pair of numbers.
         let key = format!("replicas/{title} {replicas} as {}", entry.replicas);
-        found.add_unknown(key, object.line, not_understood(message, &fix));
+        report.add_unknown(key, object.line, not_understood(message, &fix));
     }
 }
 
-fn uncounted_pods(found: &mut ImportFindings<'_>) {
-    let objects = found.objects;
+fn uncounted_pods(report: &mut ImportFindings<'_>) {
+    let objects = report.objects;
     for (name, pod) in &objects.pods {
         let is_counted =
-            has_controller(objects, name, pod.owner.as_ref()) || found.is_described(name);
+            has_controller(objects, name, pod.owner.as_ref()) || report.is_described(name);
         if !is_counted && !pod.spec.annotations.contains_key("helm.sh/hook") {
             let message =
                 format!("the Pod {name} has no controller in the files, and is not simulated");
-            found.add_unknown(
+            report.add_unknown(
                 format!("pod/{name}"),
                 pod.line,
                 not_understood(message, DESCRIBE),
@@ -158,13 +159,13 @@ fn uncounted_pods(found: &mut ImportFindings<'_>) {
                 "the {kind} {name} may run pods beside those of its Rollout, which alone is simulated"
             );
             let finding = not_understood(message, "set its `replicas` to 0");
-            found.add_unknown(format!("rollout/{kind} {name}"), it.line, finding);
+            report.add_unknown(format!("rollout/{kind} {name}"), it.line, finding);
         }
     }
 }
 
-fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>) {
-    let objects = found.objects;
+fn missing_targets(sources: &[ImportSource<'_>], report: &mut ImportFindings<'_>) {
+    let objects = report.objects;
     let finding = |message: String| {
         warning("object-without-target", message)
             .why("it has no effect in simulations; `helm template` often omits the namespace of an object")
@@ -174,10 +175,10 @@ fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>)
         let selects = sources
             .iter()
             .any(|it| it.is_selected(name, budget.selector.as_ref()));
-        if !selects && !found.is_described(name) {
+        if !selects && !report.is_described(name) {
             let message =
                 format!("the PodDisruptionBudget {name} does not select the pods of any workload");
-            found.add_unknown(format!("budget/{name}"), budget.line, finding(message));
+            report.add_unknown(format!("budget/{name}"), budget.line, finding(message));
         }
     }
     for (name, autoscaler) in &objects.autoscalers {
@@ -186,12 +187,12 @@ fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>)
             name.sibling(&autoscaler.target.name),
         );
         if !sources.iter().any(|it| it.is_scaled_by(name, autoscaler))
-            && !found.is_described(&target)
+            && !report.is_described(&target)
         {
             let message = format!(
                 "the autoscaler {name} scales the {kind} {target}, which is not a workload in the files"
             );
-            found.add_unknown(
+            report.add_unknown(
                 format!("autoscaler/{name}"),
                 autoscaler.line,
                 finding(message),

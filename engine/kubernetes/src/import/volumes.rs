@@ -19,7 +19,7 @@ fn is_on_all_workers(manifest: &Manifest, class: &str) -> bool {
             .all(|it| longhorn_class(it) == class)
 }
 
-/// Returns `None` if the controller has no claims.
+/// The data set of a controller's claims, or `None` if it has no claims.
 ///
 /// # Errors
 /// The reason why its volumes do not fit Quorate's models.
@@ -27,7 +27,7 @@ pub(super) fn data(
     manifest: &Manifest,
     objects: &Objects,
     source: &ImportSource<'_>,
-    all: &[ImportSource<'_>],
+    sources: &[ImportSource<'_>],
 ) -> Result<Option<DataSet>, String> {
     let templates = &source.controller.claim_templates;
     let mut claims: Vec<(&String, &Claim)> = templates.iter().collect();
@@ -42,7 +42,7 @@ pub(super) fn data(
             name,
             claim.ok_or(format!("its PersistentVolumeClaim {name} is missing"))?,
         ));
-        if source.replicas > 1 || all.iter().filter(mounts).count() > 1 {
+        if source.replicas > 1 || sources.iter().filter(mounts).count() > 1 {
             return Err(format!(
                 "several pods share its PersistentVolumeClaim {name}"
             ));

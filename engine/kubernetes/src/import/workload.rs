@@ -7,7 +7,7 @@ use super::source::ImportSource;
 use super::{needs, routing, volumes};
 use crate::objects::Objects;
 use crate::pod_spec::PodSpec;
-use crate::software::traits;
+use crate::software::requirements_of;
 use quorate_manifest::manifest::{
     Domain, Manifest, Resources, Spread, WhenUnsatisfiable, Workload, WorkloadObject,
 };
@@ -45,7 +45,7 @@ pub(super) fn of(
         .owner_selector
         .clone_from(&controller.selector);
     let data = volumes::data(manifest, objects, source, input.sources);
-    let declared = traits(source.kind, controller);
+    let declared = requirements_of(source.kind, controller);
     let unknown = [
         unknown_rule(source, &spec),
         data.clone().err(),
@@ -97,8 +97,8 @@ pub(super) fn of(
 
 /// The first setting of the controller's pods that is not modeled.
 fn unknown_rule(source: &ImportSource<'_>, spec: &PodSpec) -> Option<String> {
-    let moves = !source.is_daemon_set();
-    let host_path = spec.host_paths.first().filter(|_| moves);
+    let can_move = !source.is_daemon_set();
+    let host_path = spec.host_paths.first().filter(|_| can_move);
     let rules = [
         spec.unknown_rules.first().cloned(),
         spec.pinned_node
@@ -108,7 +108,7 @@ fn unknown_rule(source: &ImportSource<'_>, spec: &PodSpec) -> Option<String> {
             .as_ref()
             .map(|name| format!("its volume {name} is a cloud disk")),
         host_path.map(|path| format!("its data in the hostPath {path} stays on a lost node")),
-        toleration(&spec.template).err().filter(|_| moves),
+        toleration(&spec.template).err().filter(|_| can_move),
     ];
     rules.into_iter().flatten().next()
 }
@@ -124,7 +124,7 @@ fn toleration(pod: &PodTemplate) -> Result<Option<Duration>, String> {
     Ok(Some(Duration(Span::from_secs(seconds))))
 }
 
-/// Required rules take precedence over preferences. Anti-affinity to its own pods is a spread with a skew of one.
+/// The spread across the largest kind of domain, required rules first. Anti-affinity to its own pods has skew 1.
 fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     let selects =
         |it: &Option<placement::LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));
@@ -158,7 +158,7 @@ fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     })
 }
 
-/// The kind of failure domain that a label's values name. For storage, the zone label may contain providers.
+/// The kind of failure domain that a label's values name. With replicated storage, the zone label may name providers.
 fn domain_of(manifest: &Manifest, key: &str) -> Option<Domain> {
     let storage = manifest.spec.storage.as_ref();
     let storage = storage.filter(|it| storage_key(it.engine, it.spread) == key);

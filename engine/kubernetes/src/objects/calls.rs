@@ -55,16 +55,16 @@ impl<'a> ServiceResolver<'a> {
         let member = |name, namespace| find(name, namespace).filter(|it| it.1.is_headless);
         let labels: Vec<&str> = host.split('.').collect();
         let found = match labels[..] {
-            [name, space, "svc", ..] | [_, name, space, "svc", ..] => find(name, space),
+            [name, ns, "svc", ..] | [_, name, ns, "svc", ..] => find(name, ns),
             [name] => find(name, namespace),
             [first, second] => find(first, second).or_else(|| member(second, namespace)),
-            [_, name, space] => member(name, space),
+            [_, name, ns] => member(name, ns),
             _ => return self.by_cluster_ip.get(host).copied(),
         };
         found.map(|it| it.0)
     }
 
-    /// The Services that a pod calls, each with its first evidence.
+    /// The Services that a pod calls, each with the first setting that names it.
     #[must_use]
     pub fn calls(&self, pod: &'a PodSpec) -> Vec<Call<'a>> {
         let namespace = &pod.template.namespace;
@@ -95,7 +95,7 @@ impl<'a> ServiceResolver<'a> {
             }
             let is_by_name = object.cluster_ip.as_ref() != Some(&setting.address.host);
             match calls.iter_mut().find(|it| it.service == service) {
-                Some(known) => known.is_by_name |= is_by_name,
+                Some(call) => call.is_by_name |= is_by_name,
                 None => calls.push(Call {
                     service,
                     evidence: &setting.evidence,

@@ -1,4 +1,4 @@
-//! Searches objects for ties to their cloud while they are read.
+//! Searches objects, while they are read, for *ties*: dependencies on their cloud vendor.
 
 use super::Objects;
 use crate::ties::{Collector, Ties, unknown_vendor};
@@ -16,7 +16,7 @@ impl Objects {
         }
     }
 
-    /// The search that [`Self::with_ties`] has started.
+    /// The collector of ties, if this set comes from [`Self::with_ties`].
     pub fn tie_collector(&mut self) -> Option<&mut Collector> {
         self.collector.as_deref_mut()
     }

@@ -8,8 +8,8 @@ use crate::volume::Claim;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Objects {
-    /// The loss of a shared volume stops pods that the failure does not move, so an unknown rule on these pods is not
-    /// enough.
+    /// Reports shared claims whose volume is missing from the input. The loss of a shared volume stops pods that the
+    /// failure does not move, so an entry in the `unknown_rules` of these pods is not enough.
     pub(super) fn missing_shared_volumes(&self) -> Option<Unknown> {
         let (mut first_nodes, mut shared) = (BTreeMap::new(), BTreeSet::new());
         for (name, pod) in self.pods.iter().filter(|(_, pod)| pod.is_ready) {
@@ -28,7 +28,7 @@ impl Objects {
         })
     }
 
-    /// One entry for each custom kind that controls workloads, unless these are known software.
+    /// One entry for each custom kind that controls workloads, unless the workloads run known software.
     pub(super) fn unknown_owners(&self) -> impl Iterator<Item = Unknown> {
         let running = self.pods.iter().filter(|(_, pod)| !pod.is_finished);
         let pods = running.map(|(name, it)| (name, &it.owner, &it.spec, it.line));

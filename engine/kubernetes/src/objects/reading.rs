@@ -58,7 +58,7 @@ impl Objects {
         Ok(())
     }
 
-    /// Returns whether the input has an object or a list.
+    /// Reads an input that follows `offset` lines of other files. Returns whether it has an object or a list.
     fn read_after(
         &mut self,
         offset: usize,
@@ -66,7 +66,7 @@ impl Objects {
         input: &mut dyn Read,
     ) -> Result<bool, ReadError> {
         let guess = |json: &[u8]| Kind::guess(json, file.kind);
-        let read = each_object(input, &guess, &mut |raw| {
+        let result = each_object(input, &guess, &mut |raw| {
             let line = offset + raw.line;
             self.last_line = self.last_line.max(line);
             if let Some(collector) = &mut self.collector {
@@ -85,7 +85,7 @@ impl Objects {
         // The text of the cached settings can contain credentials.
         self.last_settings = Default::default();
         self.link_rollouts();
-        read
+        result
     }
 
     fn add_other(&mut self, raw: &RawObject<'_>, file: &InputFile<'_>) -> Result<(), ReadError> {
@@ -134,7 +134,7 @@ impl Objects {
         if kind.is_namespaced() {
             set_namespace(&mut filtered.json, file);
         }
-        let (raw, pods) = (raw.with_json(&filtered.json), self.pods.len());
+        let (raw, pod_count) = (raw.with_json(&filtered.json), self.pods.len());
         self.insert(kind, &raw, &filtered)?;
         self.kinds.insert(kind);
         let is_volume = matches!(kind, Kind::PersistentVolume | Kind::PersistentVolumeClaim);
@@ -151,14 +151,14 @@ impl Objects {
                 ..Unknown::new(UnknownReason::Field, &subject, &display_name(raw.json))
             });
         }
-        if kind != Kind::Pod || self.pods.len() == pods {
+        if kind != Kind::Pod || self.pods.len() == pod_count {
             self.record_duplicate(kind, &raw);
         }
         Ok(())
     }
 
-    /// Identical copies are harmless, and so are two states of a pod or a node. There are too many pods to keep their
-    /// hashes, so a pod gets here only if it is repeated.
+    /// Reports an object that was already read. Identical copies are harmless, and so are two states of a pod or a
+    /// node. There are too many pods to keep their hashes, so this is called for a pod only if it is repeated.
     fn record_duplicate(&mut self, kind: Kind, raw: &RawObject<'_>) {
         let display = display_name(raw.json);
         let mut hasher = DefaultHasher::new();

@@ -49,7 +49,7 @@ impl Objects {
         Self::default().also_sanitizing()
     }
 
-    /// Like [`Self::sanitizing`], for a reader that also collects something else.
+    /// Like [`Self::sanitizing`], for an existing set, such as one from [`Self::with_ties`].
     #[must_use]
     pub fn also_sanitizing(self) -> Self {
         Self {
@@ -62,7 +62,7 @@ impl Objects {
     /// fields. A pod's settings are replaced by the Services that it calls.
     #[must_use]
     pub fn sanitized(&self) -> String {
-        let outside_objects = self.unknown.values().filter(|it| it.line == 0);
+        let without_line = self.unknown.values().filter(|it| it.line == 0);
         let info = DumpInfo {
             api_version: DUMP_INFO.0.to_owned(),
             kind: DUMP_INFO.1.to_owned(),
@@ -72,7 +72,7 @@ impl Objects {
                 .map(|it| it.resource().to_owned())
                 .collect(),
             node_groups: self.node_groups.clone(),
-            unknown: outside_objects.cloned().collect(),
+            unknown: without_line.cloned().collect(),
             assumptions: self.assumptions.clone(),
         };
         let info = serde_json::to_string(&info).expect("keys are text");
@@ -87,7 +87,7 @@ impl Objects {
         format!("{{\"apiVersion\":\"v1\",\"kind\":\"List\",\"items\":[\n{items}{info}\n]}}\n")
     }
 
-    /// Stores an object for the sanitized dump. `has_pods` means that the last spec belongs to this object.
+    /// Stores an object for the sanitized dump. `has_pods` means that `last_spec` belongs to this object.
     pub(super) fn keep(&mut self, json: &[u8], has_pods: bool) {
         if let Some(items) = &mut self.sanitized_items {
             let spec = has_pods.then(|| Arc::clone(&self.last_spec));

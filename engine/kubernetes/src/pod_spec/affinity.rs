@@ -47,18 +47,18 @@ struct RawTerm {
 }
 
 impl Affinity {
-    /// Terms are numbered in the order in which they are converted here.
+    /// Sets the spec's affinity. The indexes in `namespace_selectors` follow the order in which terms are converted.
     pub(super) fn apply_to(self, spec: &mut PodSpec) {
         spec.template.node_affinity = self.nodes.required;
         spec.template.preferred_nodes = weighted(self.nodes.preferred, |term| term);
-        let mut numbers = 0..;
+        let mut indexes = 0..;
         let mut convert = |term: RawTerm| {
-            let number = numbers.next().expect("the range has no end");
+            let index = indexes.next().expect("the range has no end");
             let namespaces = match term.namespace_selector {
                 None if term.namespaces.is_empty() => Namespaces::Own,
                 Some(all) if all == LabelSelector::default() => Namespaces::All,
-                some => {
-                    spec.namespace_selectors.extend(some.map(|it| (number, it)));
+                other => {
+                    spec.namespace_selectors.extend(other.map(|it| (index, it)));
                     Namespaces::Named(term.namespaces)
                 }
             };
@@ -100,7 +100,7 @@ pub(super) struct RawToleration {
 
 impl RawToleration {
     /// Returns `None` if the scheduler does not know the operator or the effect.
-    pub(super) fn known(&self) -> Option<Toleration> {
+    pub(super) fn parse(&self) -> Option<Toleration> {
         Some(Toleration {
             key: Some(self.key.clone()).filter(|key| !key.is_empty()),
             value: match self.operator.as_str() {

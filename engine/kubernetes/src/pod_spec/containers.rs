@@ -108,7 +108,7 @@ impl Container {
         self.ports.iter().any(|it| it.host_port != 0)
     }
 
-    /// Whether each of the container's mounts of a volume is writable.
+    /// For each of the container's mounts of a volume, whether the mount is writable.
     pub(super) fn mounts_of(&self, volume: &str) -> impl Iterator<Item = bool> {
         let mounts = self
             .volume_mounts
@@ -117,14 +117,13 @@ impl Container {
         mounts.map(|it| !it.read_only)
     }
 
-    /// Whether an init container keeps running.
     fn is_sidecar(&self) -> bool {
         self.restart_policy == "Always"
     }
 }
 
 impl RawPodSpec {
-    /// A container that is being shrunk in place still uses its current allocation.
+    /// Raises requests to those in `statuses`: a container that is being shrunk in place still uses its allocation.
     pub(crate) fn take_resizes(&mut self, statuses: &[ContainerStatus]) {
         for status in statuses {
             let mut all = self.containers.iter_mut().chain(&mut self.init_containers);
@@ -150,12 +149,12 @@ impl RawPodSpec {
             .map(|it| (ContainerLifetime::Pod, it.take_resources()));
         PodResources {
             containers: init.chain(main).collect(),
-            own: take(&mut self.resources),
+            pod_level: take(&mut self.resources),
             overhead: take(&mut self.overhead),
         }
     }
 
-    /// The modeled flags of a pod with this name. Other programs have flags with the same names.
+    /// The modeled flags, if the pod's name shows their component. Other programs have flags with the same names.
     pub(crate) fn flags(&self, pod: &str) -> Labels {
         let arguments = self
             .containers
@@ -163,13 +162,13 @@ impl RawPodSpec {
             .flat_map(|it| it.command.iter().chain(&it.args));
         let mut flags = Labels::new();
         for (name, value) in arguments.filter_map(|it| it.strip_prefix("--")?.split_once('=')) {
-            let is_own = match name {
+            let applies = match name {
                 "nodes" | "max-nodes-total" => pod.contains("autoscaler"),
                 "default-unreachable-toleration-seconds" => pod.starts_with("kube-apiserver"),
                 "kube-api-qps" | "kube-api-burst" if pod.starts_with("kube-scheduler") => true,
                 _ => pod.starts_with("kube-controller-manager"),
             };
-            if is_own {
+            if applies {
                 let earlier = flags.get(name).filter(|_| name == "nodes");
                 let value = earlier.map_or(value.to_owned(), |it| format!("{it},{value}"));
                 flags.insert(name.to_owned(), value);
@@ -184,7 +183,7 @@ impl RawPodSpec {
     }
 
     pub(super) fn host_ports(&self) -> Vec<HostPort> {
-        let ports = self.running().flat_map(|container| &container.ports);
+        let ports = self.long_running().flat_map(|container| &container.ports);
         let ports = ports.map(|port| HostPort {
             port: match port.host_port {
                 0 if self.host_network => port.container_port,
@@ -197,13 +196,13 @@ impl RawPodSpec {
     }
 
     pub(super) fn probe_delay(&self) -> Span {
-        let probes = self.running();
+        let probes = self.long_running();
         let probes = probes.flat_map(|one| [&one.startup_probe, &one.readiness_probe]);
         let delays = probes.map(|probe| probe.initial_delay_seconds);
         seconds(delays.max().unwrap_or(0))
     }
 
-    fn running(&self) -> impl Iterator<Item = &Container> {
+    fn long_running(&self) -> impl Iterator<Item = &Container> {
         let sidecars = self.init_containers.iter().filter(|one| one.is_sidecar());
         sidecars.chain(&self.containers)
     }

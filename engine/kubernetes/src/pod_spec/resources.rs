@@ -25,7 +25,7 @@ pub(crate) struct PodResources {
     /// The containers, in the order in which they start.
     pub(crate) containers: Vec<(ContainerLifetime, Resources)>,
     /// The pod-level resources, which override those of the containers.
-    pub(super) own: Resources,
+    pub(super) pod_level: Resources,
     pub(super) overhead: Quantities,
 }
 
@@ -42,7 +42,7 @@ impl PodResources {
         }
     }
 
-    /// The peak amount of each resource.
+    /// The peak amount of each resource. `part` selects the requests or the limits.
     fn peak(&self, part: fn(&Resources) -> &Quantities) -> Quantities {
         let parts = self
             .containers
@@ -58,9 +58,9 @@ impl PodResources {
                     .map(|(lifetime, it)| (lifetime, it.get(name).unwrap_or(0))),
             )
         });
-        let mut peak = part(&self.own).clone();
+        let mut peak = part(&self.pod_level).clone();
         peak.fill_from(&running);
-        peak.fill_from(&self.own.limits);
+        peak.fill_from(&self.pod_level.limits);
         peak.add(&self.overhead);
         peak
     }
@@ -73,10 +73,10 @@ impl PodResources {
 pub fn peak_of_containers(amounts: impl Iterator<Item = (ContainerLifetime, u128)>) -> u128 {
     let (mut running, mut peak) = (0_u128, 0_u128);
     for (lifetime, amount) in amounts {
-        let now = running.saturating_add(amount);
-        peak = peak.max(now);
+        let total = running.saturating_add(amount);
+        peak = peak.max(total);
         if lifetime == ContainerLifetime::Pod {
-            running = now;
+            running = total;
         }
     }
     peak

@@ -77,7 +77,7 @@ fn is_among(list: &str, word: &str) -> bool {
     list.split(' ').any(|it| it == word)
 }
 
-fn first(checks: &[(&'static str, bool)]) -> Option<&'static str> {
+fn first_violated(checks: &[(&'static str, bool)]) -> Option<&'static str> {
     let violated = checks.iter().find(|(_, is_violated)| *is_violated);
     violated.map(|(field, _)| *field)
 }
@@ -86,7 +86,7 @@ impl RawPodSpec {
     pub(super) fn violations(&self) -> Violations {
         let containers = || self.init_containers.iter().chain(&self.containers);
         let contexts = || containers().map(|it| &it.security_context);
-        let of_pod = first(&[
+        let of_pod = first_violated(&[
             ("hostNetwork", self.host_network),
             ("hostPID", self.host_pid),
             ("hostIPC", self.host_ipc),
@@ -121,7 +121,7 @@ impl RawPodSpec {
         let mut added = context.capabilities.add.iter();
         let adds_others = added.any(|it| !is_among(BASELINE_CAPABILITIES, it));
         let is_unmasked = context.proc_mount == "Unmasked";
-        first(&[
+        first_violated(&[
             ("privileged", context.privileged),
             ("capabilities", adds_others),
             ("hostProcess", context.windows_options.host_process),
@@ -143,7 +143,7 @@ impl RawPodSpec {
         let may_be_root = non_root.contains(&Some(false)) || !non_root.contains(&Some(true));
         let is_root = [pod.run_as_user, container.run_as_user].contains(&Some(0.0));
         let has_seccomp = pod.seccomp_profile.is_some() || container.seccomp_profile.is_some();
-        first(&[
+        first_violated(&[
             ("allowPrivilegeEscalation", is_linux && escalates),
             ("capabilities", is_linux && !drops_all),
             ("runAsNonRoot", may_be_root && self.has_host_users()),

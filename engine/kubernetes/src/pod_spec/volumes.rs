@@ -73,14 +73,14 @@ impl HostPath {
 
 impl RawPodSpec {
     pub(super) fn host_paths(&self) -> Vec<String> {
-        let written = self.volumes.iter().filter_map(|volume| {
+        let writable = self.volumes.iter().filter_map(|volume| {
             let source = volume.host_path.as_ref().filter(|it| it.can_have_data())?;
             let containers = self.init_containers.iter().chain(&self.containers);
             let mounts = containers.flat_map(|it| it.mounts_of(&volume.name));
             let is_read_only = mounts.max() == Some(false);
             (!is_read_only).then(|| source.path.clone())
         });
-        written.collect()
+        writable.collect()
     }
 }
 

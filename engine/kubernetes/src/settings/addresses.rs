@@ -6,8 +6,8 @@ const ADDRESS_NAMES: [&str; 18] = [
     "proxy_pa", "seed", "server", "service", "svc", "target", "upstream", "uri", "url",
 ];
 
-/// Settings with these names list hosts without calling them.
-const OTHER_NAMES: [&str; 6] = [
+/// Settings whose names contain one of these list hosts that the pod does not call.
+const IGNORED_NAMES: [&str; 6] = [
     "no_proxy",
     "noproxy",
     "allowed",
@@ -20,7 +20,7 @@ const OTHER_NAMES: [&str; 6] = [
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Address {
     pub(crate) host: String,
-    /// The Service has to have this port, because `redis:7` can also be an image.
+    /// The port that a Service must have to match. Set for ambiguous text: `redis:7` can also be an image.
     pub(crate) required_port: Option<u16>,
 }
 
@@ -52,7 +52,7 @@ pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
     // Most values are one plain word.
     let may_have_one =
         is_address_setting || [':', '.', '=', ' '].iter().any(|it| value.contains(*it));
-    if !may_have_one || is_about_other_hosts(name) {
+    if !may_have_one || is_ignored_name(name) {
         return found;
     }
     for line in value.lines().filter(|it| !it.trim_start().starts_with('#')) {
@@ -63,7 +63,7 @@ pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
             .filter(|it| !matches!(*it, "" | ":"))
         {
             let is_expected = || is_address_setting || is_address_name(previous);
-            found.extend(address(word, is_expected).filter(|_| !is_about_other_hosts(previous)));
+            found.extend(parse_address(word, is_expected).filter(|_| !is_ignored_name(previous)));
             previous = word;
         }
     }
@@ -73,7 +73,7 @@ pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
 }
 
 /// `is_expected` says whether the context calls for an address. Without that, a bare name could be any word.
-fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
+fn parse_address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
     let (is_url, rest) = word
         .rsplit_once("://")
         .map_or((false, word), |it| (true, it.1.trim_start_matches('/')));
@@ -103,7 +103,7 @@ fn is_address_name(name: &str) -> bool {
     ADDRESS_NAMES.iter().any(|it| name.ends_with(it))
 }
 
-fn is_about_other_hosts(name: &str) -> bool {
+fn is_ignored_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    OTHER_NAMES.iter().any(|it| name.contains(it))
+    IGNORED_NAMES.iter().any(|it| name.contains(it))
 }

@@ -86,8 +86,8 @@ impl Declared {
         let mut declared = Self::default();
         for (name, value) in annotations {
             // Quorate has other annotations too, so only a similar name counts as an error.
-            let is_meant = |key: &&str| KEYS.contains(key) || nearest(key, KEYS).is_some();
-            if let Some(key) = name.strip_prefix(PREFIX).filter(is_meant)
+            let is_near_key = |key: &&str| KEYS.contains(key) || nearest(key, KEYS).is_some();
+            if let Some(key) = name.strip_prefix(PREFIX).filter(is_near_key)
                 && let Err(why) = declared.set(key, value)
             {
                 declared
@@ -98,38 +98,38 @@ impl Declared {
         declared
     }
 
-    /// Returns these values, falling back to those of `weaker` where they are missing. Lists are concatenated.
+    /// Returns these values, with those of `fallback` where they are missing. Lists are concatenated.
     #[must_use]
-    pub fn or(&self, weaker: &Self) -> Self {
+    pub fn or(&self, fallback: &Self) -> Self {
         Self {
-            needs: self.needs.or(weaker.needs),
-            failover: self.failover.or(weaker.failover),
-            rto: self.rto.or(weaker.rto),
-            ephemeral: self.ephemeral.or(weaker.ephemeral),
-            budget_required: self.budget_required.or(weaker.budget_required),
-            group: self.group.as_ref().or(weaker.group.as_ref()).cloned(),
-            data_required: self.data_required.or(weaker.data_required),
-            depends_on: [&self.depends_on[..], &weaker.depends_on[..]].concat(),
-            independent_of: [&self.independent_of[..], &weaker.independent_of[..]].concat(),
-            errors: [&self.errors[..], &weaker.errors[..]].concat(),
+            needs: self.needs.or(fallback.needs),
+            failover: self.failover.or(fallback.failover),
+            rto: self.rto.or(fallback.rto),
+            ephemeral: self.ephemeral.or(fallback.ephemeral),
+            budget_required: self.budget_required.or(fallback.budget_required),
+            group: self.group.as_ref().or(fallback.group.as_ref()).cloned(),
+            data_required: self.data_required.or(fallback.data_required),
+            depends_on: [&self.depends_on[..], &fallback.depends_on[..]].concat(),
+            independent_of: [&self.independent_of[..], &fallback.independent_of[..]].concat(),
+            errors: [&self.errors[..], &fallback.errors[..]].concat(),
         }
     }
 
     /// Sets one key. The error continues a sentence that starts with the key.
     pub(super) fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
-        let text = value.trim().to_ascii_lowercase();
+        let normalized = value.trim().to_ascii_lowercase();
         let expected = |what: &str| format!("must be {what}, but it is `{value}`");
         let duration = || {
-            let span = text.parse::<Duration>().ok().map(|it| it.0);
+            let span = normalized.parse::<Duration>().ok().map(|it| it.0);
             span.filter(|it| *it <= MAX_DURATION)
                 .ok_or_else(|| expected("a duration such as `90s` or `5m`"))
         };
         let choice = |yes: &str, no: &str| {
-            let chosen = (text == yes || text == no).then(|| text == yes);
+            let chosen = (normalized == yes || normalized == no).then(|| normalized == yes);
             chosen.ok_or_else(|| expected(&format!("`{yes}` or `{no}`")))
         };
         let services = || {
-            let names = text.split(|it: char| it == ',' || it.is_whitespace());
+            let names = normalized.split(|it: char| it == ',' || it.is_whitespace());
             let names = Vec::from_iter(names.filter(|it| !it.is_empty()).map(str::to_owned));
             let is_valid = |it: &String| it.split('/').count() <= 2 && !it.contains(['.', ':']);
             let is_valid = !names.is_empty() && names.iter().all(is_valid);
@@ -142,13 +142,13 @@ impl Declared {
             "independent-of" => self.independent_of = services()?,
             "needs" => {
                 let what = "a positive number, a percentage or `majority`";
-                self.needs = Some(Needed::parse(&text).ok_or_else(|| expected(what))?);
+                self.needs = Some(Needed::parse(&normalized).ok_or_else(|| expected(what))?);
             }
             "failover" => self.failover = Some(duration()?),
             "rto" => self.rto = Some(duration()?),
             "ephemeral" => self.ephemeral = Some(choice("true", "false")?),
             "budget" => self.budget_required = Some(choice("required", "drains")?),
-            "group" if is_name(&text) => self.group = Some(text),
+            "group" if is_name(&normalized) => self.group = Some(normalized),
             "group" => return Err(expected("a name such as `ingesters`")),
             "data" => self.data_required = Some(choice("required", "disposable")?),
             _ => return Err(format!("is not one of `{}`", KEYS.join("`, `"))),

@@ -9,7 +9,7 @@ use std::fmt;
 pub struct Pattern(String);
 
 impl Pattern {
-    /// Any text is a pattern, although it may match nothing.
+    /// Creates a pattern. Any text is valid, although it may match nothing.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self(text.trim().to_owned())

@@ -16,15 +16,15 @@ impl Requirements {
     /// The first error, with its line.
     pub fn read(text: &str) -> Result<Self, ReadError> {
         let parsed = yaml::parse(text.as_bytes());
-        if let Some(first) = parsed.diagnostics.first() {
-            let mut what = first.finding.message.clone();
-            let line = text.lines().nth(first.span.line.saturating_sub(1));
+        if let Some(diagnostic) = parsed.diagnostics.first() {
+            let mut what = diagnostic.finding.message.clone();
+            let line = text.lines().nth(diagnostic.span.line.saturating_sub(1));
             if line.is_some_and(|it| it.contains(": *")) {
                 what.push_str("; put a pattern that begins with `*` in quotes");
             }
-            return Err(ReadError::syntax(first.span.line, what));
+            return Err(ReadError::syntax(diagnostic.span.line, what));
         }
-        let misshapen =
+        let shape_error =
             |line| ReadError::syntax(line, "expected one field, `workloads`, with a list");
 
         let mut entries = Vec::new();
@@ -38,12 +38,12 @@ impl Requirements {
                 {
                     entries.extend(list);
                 }
-                _ => return Err(misshapen(document.span.line)),
+                _ => return Err(shape_error(document.span.line)),
             }
         }
         entries
             .into_iter()
-            .map(entry)
+            .map(parse_entry)
             .collect::<Result<_, _>>()
             .map(Self)
     }
@@ -66,7 +66,7 @@ impl Requirements {
     }
 }
 
-fn entry(node: &YamlNode) -> Result<(Pattern, Declared), ReadError> {
+fn parse_entry(node: &YamlNode) -> Result<(Pattern, Declared), ReadError> {
     let pattern = node.get("match").and_then(YamlNode::text);
     let (YamlValue::Mapping(fields), Some(pattern)) = (&node.value, pattern) else {
         let what = "each entry needs `match` with one pattern, such as `match: shop/web`";

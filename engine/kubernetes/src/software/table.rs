@@ -4,7 +4,7 @@ use super::Matcher::{Key, Label, Named, Owner};
 use super::{Needed, ShardDomain, Shards, Software};
 use quorate_manifest::time::Span;
 
-/// The operators whose pods keep their names and their volumes.
+/// The owner kinds whose pods keep their names and their volumes when they are recreated.
 pub(super) const STATEFUL_OWNERS: [&str; 2] = [
     "Cluster.postgresql.cnpg.io",
     "StrimziPodSet.core.strimzi.io",
@@ -26,7 +26,7 @@ const ONE_POD: Software = Software {
     name: "",
     members: "pods",
     matcher: Key(""),
-    namespaces: "",
+    namespace_prefix: "",
     has_volume: None,
     cluster_label: None,
     member_label: None,
@@ -100,7 +100,7 @@ const MONITORING: Software = Software {
     ..ONE_POD
 };
 
-/// Rook has one cluster in a namespace, and a Deployment for each daemon.
+/// Rook runs one Ceph cluster per namespace, and a Deployment for each daemon.
 const CEPH: Software = Software {
     name: "Ceph",
     cluster_label: Some("app"),
@@ -361,7 +361,7 @@ pub(super) static TABLE: &[Software] = &[
     Software {
         name: "OpenShift",
         matcher: Label("app", "guard"),
-        namespaces: "openshift-",
+        namespace_prefix: "openshift-",
         is_recreated: true,
         source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/manifests/guard-pod.yaml",
         ..EPHEMERAL

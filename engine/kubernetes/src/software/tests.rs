@@ -54,7 +54,7 @@ fn charts_are_recognized_by_their_templates() {
         let mut objects = Objects::default();
         objects.read(&mut object.to_string().as_bytes()).unwrap();
         let ((kind, _), controller) = objects.controllers.first_key_value().unwrap();
-        assert_eq!(traits(kind, controller).needs, needs, "{object}");
+        assert_eq!(requirements_of(kind, controller).needs, needs, "{object}");
     }
 }
 

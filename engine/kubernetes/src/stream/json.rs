@@ -194,7 +194,7 @@ impl ValueScan {
         at
     }
 
-    /// Copies a string up to its end or its next backslash.
+    /// Copies a string through its closing quote or its next backslash, and returns the number of bytes consumed.
     fn copy_string(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
         let escaped = usize::from(std::mem::take(&mut self.after_backslash));
         let Some(plain) = plain_length(&bytes[escaped..]) else {

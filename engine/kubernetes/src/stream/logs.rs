@@ -20,21 +20,21 @@ impl LogFilter {
     pub(super) fn apply(&mut self, text: &mut String, is_last: bool) {
         if !is_last {
             let tail = text.floor_char_boundary(text.len().saturating_sub(MARKER_BYTES));
-            let line = text[tail..].rfind('\n').map_or(tail, |at| tail + at + 1);
-            self.carry_over = text.split_off(line);
+            let line_start = text[tail..].rfind('\n').map_or(tail, |at| tail + at + 1);
+            self.carry_over = text.split_off(line_start);
         }
         if !self.is_in_log && !text.contains(START) && !text.contains(LAST_LINE) {
             return;
         }
         let mut filtered = String::new();
-        for line in text.split_inclusive('\n') {
-            if self.is_in_log || line.starts_with(START) {
-                self.is_in_log = !line.contains(END);
-            } else if !line.starts_with(LAST_LINE) {
-                filtered.push_str(line);
+        for line_start in text.split_inclusive('\n') {
+            if self.is_in_log || line_start.starts_with(START) {
+                self.is_in_log = !line_start.contains(END);
+            } else if !line_start.starts_with(LAST_LINE) {
+                filtered.push_str(line_start);
                 continue;
             }
-            filtered.extend(line.ends_with('\n').then_some('\n'));
+            filtered.extend(line_start.ends_with('\n').then_some('\n'));
         }
         *text = filtered;
     }

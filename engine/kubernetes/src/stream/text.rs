@@ -11,7 +11,7 @@ type ByteOrder = fn([u8; 2]) -> u16;
 
 pub(super) struct Utf8Text<'a> {
     input: &'a mut dyn Read,
-    /// None for UTF-8.
+    /// The byte order if the input is UTF-16, or `None` for UTF-8.
     utf16: Option<ByteOrder>,
     /// Bytes that were read but not yet decoded: an incomplete character.
     undecoded: Vec<u8>,

@@ -16,14 +16,14 @@ const VALUE_BYTES: usize = 32;
 const NO_BREAK_SPACE: char = '\u{a0}';
 
 pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), ReadError> {
-    let (mut failure, is_at_eof) = (None, Cell::new(false));
-    let (mut next_line, mut suspects) = (1, Vec::new());
+    let (mut read_error, is_at_eof) = (None, Cell::new(false));
+    let (mut next_line, mut nbsp_lines) = (1, Vec::new());
     let chunks = std::iter::from_fn(|| {
-        let chunk = text.chunk().map_err(|error| failure = Some(error));
+        let chunk = text.chunk().map_err(|error| read_error = Some(error));
         let chunk = chunk.unwrap_or_default();
         if chunk.contains(NO_BREAK_SPACE) {
             let lines = (next_line..).zip(chunk.split('\n'));
-            suspects.extend(lines.filter(|it| has_bad_space(it.1)).map(|it| it.0));
+            nbsp_lines.extend(lines.filter(|it| has_bad_space(it.1)).map(|it| it.0));
         }
         next_line += chunk.matches('\n').count();
         // troubleshoot.sh redacts values with a text that YAML takes for an alias.
@@ -41,8 +41,8 @@ pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), 
         size: 0,
     };
     let result = yaml.documents(sink);
-    let result = result.map_err(|error| blame_no_break_space(error, &suspects));
-    failure.map_or(result, Err)
+    let result = result.map_err(|error| blame_no_break_space(error, &nbsp_lines));
+    read_error.map_or(result, Err)
 }
 
 /// Whether a line has a no-break space where YAML needs a space.
@@ -51,13 +51,15 @@ fn has_bad_space(line: &str) -> bool {
     before.is_some_and(|it| it.is_empty() || it == "-" || it.ends_with(':'))
 }
 
-/// Blames a suspect line for the error. The parser fails on such a line, or on the next, where the next key starts.
-fn blame_no_break_space(error: ReadError, suspects: &[usize]) -> ReadError {
+/// Attributes the error to a no-break space if one of `nbsp_lines` is the error's line or the line before it.
+fn blame_no_break_space(error: ReadError, nbsp_lines: &[usize]) -> ReadError {
     let (ReadError::Syntax { line, .. } | ReadError::CutOff { line }) = error else {
         return error;
     };
     let what = "this line has a no-break space, which YAML does not treat as whitespace; replace it by an ordinary one";
-    let culprit = suspects.iter().find(|it| (**it..=**it + 1).contains(&line));
+    let culprit = nbsp_lines
+        .iter()
+        .find(|it| (**it..=**it + 1).contains(&line));
     culprit.map_or(error, |it| ReadError::syntax(*it, what))
 }
 
@@ -90,7 +92,7 @@ impl<'a> YamlEvents<'_, 'a> {
                 first => match self.value(first, 0)? {
                     // Helm prints a document of comments for a template without output.
                     Value::Null => {}
-                    other => sink(Piece::Document(self.line, &json(&other)))?,
+                    other => sink(Piece::Document(self.line, &to_json(&other)))?,
                 },
             }
         }
@@ -103,20 +105,20 @@ impl<'a> YamlEvents<'_, 'a> {
             match self.next()? {
                 Event::SequenceStart(..) if key == "items" => {
                     is_list = true;
-                    sink(Piece::List(&json(&fields)))?;
+                    sink(Piece::List(&to_json(&fields)))?;
                     self.items(sink)?;
                 }
-                first => insert(&mut fields, key, self.value(first, 1)?),
+                first => insert_field(&mut fields, key, self.value(first, 1)?),
             }
         }
         // kubectl prints the kind after the items, and after their `apiVersion`.
         match (is_list, fields.contains_key("kind")) {
-            (true, true) => sink(Piece::ListEnd(&json(&fields))),
+            (true, true) => sink(Piece::ListEnd(&to_json(&fields))),
             (_, false) if self.is_at_eof.get() && fields.contains_key("apiVersion") => {
                 Err(ReadError::CutOff { line: self.line })
             }
             (true, false) => Err(ReadError::syntax(line, "this list has no `kind`")),
-            (false, _) => sink(Piece::Document(line, &json(&fields))),
+            (false, _) => sink(Piece::Document(line, &to_json(&fields))),
         }
     }
 
@@ -129,7 +131,8 @@ impl<'a> YamlEvents<'_, 'a> {
             }
             let line = self.line;
             let item = self.value(first, 2)?;
-            sink(Piece::Item(line, &json(&item))).map_err(|error| self.unless_cut_off(error))?;
+            sink(Piece::Item(line, &to_json(&item)))
+                .map_err(|error| self.blame_truncation(error))?;
         }
     }
 
@@ -161,7 +164,7 @@ impl<'a> YamlEvents<'_, 'a> {
                 let mut fields = Map::new();
                 while let Some(key) = self.key()? {
                     let first = self.next()?;
-                    insert(&mut fields, key, self.value(first, depth + 1)?);
+                    insert_field(&mut fields, key, self.value(first, depth + 1)?);
                 }
                 (Value::Object(fields), anchor)
             }
@@ -203,14 +206,14 @@ impl<'a> YamlEvents<'_, 'a> {
             Some(Err(error)) => {
                 self.line = error.marker().line();
                 let what = format!("this is not YAML: {}", error.info());
-                Err(self.unless_cut_off(ReadError::syntax(self.line, what)))
+                Err(self.blame_truncation(ReadError::syntax(self.line, what)))
             }
             None => Ok(Event::StreamEnd),
         }
     }
 
     /// Attributes an error at the very end of the input to truncation.
-    fn unless_cut_off(&self, error: ReadError) -> ReadError {
+    fn blame_truncation(&self, error: ReadError) -> ReadError {
         if self.is_at_eof.get() {
             ReadError::CutOff { line: self.line }
         } else {
@@ -229,7 +232,7 @@ impl<'a> YamlEvents<'_, 'a> {
 }
 
 /// Adds a field, or the fields of a merge key. Kubernetes treats a null field as missing.
-fn insert(fields: &mut Map<String, Value>, key: String, value: Value) {
+fn insert_field(fields: &mut Map<String, Value>, key: String, value: Value) {
     match value {
         Value::Null => {}
         Value::Object(merged) if key == "<<" => {
@@ -237,9 +240,9 @@ fn insert(fields: &mut Map<String, Value>, key: String, value: Value) {
                 fields.entry(key).or_insert(value);
             }
         }
-        Value::Array(several) if key == "<<" => {
-            for merged in several {
-                insert(fields, key.clone(), merged);
+        Value::Array(mappings) if key == "<<" => {
+            for merged in mappings {
+                insert_field(fields, key.clone(), merged);
             }
         }
         value => drop(fields.insert(key, value)),
@@ -268,6 +271,6 @@ fn scalar(text: &str, is_text: bool) -> Value {
     }
 }
 
-fn json(value: &impl serde::Serialize) -> Vec<u8> {
+fn to_json(value: &impl serde::Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("keys are text")
 }

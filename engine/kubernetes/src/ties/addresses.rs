@@ -24,7 +24,7 @@ pub(super) fn scan(field: &str, text: &str, out: &mut ObjectFindings) {
     }
 }
 
-/// `previous` is the last name before the word: the scheme of a URL, or the key of a value.
+/// Reports the addresses in `word`. `previous` tracks the last name seen: a URL's scheme, or a value's key.
 fn scan_word<'a>(word: &'a str, previous: &mut &'a str, add: &mut impl FnMut(Advice, &str)) {
     for (index, part) in word.split("://").enumerate() {
         if index > 0 && matches!(*previous, "s3" | "s3a" | "gs") {
@@ -87,10 +87,10 @@ fn parse_address(text: &str) -> Option<(Advice, &str)> {
         return None;
     }
     // A small number after a slash is more likely a Redis database than a CIDR prefix length.
-    let length = after
+    let prefix_len = after
         .strip_prefix('/')
         .and_then(|it| split_name(it).0.parse::<u8>().ok());
-    if name.parse::<Ipv4Addr>().is_ok() && length.is_some_and(|it| it >= 8) {
+    if name.parse::<Ipv4Addr>().is_ok() && prefix_len.is_some_and(|it| it >= 8) {
         return None;
     }
     Some((host_advice(name)?, name))
@@ -100,7 +100,7 @@ fn parse_address(text: &str) -> Option<(Advice, &str)> {
 pub(super) fn host_advice(host: &str) -> Option<Advice> {
     let host = host.to_ascii_lowercase();
     if host.parse::<Ipv4Addr>().is_ok_and(|it| it.is_private()) {
-        return Some(found::PRIVATE);
+        return Some(found::PRIVATE_HOST);
     }
     if matches_any(vendors::REGISTRIES, &host) {
         return Some(found::IMAGE);

@@ -1,4 +1,4 @@
-//! Collects the findings of all objects, and keeps track of what was not searched.
+//! Collects each object's ties to the old cloud, and keeps track of what was not searched.
 
 use super::found::{Condition, ObjectFindings};
 use super::vendors::{self, matches_any};
@@ -30,11 +30,11 @@ impl Collector {
     /// # Errors
     /// The input is not a list of objects.
     pub fn read(&mut self, mut input: &[u8]) -> Result<(), ReadError> {
-        let read = each_object(&mut input, &|_| None, &mut |raw| {
+        let result = each_object(&mut input, &|_| None, &mut |raw| {
             self.add(raw);
             Ok(())
         });
-        read.map(drop)
+        result.map(drop)
     }
 
     /// Records that all objects of a kind or an API group were either read or passed to [`Self::skip`].
@@ -50,8 +50,8 @@ impl Collector {
     /// The groups and versions of the cluster's custom resources that are likely to have ties.
     #[must_use]
     pub fn relevant_apis(&self) -> Vec<(String, String)> {
-        let all = self.apis.iter();
-        all.filter(|it| vendors::is_relevant_group(&it.0))
+        let apis = self.apis.iter();
+        apis.filter(|it| vendors::is_relevant_group(&it.0))
             .cloned()
             .collect()
     }
@@ -64,7 +64,7 @@ impl Collector {
         {
             return;
         }
-        // Unlike the generic `from_slice`, this parser is optimized in the profiles `dev` and `quick`, too.
+        // Unlike the generic `from_slice`, `str::parse` is also optimized in the Cargo profiles `dev` and `quick`.
         let Ok(Ok(value)) = str::from_utf8(raw.json).map(str::parse::<Value>) else {
             return self.skip(&format!(
                 "the {kind} in line {} (it cannot be decoded)",
@@ -86,7 +86,7 @@ impl Collector {
     pub(crate) fn ties(&self, kinds: &BTreeSet<Kind>) -> Ties {
         let (mut ties, mut runs_twice) = (BTreeSet::new(), BTreeSet::new());
         for (title, found) in &self.objects {
-            let object = plain(self.workload(title));
+            let object = plain(self.top_controller(title));
             for (advice, detail, _) in found.ties.iter().filter(|it| self.applies(&it.2)) {
                 ties.insert(Tie {
                     kind: advice.0,
@@ -110,8 +110,8 @@ impl Collector {
         }
     }
 
-    /// The top-level controller, which users edit. It is at most two owners above a pod, through a ReplicaSet or a Job.
-    fn workload<'a>(&'a self, title: &'a str) -> &'a str {
+    /// The top-level controller of the object `title` (`Kind namespace/name`): at most two owners up, as for a pod.
+    fn top_controller<'a>(&'a self, title: &'a str) -> &'a str {
         let owner = |it: &'a str| {
             self.objects
                 .get(it)
@@ -129,8 +129,8 @@ impl Collector {
         (!self.objects.contains_key(title)).then_some(deployment)
     }
 
-    fn applies(&self, when: &Condition) -> bool {
-        match when {
+    fn applies(&self, condition: &Condition) -> bool {
+        match condition {
             Condition::Always => true,
             Condition::Missing(other) => !self.objects.contains_key(other),
             Condition::Tied(other) => self
@@ -141,7 +141,7 @@ impl Collector {
     }
 
     fn not_checked(&self, kinds: &BTreeSet<Kind>) -> Vec<String> {
-        let mut all: Vec<String> = self.skipped.iter().cloned().collect();
+        let mut unchecked: Vec<String> = self.skipped.iter().cloned().collect();
         let modeled = Kind::ALL.iter().filter(|it| {
             !it.is_optional() && matches_any(object::KINDS, it.name()) && !kinds.contains(*it)
         });
@@ -153,19 +153,19 @@ impl Collector {
             .chain(modeled.map(|it| it.resource()))
             .collect();
         if !missing.is_empty() {
-            all.push(format!("{} (the input has none)", missing.join(", ")));
+            unchecked.push(format!("{} (the input has none)", missing.join(", ")));
         }
         let groups = self.apis.iter().map(|it| it.0.as_str());
         let groups: BTreeSet<&str> = groups.filter(|it| !self.listed.contains(*it)).collect();
         if !kinds.contains(&Kind::APIService) {
-            all.push("custom resources that the input lacks".to_owned());
+            unchecked.push("custom resources that the input lacks".to_owned());
         } else if !groups.is_empty() {
             let groups = Vec::from_iter(groups).join(", ");
-            all.push(format!("custom resources that the input lacks ({groups})"));
+            unchecked.push(format!("custom resources that the input lacks ({groups})"));
         }
-        all.push("the content of Secrets and images".to_owned());
-        all.push("permissions that are granted only at the provider".to_owned());
-        all
+        unchecked.push("the content of Secrets and images".to_owned());
+        unchecked.push("permissions that are granted only at the provider".to_owned());
+        unchecked
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds ties by the names of fields at any depth, so that the same rules apply to pods, templates and custom
+//! Finds ties to the old cloud by field names at any depth, so that the same rules apply to pods, templates and custom
 //! resources.
 
 use super::addresses;
@@ -15,7 +15,7 @@ pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> 
     value.as_object().into_iter().flatten()
 }
 
-/// A search in one object.
+/// A search for ties in one Kubernetes object.
 pub(super) struct Search<'a> {
     /// Whether the object is a pod, whose `nodeName` the scheduler may have set.
     pub(super) is_pod: bool,
@@ -28,7 +28,7 @@ impl Search<'_> {
     pub(super) fn scan_field(&mut self, name: &str, value: &Value) {
         match (name, value) {
             ("tolerations" | "selector" | "labelSelector" | "volumeMounts" | "name", _) => {}
-            (_, Value::Array(all)) => all.iter().for_each(|it| self.scan_field(name, it)),
+            (_, Value::Array(list)) => list.iter().for_each(|it| self.scan_field(name, it)),
             (_, Value::String(value)) if !value.is_empty() => self.scan_string(name, value),
             ("metadata", _) if value.get("labels").or(value.get("annotations")).is_some() => {
                 self.scan_settings(&value["labels"]);
@@ -77,7 +77,7 @@ impl Search<'_> {
             "storageClassName" | "storageClass" => {
                 let class = format!("StorageClass {value}");
                 for when in [Condition::Missing(class.clone()), Condition::Tied(class)] {
-                    self.out.ties.insert((found::CLASS, detail(), when));
+                    self.out.ties.insert((found::STORAGE_CLASS, detail(), when));
                 }
             }
             "ingressClassName" => self.check_class("IngressClass", value),
@@ -87,8 +87,8 @@ impl Search<'_> {
     }
 
     /// Scans annotations or labels. Their values can be credentials, so only the name of an identity is reported.
-    pub(super) fn scan_settings(&mut self, scan_settings: &Value) {
-        for (key, value) in entries(scan_settings) {
+    pub(super) fn scan_settings(&mut self, settings: &Value) {
+        for (key, value) in entries(settings) {
             let value = text(value);
             match vendors::advice_for(vendors::SETTINGS, key) {
                 Some(found::IDENTITY) if value == "false" => {}
@@ -122,20 +122,20 @@ impl Search<'_> {
         }
     }
 
-    fn check_image(&mut self, check_image: &str) {
+    fn check_image(&mut self, image: &str) {
         // An at sign is valid only before a digest. Anything else may be a URL with credentials.
-        let check_image = check_image.split("@sha256:").next().unwrap_or_default();
-        if check_image.contains(['@', '?']) {
-            return addresses::scan("image", check_image, self.out);
+        let image = image.split("@sha256:").next().unwrap_or_default();
+        if image.contains(['@', '?']) {
+            return addresses::scan("image", image, self.out);
         }
-        let host = check_image.split(['/', ':']).next().unwrap_or_default();
-        if matches_any(vendors::DATABASE_PROXIES, check_image) {
+        let host = image.split(['/', ':']).next().unwrap_or_default();
+        if matches_any(vendors::DATABASE_PROXIES, image) {
             self.out
-                .add(found::SERVICE, format!("database proxy {check_image}"));
+                .add(found::SERVICE, format!("database proxy {image}"));
         } else if addresses::host_advice(host).is_some()
-            && !matches_any(vendors::PUBLIC_IMAGES, check_image)
+            && !matches_any(vendors::PUBLIC_IMAGES, image)
         {
-            self.out.add(found::IMAGE, format!("image {check_image}"));
+            self.out.add(found::IMAGE, format!("image {image}"));
         }
     }
 
@@ -157,19 +157,19 @@ impl Search<'_> {
         }
     }
 
-    fn check_volume(&mut self, check_volume: &Value) {
+    fn check_volume(&mut self, volume: &Value) {
         let is_tied = match (
-            check_volume["hostPath"]["path"].as_str(),
-            check_volume["csi"]["driver"].as_str(),
+            volume["hostPath"]["path"].as_str(),
+            volume["csi"]["driver"].as_str(),
         ) {
             (Some(path), _) => !self.is_daemon && !matches_any(vendors::SYSTEM_PATHS, path),
             (_, Some(driver)) => is_vendor_name(driver),
             _ => true,
         };
-        if let Some(source) = volume_source(check_volume).filter(|_| is_tied) {
+        if let Some(source) = volume_source(volume).filter(|_| is_tied) {
             self.out.add(
                 found::DATA,
-                format!("volume {} on {source}", text(&check_volume["name"])),
+                format!("volume {} on {source}", text(&volume["name"])),
             );
         }
     }

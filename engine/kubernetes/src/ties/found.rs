@@ -1,4 +1,4 @@
-//! The findings in one object, and the advice for each case.
+//! The ties to the old cloud that one object may have, and the advice for each case.
 
 use super::TieKind;
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ pub(super) const DATA: Advice = Advice(
     TieKind::Volume,
     "Copy or replicate the data to a volume of the new cluster before you shift traffic.",
 );
-pub(super) const CLASS: Advice = Advice(
+pub(super) const STORAGE_CLASS: Advice = Advice(
     TieKind::StorageClass,
     "Use a StorageClass of the new cluster, or create one with this name there.",
 );
@@ -19,7 +19,7 @@ pub(super) const SERVICE: Advice = Advice(
     TieKind::ManagedService,
     "Replace the service and move its data, or keep it and give the new nodes access to it.",
 );
-pub(super) const PRIVATE: Advice = Advice(
+pub(super) const PRIVATE_HOST: Advice = Advice(
     TieKind::ManagedService,
     "Move what is behind this address, or give it an address that the new nodes can reach.",
 );
@@ -47,7 +47,7 @@ pub(super) const STATIC_POD: Advice = Advice(
     TieKind::Placement,
     "Its manifest is a file on the old node. Run it as a Deployment or a DaemonSet.",
 );
-pub(super) const ADDRESS: Advice = Advice(
+pub(super) const LB_ADDRESS: Advice = Advice(
     TieKind::LoadBalancer,
     "The address changes. Add a listener with `service: true` for each port, and update DNS records and allowlists.",
 );
@@ -55,7 +55,7 @@ pub(super) const NODE_PORT: Advice = Advice(
     TieKind::LoadBalancer,
     "If clients connect to the old nodes, add a listener with the node port as its `targetPort`, and send them there.",
 );
-pub(super) const BALANCER: Advice = Advice(
+pub(super) const LB_SETTING: Advice = Advice(
     TieKind::LoadBalancer,
     "Remove the setting. If it provides TLS or keeps the Service private, set that up again before you expose it.",
 );
@@ -76,9 +76,9 @@ pub(super) const COMPONENT: Advice = Advice(
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Condition {
     Always,
-    /// This object is missing from the input. If it were present, it would be reported instead.
+    /// The named object is missing from the input. If it were present, it would be reported instead.
     Missing(String),
-    /// The input has this object, and it has a tie.
+    /// The named object is in the input, and has a tie itself.
     Tied(String),
 }
 

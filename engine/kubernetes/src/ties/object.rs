@@ -1,4 +1,4 @@
-//! Finds the ties of one object, with rules for each kind.
+//! Finds one object's ties to the old cloud, with rules for each kind.
 
 use super::addresses;
 use super::fields::{Search, entries, text, volume_source};
@@ -38,7 +38,7 @@ fn title(kind: &str, namespace: &str, name: &str) -> String {
     }
 }
 
-/// Returns the title of an object and its findings, unless the object only describes the old cluster.
+/// Returns an object's `Kind namespace/name` and its findings, unless the object only describes the old cluster.
 pub(super) fn scan(kind: &str, object: &Value) -> Option<(String, ObjectFindings)> {
     let (metadata, spec) = (&object["metadata"], &object["spec"]);
     let namespace = text(&metadata["namespace"]);
@@ -107,7 +107,7 @@ fn scan_content(kind: &str, object: &Value, search: &mut Search<'_>) {
             if !matches_any(vendors::PORTABLE_PROVISIONERS, provisioner) {
                 search
                     .out
-                    .add(found::CLASS, format!("provisioner {provisioner}"));
+                    .add(found::STORAGE_CLASS, format!("provisioner {provisioner}"));
             }
         }
         "IngressClass" | "GatewayClass" => {
@@ -144,11 +144,14 @@ fn describe_size(resources: &Value) -> String {
 fn describe_volume(spec: &Value) -> String {
     let source = volume_source(spec).unwrap_or_else(|| "unknown storage".to_owned());
     let claim = &spec["claimRef"];
-    let user = match text(&claim["name"]) {
+    let claim_title = match text(&claim["name"]) {
         "" => "no claim".to_owned(),
         name => title("claim", text(&claim["namespace"]), name),
     };
-    format!("{} on {source} ({user})", describe_size(&spec["capacity"]))
+    format!(
+        "{} on {source} ({claim_title})",
+        describe_size(&spec["capacity"])
+    )
 }
 
 fn scan_service(spec: &Value, out: &mut ObjectFindings) {
@@ -159,14 +162,14 @@ fn scan_service(spec: &Value, out: &mut ObjectFindings) {
         let advice = if spec["type"] == "NodePort" {
             found::NODE_PORT
         } else {
-            found::ADDRESS
+            found::LB_ADDRESS
         };
         out.add(advice, format!("type {}", text(&spec["type"])));
     }
     for field in ["loadBalancerClass", "loadBalancerIP", "externalIPs"] {
         let values = items(&spec[field]).chain([&spec[field]]).map(text);
         for value in values.filter(|it| !it.is_empty()) {
-            out.add(found::BALANCER, format!("{field} {value}"));
+            out.add(found::LB_SETTING, format!("{field} {value}"));
         }
     }
     if entries(&spec["selector"]).next().is_none() {

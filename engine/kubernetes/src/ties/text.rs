@@ -1,4 +1,4 @@
-//! Renders ties for a terminal.
+//! Renders a cluster's ties to its old cloud for a terminal.
 
 use super::Ties;
 use quorate_manifest::text::count_text;
@@ -24,9 +24,9 @@ impl Ties {
     #[must_use]
     pub fn text(&self, full: bool) -> String {
         let sections = self.sections();
-        let mut lines: Vec<String> = sections.iter().flat_map(all_entries).collect();
+        let mut lines: Vec<String> = sections.iter().flat_map(full_lines).collect();
         if !full && lines.len() + 2 > SUMMARY_LINES {
-            lines = sections.iter().map(first_entry).collect();
+            lines = sections.iter().map(summary_line).collect();
             lines.push("  Use `--full` to list them all, with what to do about each.".to_owned());
         }
         lines.insert(0, self.headline());
@@ -55,7 +55,7 @@ impl Ties {
     }
 }
 
-fn first_entry((title, entries): &Section<'_>) -> String {
+fn summary_line((title, entries): &Section<'_>) -> String {
     let [object, detail, _] = entries[0];
     match entries.len() - 1 {
         0 => format!("  {title}: {object}: {detail}"),
@@ -63,7 +63,7 @@ fn first_entry((title, entries): &Section<'_>) -> String {
     }
 }
 
-fn all_entries((title, entries): &Section<'_>) -> Vec<String> {
+fn full_lines((title, entries): &Section<'_>) -> Vec<String> {
     let mut by_action: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for &[object, detail, action] in entries {
         let lines = by_action

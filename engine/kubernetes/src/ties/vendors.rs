@@ -8,7 +8,7 @@ const DOMAINS: &str = "amazonaws.com aws.com k8s.aws eksctl.io karpenter.sh \
     cloud.google.com gke.io googleapis.com azure.com azure.io aadpodidentity.k8s.io \
     hetzner.cloud digitalocean.com openstack.org oraclecloud.com metallb.io";
 
-/// The schemes of nodes' provider IDs at these vendors, and in clusters without a cloud controller.
+/// The `providerID` schemes of nodes at the vendors in `DOMAINS`, and in clusters without a cloud controller.
 const PROVIDER_IDS: &str =
     "aws azure digitalocean gce hcloud hrobot oci openstack k3s kind quorate rke2";
 
@@ -33,7 +33,7 @@ pub(super) const SETTINGS: &[(Advice, &str)] = &[
          kubernetes.azure.com/tls-cert-keyvault-uri",
     ),
     (
-        found::BALANCER,
+        found::LB_SETTING,
         "service.beta.kubernetes.io/aws-load-balancer-* service.beta.kubernetes.io/azure-* \
          service.beta.kubernetes.io/do-loadbalancer-* kubernetes.digitalocean.com/load-balancer-id \
          service.beta.kubernetes.io/openstack-* loadbalancer.openstack.org/* load-balancer.hetzner.cloud/* \
@@ -51,7 +51,7 @@ pub(super) const HOSTS: &[(Advice, &str)] = &[
         "169.254.169.254 169.254.170.23 metadata.google.internal *.gserviceaccount.com",
     ),
     (
-        found::PRIVATE,
+        found::PRIVATE_HOST,
         "*.internal *.internal.cloudapp.net *.oraclevcn.com",
     ),
     (

@@ -59,7 +59,7 @@ fn resolve<'s>(
     }
 }
 
-/// The original name and the alias of each field of an object that has an alias.
+/// The original name and the alias of each aliased field in an object's schema.
 fn aliases(object: &Value) -> impl Iterator<Item = (&str, &str)> {
     let fields = object["properties"].as_object().into_iter().flatten();
     fields.filter_map(|(name, field)| Some((name.as_str(), field.string(ALIAS)?)))

@@ -1,4 +1,4 @@
-//! Schemas with alternatives: flattens them, describes them in words, and picks the one that a node resembles.
+//! Schemas with `oneOf` or `anyOf`: flattens and describes their alternatives, and picks the one that a node resembles.
 
 use super::Format;
 use super::schema::SchemaKeywords;
@@ -12,7 +12,7 @@ pub(super) struct ResolvedSchema<'s> {
     pub(super) format: Option<Format>,
 }
 
-/// The targets of references, and the names that have a format.
+/// The root schema, in which `$ref` is resolved, and the string formats of its definitions.
 #[derive(Clone, Copy)]
 pub(super) struct SchemaDefinitions<'s> {
     pub(super) root: &'s Value,
@@ -70,32 +70,32 @@ impl<'s> SchemaDefinitions<'s> {
     /// Returns the alternative that a node was probably meant to be, or `None` if it resembles none of them.
     pub(super) fn choose(
         self,
-        all: &[ResolvedSchema<'s>],
+        alts: &[ResolvedSchema<'s>],
         node: &YamlNode,
     ) -> Option<ResolvedSchema<'s>> {
         match &node.value {
             YamlValue::Scalar { .. } => {
-                let fitting = |plain: &&ResolvedSchema<'_>| fits(**plain, node);
-                all.iter()
+                let fitting = |alt: &&ResolvedSchema<'_>| fits(**alt, node);
+                alts.iter()
                     .find(fitting)
-                    .or_else(|| sole_alternative(all, is_text))
+                    .or_else(|| sole_alternative(alts, is_text))
                     .copied()
             }
-            YamlValue::Sequence(_) => all
+            YamlValue::Sequence(_) => alts
                 .iter()
-                .find(|plain| accepts(plain.schema, "array"))
+                .find(|alt| accepts(alt.schema, "array"))
                 .copied(),
             YamlValue::Mapping(_) => {
-                let objects: Vec<_> = all
+                let objects: Vec<_> = alts
                     .iter()
-                    .filter(|plain| accepts(plain.schema, "object"))
+                    .filter(|alt| accepts(alt.schema, "object"))
                     .collect();
-                let score = |plain: &&&ResolvedSchema<'_>| self.similarity(plain.schema, node);
-                let best = objects.iter().map(|plain| score(&plain)).max()?;
+                let score = |alt: &&&ResolvedSchema<'_>| self.similarity(alt.schema, node);
+                let best = objects.iter().map(|alt| score(&alt)).max()?;
                 objects
                     .iter()
-                    .find(|plain| score(plain) == best)
-                    .map(|plain| **plain)
+                    .find(|alt| score(alt) == best)
+                    .map(|alt| **alt)
             }
         }
     }
@@ -122,11 +122,11 @@ impl<'s> SchemaDefinitions<'s> {
     }
 
     /// The field whose constant value distinguishes the alternatives, with all its values.
-    pub(super) fn tag(self, all: &[ResolvedSchema<'s>]) -> Option<(&'s str, Vec<&'s str>)> {
-        let objects = all.iter().filter(|plain| accepts(plain.schema, "object"));
+    pub(super) fn tag(self, alts: &[ResolvedSchema<'s>]) -> Option<(&'s str, Vec<&'s str>)> {
+        let objects = alts.iter().filter(|alt| accepts(alt.schema, "object"));
         let mut tags: Vec<(&str, &str)> = Vec::new();
-        for plain in objects {
-            let Some(Value::Object(properties)) = plain.schema.keyword("properties") else {
+        for alt in objects {
+            let Some(Value::Object(properties)) = alt.schema.keyword("properties") else {
                 return None;
             };
             let constant = |(name, inner): (&'s String, &'s Value)| {
@@ -135,19 +135,19 @@ impl<'s> SchemaDefinitions<'s> {
             tags.push(properties.iter().find_map(constant)?);
         }
         let (name, _) = *tags.first()?;
-        let same = tags.len() > 1 && tags.iter().all(|(other, _)| *other == name);
-        same.then(|| (name, tags.into_iter().map(|(_, value)| value).collect()))
+        let is_shared = tags.len() > 1 && tags.iter().all(|(other, _)| *other == name);
+        is_shared.then(|| (name, tags.into_iter().map(|(_, value)| value).collect()))
     }
 
     /// The fields of which exactly one must be present, if that is how the alternatives differ.
-    pub(super) fn exclusive_fields(self, all: &[ResolvedSchema<'s>]) -> Option<Vec<&'s str>> {
-        let objects = all.iter().filter(|plain| accepts(plain.schema, "object"));
+    pub(super) fn exclusive_fields(self, alts: &[ResolvedSchema<'s>]) -> Option<Vec<&'s str>> {
+        let objects = alts.iter().filter(|alt| accepts(alt.schema, "object"));
         let mut names = Vec::new();
-        for plain in objects {
-            let [Value::String(name)] = plain.schema.list("required") else {
+        for alt in objects {
+            let [Value::String(name)] = alt.schema.list("required") else {
                 return None;
             };
-            let Some(Value::Object(properties)) = plain.schema.keyword("properties") else {
+            let Some(Value::Object(properties)) = alt.schema.keyword("properties") else {
                 return None;
             };
             if properties.len() != 1 {
@@ -159,17 +159,17 @@ impl<'s> SchemaDefinitions<'s> {
     }
 
     /// Describes the expected values in words.
-    pub(super) fn expected(self, all: &[ResolvedSchema<'s>]) -> String {
-        let words: Vec<&str> = all
+    pub(super) fn expected(self, alts: &[ResolvedSchema<'s>]) -> String {
+        let words: Vec<&str> = alts
             .iter()
-            .flat_map(|plain| plain.schema.enum_values())
+            .flat_map(|alt| alt.schema.enum_values())
             .collect();
         let mut parts: Vec<String> = words.iter().map(|word| format!("`{word}`")).collect();
-        for plain in all
+        for alt in alts
             .iter()
-            .filter(|plain| plain.schema.enum_values().is_empty())
+            .filter(|alt| alt.schema.enum_values().is_empty())
         {
-            parts.extend(describe(plain));
+            parts.extend(describe(alt));
         }
         parts.dedup();
         join_with_or(parts)
@@ -186,16 +186,16 @@ pub(super) fn join_with_or(mut parts: Vec<String>) -> String {
 }
 
 fn sole_alternative<'a, 's>(
-    all: &'a [ResolvedSchema<'s>],
-    is: fn(&ResolvedSchema<'_>) -> bool,
+    alts: &'a [ResolvedSchema<'s>],
+    test: fn(&ResolvedSchema<'_>) -> bool,
 ) -> Option<&'a ResolvedSchema<'s>> {
-    let mut found = all.iter().filter(|plain| is(plain));
+    let mut found = alts.iter().filter(|alt| test(alt));
     let first = found.next()?;
-    (found.next().is_none() && all.iter().all(|plain| is(plain))).then_some(first)
+    (found.next().is_none() && alts.iter().all(|alt| test(alt))).then_some(first)
 }
 
-fn is_text(plain: &ResolvedSchema<'_>) -> bool {
-    accepts(plain.schema, "string")
+fn is_text(alt: &ResolvedSchema<'_>) -> bool {
+    accepts(alt.schema, "string")
 }
 
 /// Whether a scalar is valid for this alternative.
@@ -214,7 +214,7 @@ pub(super) fn json_type(node: &YamlNode) -> &'static str {
     match (&node.value, node.scalar()) {
         (YamlValue::Sequence(_), _) => "array",
         (YamlValue::Mapping(_), _) => "object",
-        (YamlValue::Scalar { .. }, core) => match core {
+        (YamlValue::Scalar { .. }, scalar) => match scalar {
             None | Some(YamlScalar::Null) => "null",
             Some(YamlScalar::Bool(_)) => "boolean",
             Some(YamlScalar::Integer(_)) => "integer",
@@ -234,8 +234,8 @@ pub(super) fn accepts(schema: &Value, kind: &str) -> bool {
     types.is_empty() || types.contains(&kind) || (kind == "integer" && types.contains(&"number"))
 }
 
-fn describe(plain: &ResolvedSchema<'_>) -> Vec<String> {
-    let schema = plain.schema;
+fn describe(alt: &ResolvedSchema<'_>) -> Vec<String> {
+    let schema = alt.schema;
     if let Some(Value::Array(examples)) = schema.keyword("examples") {
         let examples = examples.iter().filter_map(Value::as_str);
         return examples

@@ -43,10 +43,8 @@ pub(super) fn cached_schema<T: JsonSchema>() -> Arc<Value> {
 
 /// Access to the schema keywords that validation uses.
 pub(super) trait SchemaKeywords {
-    /// A keyword's value.
     fn keyword(&self, name: &str) -> Option<&Value>;
 
-    /// A keyword's string value.
     fn string(&self, name: &str) -> Option<&str> {
         self.keyword(name)?.as_str()
     }

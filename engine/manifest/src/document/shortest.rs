@@ -27,22 +27,22 @@ where
 
 /// Removes fields below the JSON `pointer` as long as the document decodes to the same value.
 fn shorten(document: &mut Value, pointer: &str, is_same: &dyn Fn(&Value) -> bool) {
-    let parts: Vec<String> = match document.pointer(pointer) {
+    let keys: Vec<String> = match document.pointer(pointer) {
         Some(Value::Object(fields)) => fields.keys().cloned().collect(),
         Some(Value::Array(items)) => (0..items.len()).map(|at| at.to_string()).collect(),
         _ => return,
     };
-    for part in parts {
+    for key in keys {
         let mut without = document.clone();
         if let Some(Value::Object(fields)) = without.pointer_mut(pointer) {
-            fields.retain(|name, _| *name != part);
+            fields.retain(|name, _| *name != key);
             if is_same(&without) {
                 *document = without;
                 continue;
             }
         }
-        let part = part.replace('~', "~0").replace('/', "~1");
-        shorten(document, &format!("{pointer}/{part}"), is_same);
+        let key = key.replace('~', "~0").replace('/', "~1");
+        shorten(document, &format!("{pointer}/{key}"), is_same);
     }
 }
 

@@ -15,27 +15,27 @@ use serde_json::Value;
 /// three decimal places.
 const AMOUNTS: [&str; 3] = ["Cpu", "Bytes", "Rate"];
 
-/// Everything in `root` that its schema does not allow.
+/// Returns a diagnostic for each violation of `schema` in `root`.
 pub(super) fn validate(schema: &Value, formats: &[Format], root: &YamlNode) -> Vec<Diagnostic> {
     let definitions = SchemaDefinitions {
         root: schema,
         formats,
     };
-    let mut checker = SchemaValidator {
+    let mut validator = SchemaValidator {
         definitions,
-        out: Vec::new(),
+        diagnostics: Vec::new(),
     };
     let location = YamlLocation {
         path: Path::root(),
         head: root.head(),
     };
-    checker.node(schema, root, &location);
-    checker.out
+    validator.node(schema, root, &location);
+    validator.diagnostics
 }
 
 struct SchemaValidator<'s> {
     definitions: SchemaDefinitions<'s>,
-    out: Vec<Diagnostic>,
+    diagnostics: Vec<Diagnostic>,
 }
 
 /// A node's location: its path, and the span that a diagnostic points at.
@@ -50,13 +50,13 @@ impl<'s> SchemaValidator<'s> {
             severity,
             ..finding
         };
-        if self.out.len() < MAX_DIAGNOSTICS {
-            self.out.push(Diagnostic { finding, span });
-        } else if self.out.len() == MAX_DIAGNOSTICS {
+        if self.diagnostics.len() < MAX_DIAGNOSTICS {
+            self.diagnostics.push(Diagnostic { finding, span });
+        } else if self.diagnostics.len() == MAX_DIAGNOSTICS {
             let message = format!("there are more errors than the {MAX_DIAGNOSTICS} listed");
             let more = Finding::error("too-many-mistakes", &Path::root(), message);
             let finding = more.fix("correct these first");
-            self.out.push(Diagnostic { finding, span });
+            self.diagnostics.push(Diagnostic { finding, span });
         }
     }
 
@@ -66,31 +66,32 @@ impl<'s> SchemaValidator<'s> {
     }
 
     fn node(&mut self, schema: &'s Value, node: &YamlNode, location: &YamlLocation) {
-        let all = self.definitions.alternatives(schema);
-        match all[..] {
+        let alts = self.definitions.alternatives(schema);
+        match alts[..] {
             [plain] => self.plain(plain, node, location),
-            _ => self.choice(&all, node, location),
+            _ => self.choice(&alts, node, location),
         }
     }
 
-    fn plain(&mut self, plain: ResolvedSchema<'s>, node: &YamlNode, location: &YamlLocation) {
-        if !accepts(plain.schema, json_type(node)) {
-            return self.wrong_type(&[plain], node, location);
+    /// Validates a node against a schema without alternatives.
+    fn plain(&mut self, single: ResolvedSchema<'s>, node: &YamlNode, location: &YamlLocation) {
+        if !accepts(single.schema, json_type(node)) {
+            return self.wrong_type(&[single], node, location);
         }
         match &node.value {
-            YamlValue::Scalar { text, .. } => self.scalar(plain, node, text, location),
-            YamlValue::Sequence(items) => self.sequence(plain.schema, items, location),
-            YamlValue::Mapping(entries) => self.mapping(plain.schema, node, entries, location),
+            YamlValue::Scalar { text, .. } => self.scalar(single, node, text, location),
+            YamlValue::Sequence(items) => self.sequence(single.schema, items, location),
+            YamlValue::Mapping(entries) => self.mapping(single.schema, node, entries, location),
         }
     }
 
-    fn choice(&mut self, all: &[ResolvedSchema<'s>], node: &YamlNode, location: &YamlLocation) {
-        let non_null: Vec<_> = all
+    fn choice(&mut self, alts: &[ResolvedSchema<'s>], node: &YamlNode, location: &YamlLocation) {
+        let non_null: Vec<_> = alts
             .iter()
             .filter(|p| p.schema.types() != ["null"])
             .copied()
             .collect();
-        if json_type(node) == "null" && non_null.len() < all.len() {
+        if json_type(node) == "null" && non_null.len() < alts.len() {
             return;
         }
         if matches!(node.value, YamlValue::Mapping(_))
@@ -106,17 +107,17 @@ impl<'s> SchemaValidator<'s> {
 
     fn scalar(
         &mut self,
-        plain: ResolvedSchema<'s>,
+        single: ResolvedSchema<'s>,
         node: &YamlNode,
         text: &str,
         location: &YamlLocation,
     ) {
-        let schema = plain.schema;
+        let schema = single.schema;
         let words = schema.enum_values();
         if !words.is_empty() && !words.contains(&text) {
-            return self.wrong_type(&[plain], node, location);
+            return self.wrong_type(&[single], node, location);
         }
-        if let Some((name, check)) = plain.format
+        if let Some((name, check)) = single.format
             && json_type(node) != "null"
         {
             if let Err(error) = check(text) {
@@ -135,7 +136,7 @@ impl<'s> SchemaValidator<'s> {
             if low.is_some_and(|low| number < low) || high.is_some_and(|high| number > high) {
                 let expected = match (low, high) {
                     (Some(low), Some(high)) => format!("a whole number from {low} to {high}"),
-                    (_, _) => self.definitions.expected(&[plain]),
+                    (_, _) => self.definitions.expected(&[single]),
                 };
                 let message = format!("{number} is not {expected}");
                 self.error(
@@ -151,9 +152,9 @@ impl<'s> SchemaValidator<'s> {
     fn sequence(&mut self, schema: &'s Value, items: &[YamlNode], location: &YamlLocation) {
         let limit = |name: &str| schema.keyword(name).and_then(Value::as_u64);
         let count = items.len() as u64;
-        let few = limit("minItems").filter(|least| count < *least);
-        let many = limit("maxItems").filter(|most| count > *most);
-        if let Some(limit) = few.or(many) {
+        let too_few = limit("minItems").filter(|least| count < *least);
+        let too_many = limit("maxItems").filter(|most| count > *most);
+        if let Some(limit) = too_few.or(too_many) {
             let message = format!("the list has {count} elements, and the limit is {limit}");
             self.error(
                 "list-length",
@@ -163,16 +164,16 @@ impl<'s> SchemaValidator<'s> {
             );
         }
         for (index, item) in items.iter().enumerate() {
-            let inner = schema
+            let item_schema = schema
                 .list("prefixItems")
                 .get(index)
                 .or(schema.keyword("items"));
-            if let Some(inner) = inner {
+            if let Some(item_schema) = item_schema {
                 let location = YamlLocation {
                     path: location.path.index(index),
                     head: item.head(),
                 };
-                self.node(inner, item, &location);
+                self.node(item_schema, item, &location);
             }
         }
     }

@@ -55,7 +55,6 @@ struct Layer {
     root: YamlNode,
 }
 
-/// The diagnostics collected so far.
 #[derive(Default)]
 struct Findings(Vec<Diagnostic>);
 
@@ -100,13 +99,13 @@ fn merge_layers(
     findings: &mut Findings,
 ) -> Option<YamlNode> {
     let is_composed = layers.len() > 1;
-    let own = &layers.last()?.root;
-    if is_composed && own.get("metadata").is_none() {
+    let manifest = &layers.last()?.root;
+    if is_composed && manifest.get("metadata").is_none() {
         let message = "`metadata` is missing, and it is never inherited from a base file";
         let finding = Finding::error("missing-field", &Path::root(), message)
             .why("two manifests with one name would change the same cluster")
             .fix("add `metadata: { name: NAME }`");
-        findings.add(finding, own.head());
+        findings.add(finding, manifest.head());
     }
     for layer in &mut layers {
         drop_extensions(&mut layer.root);

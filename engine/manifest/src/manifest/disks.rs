@@ -38,8 +38,8 @@ impl ProviderKind {
     /// Returns the size of the boot disk that is part of a machine type, if it is known.
     #[must_use]
     pub fn included_disk(self, machine_type: &str) -> Option<Bytes> {
-        let is_it = |known: &&str| known.eq_ignore_ascii_case(machine_type);
-        let (gb, _) = HETZNER.iter().find(|(_, types)| types.iter().any(is_it))?;
+        let named = |known: &&str| known.eq_ignore_ascii_case(machine_type);
+        let (gb, _) = HETZNER.iter().find(|(_, types)| types.iter().any(named))?;
         (self == Self::Hetzner).then_some(Bytes(gb * GB))
     }
 }
@@ -56,7 +56,7 @@ pub enum DiskCapacity {
 }
 
 impl DiskCapacity {
-    /// The bytes to calculate with. With `None`, everything is assumed to fit.
+    /// The known capacity in bytes. With `None`, everything is assumed to fit.
     #[must_use]
     pub fn bytes(self) -> Option<u64> {
         match self {
@@ -113,8 +113,8 @@ impl Cluster {
         }
     }
 
-    /// The volumes of `localStorage` are on the boot disk. The user's own provisioner can use any single disk, unless
-    /// replicated storage uses the additional disks.
+    /// Whether local volumes can use only boot disks. The volumes of `localStorage` are on the boot disk. The user's
+    /// own provisioner can use any single disk, unless replicated storage uses the additional disks.
     #[must_use]
     pub fn has_only_boot_disks_for_local_volumes(&self) -> bool {
         self.storage.is_some() || self.has_builtin(Builtin::LocalStorage)

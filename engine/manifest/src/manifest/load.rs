@@ -133,7 +133,6 @@ fn has_errors(diagnostics: &[Diagnostic]) -> bool {
         .any(|d| d.finding.severity == Severity::Error)
 }
 
-/// The maximum number of clusters that a message lists.
 const MAX_LISTED: usize = 20;
 
 /// A cluster in the input. `format` is `None` for Quorate's own format.
@@ -172,15 +171,15 @@ pub fn load_from(
     let mut others = Vec::new();
     for root in parsed.documents.iter().flat_map(|it| objects(it, formats)) {
         let (version, kind) = version_and_kind(root);
-        let mut known = formats.iter().copied();
+        let mut foreign = formats.iter().copied();
         let is_match = |format: &&dyn ForeignFormat| {
             (version, kind) == (Some(format.api_version()), Some(format.kind()))
         };
         // A `kind` in the wrong case is refused later, with a message that gives the correct spelling.
-        let own_kind = kind.is_some_and(|kind| kind.eq_ignore_ascii_case(KIND));
-        if own_kind && version == Some(API_VERSION) {
+        let is_our_kind = kind.is_some_and(|kind| kind.eq_ignore_ascii_case(KIND));
+        if is_our_kind && version == Some(API_VERSION) {
             candidates.push(quorate_candidate(root));
-        } else if let Some(format) = known.find(is_match) {
+        } else if let Some(format) = foreign.find(is_match) {
             let clusters = format.clusters(root);
             if clusters.is_empty() {
                 diagnostics.extend(format.no_cluster(root));
@@ -320,12 +319,12 @@ fn choose_cluster<'c, 'n>(
         }
         (_, Some(requested)) => {
             let exact = candidates.iter().find(|c| c.name == requested);
-            let folded = || {
+            let ignoring_case = || {
                 candidates
                     .iter()
                     .find(|c| c.name.eq_ignore_ascii_case(requested))
             };
-            if let Some(found) = exact.or_else(folded) {
+            if let Some(found) = exact.or_else(ignoring_case) {
                 return Ok(found);
             }
             let message = format!("there is no cluster {} in the input", quote(requested));
@@ -336,7 +335,7 @@ fn choose_cluster<'c, 'n>(
     }
 }
 
-/// The warning for another document in a manifest's file, from which nothing is read.
+/// The warning for a document in a manifest's file that Quorate does not read.
 fn ignored_document(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic {
     let name = root.get("metadata").and_then(|m| m.get("name"));
     let name = name
@@ -344,11 +343,11 @@ fn ignored_document(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnost
         .map(|name| format!(" {}", quote(name)))
         .unwrap_or_default();
     let (version, kind) = version_and_kind(root);
-    let known = kind.and_then(|kind| {
+    let advice = kind.and_then(|kind| {
         let format = formats.iter().find(|f| version == Some(f.api_version()))?;
         Some((kind, format.ignored_kind(kind)?))
     });
-    let (code, message, fix) = match (known, version, kind) {
+    let (code, message, fix) = match (advice, version, kind) {
         (Some((kind, (code, fix))), _, _) => {
             (code, format!("Quorate ignores the {kind}{name}"), fix)
         }
@@ -397,13 +396,13 @@ fn not_a_manifest(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic
     let intended = accepted
         .iter()
         .find(|(known, word)| version == Some(*known) && kind.eq_ignore_ascii_case(word));
-    let heads = accepted
+    let headers = accepted
         .iter()
         .map(|(version, kind)| format!("`apiVersion: {version}` and `kind: {kind}`"));
-    let heads: Vec<String> = heads.collect();
+    let headers: Vec<String> = headers.collect();
     let fix = match intended {
         Some((_, word)) => format!("write `kind: {word}`"),
-        None => format!("begin the manifest with {}", heads.join(", or with ")),
+        None => format!("begin the manifest with {}", headers.join(", or with ")),
     };
     document::locate(
         root,

@@ -13,29 +13,29 @@ impl Cluster {
         self.larger_mesh_advice(self.mesh.cidr.prefix_len().saturating_sub(1))
     }
 
-    /// What to do if the mesh needs this shorter prefix. The `bridge` plugin numbers pod networks
-    /// from the first address of the mesh, and an existing cluster cannot change its pod networks.
+    /// What to do if the mesh needs the shorter prefix length `prefix`. The `bridge` plugin numbers pod networks from
+    /// the first address of the mesh, and an existing cluster cannot change its pod networks.
     #[must_use]
     pub fn larger_mesh_advice(&self, prefix: u8) -> String {
         let first = self.mesh.cidr.network();
         let larger = Ipv4Net::new_assert(first, prefix.min(32)).trunc();
-        let set = format!("set `spec.mesh.cidr` to `{larger}`");
+        let advice = format!("set `spec.mesh.cidr` to `{larger}`");
         let kubernetes = self.kubernetes.as_ref();
         let Some(bridged) = kubernetes.filter(|it| it.cni.name == CniName::Bridge) else {
-            return set;
+            return advice;
         };
-        let pods = prefix.saturating_sub(POD_BITS);
-        if bridged.pod_cidr.prefix_len() > pods {
+        let pod_prefix = prefix.saturating_sub(POD_BITS);
+        if bridged.pod_cidr.prefix_len() > pod_prefix {
             format!(
-                "make the pools smaller, or for a new cluster {set} and give `podCidr` a prefix of \
-                 /{pods}; with the `bridge` plugin, a larger mesh needs a larger pod range, which \
+                "make the pools smaller, or for a new cluster {advice} and give `podCidr` a prefix of \
+                 /{pod_prefix}; with the `bridge` plugin, a larger mesh needs a larger pod range, which \
                  an existing cluster cannot change"
             )
         } else if larger.network() == first {
-            set
+            advice
         } else {
             format!(
-                "make the pools smaller, or for a new cluster {set}; with the `bridge` plugin, the \
+                "make the pools smaller, or for a new cluster {advice}; with the `bridge` plugin, the \
                  mesh of an existing cluster must keep its first address"
             )
         }

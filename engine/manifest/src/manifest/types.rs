@@ -242,7 +242,7 @@ impl Cluster {
     #[must_use]
     pub fn checks_addresses(&self, provider: &str) -> bool {
         let mut providers = self.providers.iter();
-        let found = providers.find(|known| known.name == provider);
+        let found = providers.find(|it| it.name == provider);
         found.is_none_or(|found| found.kind != ProviderKind::Rfc2136)
     }
 

@@ -63,8 +63,8 @@ fn minutes(text: &str) -> Option<u32> {
 
 /// Parses a number with exactly `count` digits.
 fn digits(text: &str, count: usize) -> Option<u32> {
-    let plain = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|_| plain)
+    let is_valid = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
+    text.parse().ok().filter(|_| is_valid)
 }
 
 /// A date and time in UTC, in seconds since the Unix epoch: `2027-03-14T09:30Z`, or `2027-03-14` for the start of that
@@ -76,7 +76,7 @@ impl FromStr for Date {
     type Err = UnitError;
     fn from_str(text: &str) -> Result<Self, UnitError> {
         let examples = "`2027-03-14` or `2027-03-14T09:30Z`";
-        let seconds = seconds(text).map(Self);
+        let seconds = parse_date(text).map(Self);
         seconds.ok_or_else(|| unit_error(text, "a date", examples))
     }
 }
@@ -84,7 +84,7 @@ impl FromStr for Date {
 impl fmt::Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut days = self.0 / DAY_S;
-        let (mut year, mut month) = (EPOCH, 1);
+        let (mut year, mut month) = (EPOCH_YEAR, 1);
         while days >= days_of_year(year) {
             days -= days_of_year(year);
             year += 1;
@@ -102,25 +102,24 @@ impl fmt::Display for Date {
 }
 
 const DAY_S: u64 = 86_400;
-/// The first year of Unix time.
-const EPOCH: u32 = 1970;
+const EPOCH_YEAR: u32 = 1970;
 
-fn seconds(text: &str) -> Option<u64> {
+fn parse_date(text: &str) -> Option<u64> {
     let (date, minutes) = match text.split_once('T') {
         Some((date, time)) => (date, minutes(time.strip_suffix('Z')?)?),
         None => (text, 0),
     };
     let (year, rest) = date.split_once('-')?;
     let (month, day) = rest.split_once('-')?;
-    let year = digits(year, 4).filter(|year| *year >= EPOCH)?;
+    let year = digits(year, 4).filter(|year| *year >= EPOCH_YEAR)?;
     let month = digits(month, 2).filter(|month| (1..=12).contains(month))?;
     let day = u64::from(digits(day, 2)?);
     if !(1..=days_of_month(year, month)).contains(&day) {
         return None;
     }
-    let years: u64 = (EPOCH..year).map(days_of_year).sum();
-    let months: u64 = (1..month).map(|month| days_of_month(year, month)).sum();
-    Some((years + months + day - 1) * DAY_S + u64::from(minutes) * 60)
+    let year_days: u64 = (EPOCH_YEAR..year).map(days_of_year).sum();
+    let month_days: u64 = (1..month).map(|month| days_of_month(year, month)).sum();
+    Some((year_days + month_days + day - 1) * DAY_S + u64::from(minutes) * 60)
 }
 
 fn days_of_year(year: u32) -> u64 {

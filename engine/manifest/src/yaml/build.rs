@@ -34,18 +34,18 @@ pub fn parse(bytes: &[u8]) -> ParsedYaml {
             };
         }
     };
-    let first = match build(&text, text.text) {
+    let failure = match build(&text, text.text) {
         Ok(parsed) => return parsed,
         Err(failed) => failed,
     };
     let Some(spaced) = text.with_ascii_spaces() else {
-        return first;
+        return failure;
     };
     match build(&text, &spaced) {
         Ok(parsed) => parsed,
-        // An error that occurs only later in the text is not caused by the spaces.
-        Err(second) if last_error_offset(&second) >= last_error_offset(&first) => second,
-        Err(_) => first,
+        // Prefer the second attempt's error if that attempt got at least as far: the spaces did not cause that error.
+        Err(second) if last_error_offset(&second) >= last_error_offset(&failure) => second,
+        Err(_) => failure,
     }
 }
 
@@ -53,12 +53,12 @@ fn last_error_offset(failed: &ParsedYaml) -> Option<usize> {
     failed.diagnostics.last().map(|last| last.span.start)
 }
 
-/// Builds trees from `characters`, which correspond one to one to those of `text`. In an `Err`, the last diagnostic is
-/// the fatal one.
+/// Builds trees from `characters`, which is `text` or a copy with its spaces replaced one for one. In an `Err`, the
+/// last diagnostic is the fatal one.
 fn build(text: &InputText<'_>, characters: &str) -> Result<ParsedYaml, ParsedYaml> {
     let mut builder = TreeBuilder::default();
     for event in Parser::new_from_str(characters) {
-        let done = match event {
+        let result = match event {
             Ok((event, marks)) => {
                 let span = text.span(&marks.start, &marks.end);
                 match unicode_space_error(text, &event, span) {
@@ -73,7 +73,7 @@ fn build(text: &InputText<'_>, characters: &str) -> Result<ParsedYaml, ParsedYam
                 Err(Box::new(explain(text, &error, bracket)))
             }
         };
-        if let Err(fatal) = done {
+        if let Err(fatal) = result {
             builder.diagnostics.push(*fatal);
             builder.documents.clear();
             return Err(builder.finish());

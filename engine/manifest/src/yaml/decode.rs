@@ -65,7 +65,7 @@ impl de::Error for DecodeError {
 }
 
 /// Gives an error this span, unless it already has the span of an inner node.
-fn at<T>(span: TextSpan, result: Result<T, DecodeError>) -> Result<T, DecodeError> {
+fn locate<T>(span: TextSpan, result: Result<T, DecodeError>) -> Result<T, DecodeError> {
     result.map_err(|error| DecodeError {
         span: error.span.or(Some(span)),
         ..error
@@ -94,10 +94,10 @@ impl<'de> de::Deserializer<'de> for NodeDecoder<'_> {
             YamlValue::Sequence(items) => visitor.visit_seq(SequenceItems(items)),
             YamlValue::Mapping(entries) => visitor.visit_map(MappingFields {
                 entries,
-                value: None,
+                current: None,
             }),
         };
-        at(self.0.head(), result)
+        locate(self.0.head(), result)
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
@@ -113,7 +113,7 @@ impl<'de> de::Deserializer<'de> for NodeDecoder<'_> {
         _name: &'static str,
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
-        at(self.0.head(), visitor.visit_newtype_struct(self))
+        locate(self.0.head(), visitor.visit_newtype_struct(self))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -135,7 +135,7 @@ impl<'de> de::Deserializer<'de> for NodeDecoder<'_> {
                 "exactly one of the possible fields is expected here",
             )),
         };
-        at(self.0.head(), result)
+        locate(self.0.head(), result)
     }
 
     forward_to_deserialize_any! {
@@ -157,13 +157,13 @@ impl<'de> SeqAccess<'de> for SequenceItems<'_> {
             return Ok(None);
         };
         self.0 = rest;
-        at(first.head(), seed.deserialize(NodeDecoder(first))).map(Some)
+        locate(first.head(), seed.deserialize(NodeDecoder(first))).map(Some)
     }
 }
 
 struct MappingFields<'n> {
     entries: &'n [YamlEntry],
-    value: Option<&'n YamlEntry>,
+    current: Option<&'n YamlEntry>,
 }
 
 impl<'de> MapAccess<'de> for MappingFields<'_> {
@@ -176,9 +176,9 @@ impl<'de> MapAccess<'de> for MappingFields<'_> {
         let Some((first, rest)) = self.entries.split_first() else {
             return Ok(None);
         };
-        (self.entries, self.value) = (rest, Some(first));
+        (self.entries, self.current) = (rest, Some(first));
         let key: StrDeserializer<'_, DecodeError> = first.key.as_str().into_deserializer();
-        at(first.key_span, seed.deserialize(key)).map(Some)
+        locate(first.key_span, seed.deserialize(key)).map(Some)
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(
@@ -186,10 +186,10 @@ impl<'de> MapAccess<'de> for MappingFields<'_> {
         seed: S,
     ) -> Result<S::Value, DecodeError> {
         let entry = self
-            .value
+            .current
             .take()
             .expect("serde asks for a value after its key");
-        at(entry.head(), seed.deserialize(NodeDecoder(&entry.value)))
+        locate(entry.head(), seed.deserialize(NodeDecoder(&entry.value)))
     }
 }
 

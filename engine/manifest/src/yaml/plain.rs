@@ -42,11 +42,11 @@ pub(super) fn unicode_space_error(
     };
     let value = value.strip_prefix('-').unwrap_or(value);
     let after_colon = value.split_once(':').map(|(_, after)| after);
-    let odd = value.starts_with(is_unicode_space)
+    let has_space = value.starts_with(is_unicode_space)
         || after_colon.is_some_and(|after| after.starts_with(is_unicode_space));
     let message = "this line has a no-break space, which YAML does not treat as whitespace";
     let fix = "replace all no-break spaces by ordinary ones";
-    (odd && text.starts_line(span)).then(|| yaml_error("yaml-space", span, message, fix))
+    (has_space && text.starts_line(span)).then(|| yaml_error("yaml-space", span, message, fix))
 }
 
 /// Zero-width characters that get copied along with text.

@@ -67,29 +67,29 @@ pub fn in_yaml_1_1(text: &str) -> Option<YamlScalar<'static>> {
 }
 
 fn integer(text: &str) -> Option<YamlScalar<'static>> {
-    let radix = |digits: &str, base| {
+    let parse = |digits: &str, base| {
         let valid = !digits.is_empty() && digits.chars().all(|c| c.is_digit(base));
         valid
             .then(|| i128::from_str_radix(digits, base).ok())
             .flatten()
     };
     if let Some(digits) = text.strip_prefix("0o") {
-        return radix(digits, 8).map(YamlScalar::Integer);
+        return parse(digits, 8).map(YamlScalar::Integer);
     }
     if let Some(digits) = text.strip_prefix("0x") {
-        return radix(digits, 16).map(YamlScalar::Integer);
+        return parse(digits, 16).map(YamlScalar::Integer);
     }
     let (negative, digits) = match text.strip_prefix('-') {
         Some(digits) => (true, digits),
         None => (false, text.strip_prefix('+').unwrap_or(text)),
     };
-    let number = radix(digits, 10)?;
+    let number = parse(digits, 10)?;
     Some(YamlScalar::Integer(if negative { -number } else { number }))
 }
 
 /// `[-+]? ( \. [0-9]+ | [0-9]+ ( \. [0-9]* )? ) ( [eE] [-+]? [0-9]+ )?`
 fn float(text: &str) -> Option<YamlScalar<'static>> {
-    let digits = |t: &str| t.bytes().all(|b| b.is_ascii_digit());
+    let is_digits = |t: &str| t.bytes().all(|b| b.is_ascii_digit());
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     let (mantissa, exponent) = match unsigned.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => (mantissa, Some(exponent)),
@@ -97,12 +97,12 @@ fn float(text: &str) -> Option<YamlScalar<'static>> {
     };
     if let Some(exponent) = exponent {
         let exponent = exponent.strip_prefix(['-', '+']).unwrap_or(exponent);
-        if exponent.is_empty() || !digits(exponent) {
+        if exponent.is_empty() || !is_digits(exponent) {
             return None;
         }
     }
-    let (whole, part) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    if !digits(whole) || !digits(part) || (whole.is_empty() && part.is_empty()) {
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    if !is_digits(whole) || !is_digits(fraction) || (whole.is_empty() && fraction.is_empty()) {
         return None;
     }
     text.parse().ok().map(YamlScalar::Float)

@@ -29,7 +29,7 @@ pub(super) fn explain(
         return yaml_error("yaml-syntax", bracket, message, fix);
     }
     let known_cause = trailing_comma(text, span)
-        .or_else(|| line_start(text, span))
+        .or_else(|| foreign_start(text, span))
         .or_else(|| missing_space(text, span, info));
     if let Some(found) = known_cause {
         return found;
@@ -85,7 +85,7 @@ fn trailing_comma(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
 }
 
 /// Detects a line that starts as in Markdown or a word processor: the line of the error, or the previous line.
-fn line_start(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
+fn foreign_start(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
     let mut numbers = [span.line, span.line - 1].into_iter();
     numbers.find_map(|number| foreign_line(text.line(number)?))
 }
@@ -112,8 +112,8 @@ fn missing_space(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<Dia
     let end = field.find(|c: char| !c.is_ascii_alphanumeric())?;
     let (name, rest) = field.split_at(end);
     let value = rest.strip_prefix([':', '：'])?;
-    let word = name.starts_with(|c: char| c.is_ascii_alphabetic());
-    if !word || value.is_empty() || value.starts_with('/') || rest.starts_with(": ") {
+    let is_key = name.starts_with(|c: char| c.is_ascii_alphabetic());
+    if !is_key || value.is_empty() || value.starts_with('/') || rest.starts_with(": ") {
         return None;
     }
     let message = format!("{} needs a colon and a space after it", quote(name));

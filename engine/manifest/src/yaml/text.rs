@@ -55,11 +55,11 @@ impl<'t> InputText<'t> {
             return Err(forbidden);
         }
         // The scanner looks ahead to the end of a flow collection, so its size is limited first.
-        let flow = text
+        let flow_marks = text
             .bytes()
             .filter(|b| matches!(b, b',' | b'[' | b'{'))
             .count();
-        if flow > MAX_NODES {
+        if flow_marks > MAX_NODES {
             let message = format!("the text has more than {MAX_NODES} elements");
             let fix = "split the input; a manifest of ten thousand nodes needs fewer";
             return Err(vec![yaml_error("yaml-too-many-nodes", start, message, fix)]);
@@ -80,7 +80,7 @@ impl<'t> InputText<'t> {
     }
 
     /// The byte offset in `text` of the character with this index.
-    fn byte(&self, index: usize) -> usize {
+    fn byte_offset(&self, index: usize) -> usize {
         if self.checkpoints.is_empty() {
             return index.min(self.text.len());
         }
@@ -95,8 +95,8 @@ impl<'t> InputText<'t> {
 
     /// The span between two of the parser's markers.
     pub(super) fn span(&self, start: &Marker, end: &Marker) -> TextSpan {
-        let from = self.byte(start.index());
-        let to = self.byte(end.index()).max(from);
+        let from = self.byte_offset(start.index());
+        let to = self.byte_offset(end.index()).max(from);
         let (line, column) = if from == self.text.len() {
             // The parser counts one line too many if the last line has no newline.
             position_after(self.text)
@@ -111,14 +111,14 @@ impl<'t> InputText<'t> {
         }
     }
 
-    /// Replaces with ASCII spaces the Unicode spaces, which YAML treats as content, and the tabs after the indentation.
-    /// Returns `None` if the text has neither. No character changes its index.
+    /// Returns the text with ASCII spaces in place of Unicode spaces, which YAML treats as content, and of tabs after
+    /// the indentation. Returns `None` if the text has neither. No character changes its index.
     pub(super) fn with_ascii_spaces(&self) -> Option<String> {
         let mut indent = true;
         let normalize = |c: char| {
-            let odd = is_unicode_space(c);
-            indent = matches!(c, '\n' | '\r') || (indent && (odd || matches!(c, ' ' | '\t')));
-            if odd || (c == '\t' && !indent) {
+            let is_space = is_unicode_space(c);
+            indent = matches!(c, '\n' | '\r') || (indent && (is_space || matches!(c, ' ' | '\t')));
+            if is_space || (c == '\t' && !indent) {
                 ' '
             } else {
                 c

@@ -116,11 +116,11 @@ pub fn inline_text(value: &Value) -> String {
 /// flow style.
 #[must_use]
 pub fn scalar_text(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || " ./_%+-~".contains(c);
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || " ./_%+-~".contains(c);
     let starts_ok = text.starts_with(|c: char| c.is_ascii_alphanumeric() || "./".contains(c));
     let is_plain = starts_ok
         && !text.ends_with(' ')
-        && text.chars().all(plain)
+        && text.chars().all(is_safe)
         && matches!(YamlScalar::of(text, YamlStyle::Plain), YamlScalar::Text(_));
     if is_plain {
         text.to_owned()

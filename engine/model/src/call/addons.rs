@@ -14,7 +14,7 @@ pub struct AddonsView {
     /// The Helm releases of the manifest's charts, by the name of the add-on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub releases: BTreeMap<String, ReleaseView>,
-    /// The effects of the charts that have yet to be applied, by the name of the add-on.
+    /// The dry-run results of the charts that have yet to be applied, by the name of the add-on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub previews: BTreeMap<String, ChartPreview>,
     /// Why the add-ons could not be read.
@@ -30,7 +30,7 @@ pub struct AddonView {
     /// All objects that were applied for the add-on, including those that were since removed from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub objects: Vec<String>,
-    /// The subset of `objects` that were removed from the add-on.
+    /// The leftovers: the subset of `objects` that were removed from the add-on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,
 }
@@ -103,8 +103,8 @@ impl AddonsView {
             .into_iter()
             .flat_map(|it| &it.objects);
         let mut leftovers: BTreeSet<&str> = applied.map(String::as_str).collect();
-        let own = declared.iter().find(|it| it.name == name);
-        if let Some(preview) = own.and_then(|it| self.preview(&AddonSpec::of(it))) {
+        let spec = declared.iter().find(|it| it.name == name);
+        if let Some(preview) = spec.and_then(|it| self.preview(&AddonSpec::of(it))) {
             leftovers.extend(preview.keeps.iter().map(String::as_str));
             leftovers.retain(|it| preview.deletes.iter().all(|deleted| deleted != it));
         }

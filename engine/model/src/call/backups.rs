@@ -11,7 +11,7 @@ pub struct BackupsView {
     pub scheduled: BTreeSet<String>,
     /// The claims that have neither a replica nor a recent backup.
     pub unprotected: BTreeMap<String, BackupGap>,
-    /// The claims whose files changed during their last backup, and for which no command had prepared the backup.
+    /// The claims whose files changed during their last backup, with no pre-backup command for consistency.
     pub changing: BTreeSet<String>,
     /// Why the last attempt failed, keyed by claim, node or `etcd`.
     pub failures: BTreeMap<String, String>,

@@ -35,24 +35,24 @@ pub enum CaRotationStage {
 }
 
 impl CaReport {
-    /// Creates a node's report from the newest CAs' issue time and the combined report of `all` its CAs. The CAs are
-    /// also due if the manifest requires ones issued after `required_after_s`, once that date has passed.
+    /// Creates a node's report. `issued_s` is the issue time of its newest CAs, and `combined` covers all of its CAs.
+    /// Once `required_after_s` has passed, CAs that were issued before that time are also due for rotation.
     #[must_use]
     pub fn new(
         issued_s: u64,
-        all: CertificateReport,
+        combined: CertificateReport,
         stage: CaRotationStage,
         (required_after_s, now_s): (Option<u64>, u64),
     ) -> Self {
-        let is_old = |after: u64| issued_s + BACKDATED_S < after && after <= now_s;
-        let age = if required_after_s.is_some_and(is_old) {
-            all.age.max(CertificateAge::Due)
+        let predates = |cutoff_s: u64| issued_s + BACKDATED_S < cutoff_s && cutoff_s <= now_s;
+        let age = if required_after_s.is_some_and(predates) {
+            combined.age.max(CertificateAge::Due)
         } else {
-            all.age
+            combined.age
         };
         Self {
             issued_s,
-            expires_s: all.expires_s,
+            expires_s: combined.expires_s,
             age,
             stage,
         }

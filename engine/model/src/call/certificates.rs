@@ -38,13 +38,13 @@ impl FromStr for CertificateHash {
     type Err = InvalidCertificateHash;
 
     fn from_str(text: &str) -> Result<Self, InvalidCertificateHash> {
-        let wrong = || InvalidCertificateHash(text.to_owned());
+        let invalid = || InvalidCertificateHash(text.to_owned());
         if text.len() != 64 || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-            return Err(wrong());
+            return Err(invalid());
         }
         let mut bytes = [0; 32];
         for (at, byte) in bytes.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(&text[at * 2..at * 2 + 2], 16).map_err(|_| wrong())?;
+            *byte = u8::from_str_radix(&text[at * 2..at * 2 + 2], 16).map_err(|_| invalid())?;
         }
         Ok(Self(bytes))
     }
@@ -78,7 +78,7 @@ pub struct CertificateReport {
 pub enum CertificateAge {
     /// A third or more.
     Fresh,
-    /// Less than a third: it is time to renew it.
+    /// Less than a third: the certificate is due for renewal.
     Due,
     /// None: the certificate is no longer accepted, or its key has been replaced.
     Expired,
@@ -88,11 +88,11 @@ impl CertificateReport {
     /// The report for one certificate, with times in seconds.
     #[must_use]
     pub fn new(issued_s: u64, expires_s: u64, now_s: u64) -> Self {
-        let life = expires_s.saturating_sub(issued_s);
-        let left = expires_s.saturating_sub(now_s);
+        let lifetime_s = expires_s.saturating_sub(issued_s);
+        let remaining_s = expires_s.saturating_sub(now_s);
         let age = match () {
-            () if left == 0 => CertificateAge::Expired,
-            () if left < life.div_ceil(3) => CertificateAge::Due,
+            () if remaining_s == 0 => CertificateAge::Expired,
+            () if remaining_s < lifetime_s.div_ceil(3) => CertificateAge::Due,
             () => CertificateAge::Fresh,
         };
         Self { expires_s, age }

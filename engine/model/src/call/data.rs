@@ -25,8 +25,8 @@ pub struct DataView {
     /// The machines that the replicated storage knows, sorted. A deleted machine is listed until the storage system has
     /// removed its record.
     pub nodes: Vec<StorageNodeView>,
-    /// The bytes that the storage system still has to copy for rebuilds and evacuations. Waiting is worthwhile as long
-    /// as this number falls.
+    /// The bytes that the storage system still has to copy for rebuilds and evacuations. A falling number shows
+    /// progress.
     pub bytes_to_copy: u64,
     /// Why the replicated storage could not be read. Any of `nodes` may then have the last replica of a volume.
     pub unread: Option<String>,
@@ -74,10 +74,10 @@ pub struct VolumeView {
     /// The desired number of replicas.
     #[serde(rename = "wanted")]
     pub desired: u32,
-    /// The number of healthy replicas that it needs to stay writable. 0 if nothing writes to it, or if it is bound to
-    /// one node, in which case its pod's disruption budget applies.
+    /// The number of healthy replicas that the volume needs to stay writable. 0 if it has no writer, or if it is bound
+    /// to one node, in which case its pod's disruption budget applies.
     pub needed: u32,
-    /// Quorate created it by default and no claim uses it, but the storage system cannot confirm that it is empty.
+    /// Whether it is a Ceph pool that Quorate created by default and no claim uses, but Ceph cannot confirm as empty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
     /// Its replicas, at most one per machine, sorted.
@@ -124,8 +124,8 @@ pub enum VolumeReplicaState {
     Good,
     /// The node is healthy, and the storage system is rebuilding the replica or is about to.
     Rebuilding,
-    /// The replica may or may not have every write, as on a powered-off machine. The data guard protects it, but
-    /// nothing relies on it.
+    /// The replica may be missing writes, as on a powered-off machine. The data guard protects it, but does not count
+    /// it as healthy.
     Unknown,
 }
 

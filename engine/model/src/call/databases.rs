@@ -5,7 +5,7 @@
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 
-/// A pod with this label set to `true` declares that another pod can safely take over while it may still be running.
+/// Set to `true`, this pod label declares that a replacement can safely start while the pod may still be running.
 pub const FAST_FAILOVER: &str = "quorate.dev/fast-failover";
 
 /// A database with at least two replicas on local volumes.
@@ -43,9 +43,9 @@ pub struct ReplicaView {
     /// The machine that has its volumes.
     pub machine: ResourceId,
     /// The names of its PersistentVolumes. Claims would not identify the replica, because a StatefulSet gives the
-    /// successor's claims the same names.
+    /// claims of its successor (the replica that replaces it) the same names.
     pub volumes: Vec<String>,
-    /// Whether it has the database's writes.
+    /// Its role, and whether it is up to date.
     pub state: ReplicaState,
     /// Why a successor could not be scheduled on another node: no node has capacity, has a free volume, or meets the
     /// pod's scheduling constraints. A constraint that Quorate does not understand also counts as a reason.
@@ -56,7 +56,7 @@ pub struct ReplicaView {
     pub retained: Option<RetainedVolumes>,
 }
 
-/// What can still be done with a replica's retained volumes. They are released once the database has all replicas.
+/// The options for a removed replica's retained volumes, which are released once the database has all replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetainedVolumes {
@@ -66,7 +66,7 @@ pub enum RetainedVolumes {
     Returnable,
 }
 
-/// Whether a replica has the writes of its database.
+/// The role of a database replica, and whether it is up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplicaState {

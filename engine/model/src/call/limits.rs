@@ -12,7 +12,7 @@ pub struct AdapterLimits {
     pub in_flight: u32,
     /// The number of calls that may start together after an idle period; at least 1.
     pub burst: u32,
-    /// The time after which one more call may start; zero means no rate limit.
+    /// The token bucket's refill interval, after which one more call may start. Zero means no rate limit.
     pub refill: Span,
     /// How long a new resource may be missing from responses (eventual consistency). The executor waits this long
     /// before it checks the effect of a call that got no response.

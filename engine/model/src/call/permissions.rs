@@ -6,6 +6,6 @@ use crate::resource::ResourceId;
 #[must_use]
 pub fn names_machine(names: &[String], machine: &ResourceId) -> bool {
     let id = machine.as_str();
-    let short = id.split_once('/').map_or(id, |(_, short)| short);
-    names.iter().any(|name| name == id || name == short)
+    let unprefixed = id.split_once('/').map_or(id, |(_, unprefixed)| unprefixed);
+    names.iter().any(|name| name == id || name == unprefixed)
 }

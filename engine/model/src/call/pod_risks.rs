@@ -12,7 +12,7 @@ pub struct PodRisks {
     pub losses: BTreeMap<ResourceId, BTreeSet<(PodLoss, String)>>,
     /// The controllers whose pods have the label [`super::FAST_FAILOVER`].
     pub fast_failover: BTreeSet<String>,
-    /// The workloads that have lost their spread over providers, each with the providers that have none of its pods.
+    /// The workloads that are no longer spread over providers, each with the providers that run none of its pods.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub lost_redundancy: BTreeMap<String, BTreeSet<String>>,
 }

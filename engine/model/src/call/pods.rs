@@ -1,4 +1,4 @@
-//! The pods of a cluster as the scheduler sees them. The autoscaler and the rule for new taints use this view.
+//! The pods of a cluster as the scheduler sees them. The autoscaler and the check of new taints use this view.
 
 use crate::resource::ResourceId;
 use quorate_placement::{Node, PodTemplate};
@@ -19,7 +19,7 @@ pub struct PodsView {
 }
 
 impl PodsView {
-    /// The suffix of a call's target that requests this view with the cluster.
+    /// The suffix of a call's target that adds this view to a read of the cluster.
     pub const TARGET: &str = "pods";
 }
 
@@ -32,7 +32,7 @@ pub struct NodePods {
     pub node: Arc<Node>,
     /// Whether its `Ready` condition is true.
     pub ready: bool,
-    /// Whether an annotation forbids its removal.
+    /// Whether an annotation forbids the autoscaler to remove the node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays: bool,
     /// The pods that use its capacity.
@@ -54,7 +54,7 @@ pub struct PodGroup {
     /// Whether the pods use a PersistentVolumeClaim.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_claims: bool,
-    /// Why the autoscaler must not evict them, as in "it has no controller".
+    /// Why the autoscaler must not evict the pods, such as "it has no controller".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stays: Option<String>,
     /// A scheduling constraint that Quorate's scheduler does not support, as in "it has resource claims".

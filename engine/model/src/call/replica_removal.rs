@@ -9,7 +9,7 @@ type IsHealthy<'a> = &'a dyn Fn(&ResourceId) -> bool;
 /// Why a database cannot currently tolerate the removal of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DatabaseRefusal {
-    /// All its replicas are on the machine.
+    /// All of the database's replicas are on the machine that is to be removed or drained.
     AllOnMachine,
     /// This many of its replicas are on the machine, and a drain would stop them all at once.
     Several(u32),
@@ -19,9 +19,9 @@ pub enum DatabaseRefusal {
     Behind(Option<ReplicaView>),
     /// Its state is unreliable, for the given reason.
     Unsettled(String),
-    /// No node could run the successor, for the given reason.
+    /// No node could run the successor (the replica that replaces the removed one), for the given reason.
     NoSuccessor(String),
-    /// An empty successor would count as up to date.
+    /// The pods have no readiness probe, so a successor without data would count as up to date.
     NoReadinessProbe,
     /// The replica is the primary.
     Primary,
@@ -67,10 +67,10 @@ impl DatabaseView {
     /// Returns the replica on a machine to remove next, or `None` if the machine has none left.
     #[must_use]
     pub fn next_to_retire(&self, machine: &ResourceId) -> Option<&ReplicaView> {
-        let own = self
+        let on_machine = self
             .remaining_replicas()
             .filter(|it| it.machine == *machine);
-        own.min_by_key(|replica| match replica.state {
+        on_machine.min_by_key(|replica| match replica.state {
             ReplicaState::Retiring | ReplicaState::Retired => 0,
             ReplicaState::CatchingUp | ReplicaState::Unknown => 1,
             ReplicaState::Current => 2,
@@ -78,7 +78,7 @@ impl DatabaseView {
         })
     }
 
-    /// Returns why that next replica must not be removed now. The adapter checks again just before it deletes a claim.
+    /// Returns why [`Self::next_to_retire`] must not be removed now. The adapter rechecks before deleting a claim.
     #[must_use]
     pub fn reason_not_to_retire(&self, machine: &ResourceId) -> Option<String> {
         let refusal = self.allow_retirement(machine, &|_| true).err()?;
@@ -100,10 +100,10 @@ impl DatabaseView {
         let Some(replica) = self.next_to_retire(machine) else {
             return Ok(());
         };
-        let own = self
+        let on_machine = self
             .remaining_replicas()
             .filter(|it| it.machine == *machine);
-        if own.count() >= self.desired as usize {
+        if on_machine.count() >= self.desired as usize {
             return Err(DatabaseRefusal::AllOnMachine);
         }
         if self.lacks_readiness_probe && replica.state != ReplicaState::Retiring {
@@ -121,16 +121,17 @@ impl DatabaseView {
     /// Returns the removed replica on a machine that can get its volumes back, if the database still misses a replica.
     #[must_use]
     pub fn next_to_roll_back(&self, machine: &ResourceId) -> Option<&ReplicaView> {
-        let current = self
+        let current_count = self
             .remaining_replicas()
             .filter(|it| it.state.is_current())
             .count();
-        let mut own = self.replicas.iter().filter(|it| it.machine == *machine);
-        own.find(|it| it.retained == Some(RetainedVolumes::Returnable))
-            .filter(|_| current < self.desired as usize)
+        let mut on_machine = self.replicas.iter().filter(|it| it.machine == *machine);
+        on_machine
+            .find(|it| it.retained == Some(RetainedVolumes::Returnable))
+            .filter(|_| current_count < self.desired as usize)
     }
 
-    /// Checks whether a removed replica may replace its successor: the other replicas must have every write.
+    /// Checks whether the removed replica `old` may replace its successor: the other replicas must have every write.
     pub fn allow_rollback(
         &self,
         old: &ReplicaView,
@@ -156,17 +157,17 @@ impl DatabaseView {
         })
     }
 
-    /// Checks that the database is stable, and that `include` selects enough current replicas: all but `missing`.
+    /// Checks that the database is stable, and that `include` selects at least `desired - may_lack` current replicas.
     pub fn require_current(
         &self,
-        missing: u32,
+        may_lack: u32,
         include: impl Fn(&ReplicaView) -> bool,
         is_healthy: IsHealthy,
     ) -> Result<(), DatabaseRefusal> {
         let counted = || self.remaining_replicas().filter(|replica| include(replica));
         let is_current = |it: &&ReplicaView| it.state.is_current() && is_healthy(&it.machine);
         let current = counted().filter(is_current).count() as u32;
-        let required = self.desired.saturating_sub(missing).max(1);
+        let required = self.desired.saturating_sub(may_lack).max(1);
         if current < required {
             return Err(match counted().find(|it| !is_healthy(&it.machine)) {
                 Some(down) => DatabaseRefusal::Down(down.machine.clone()),

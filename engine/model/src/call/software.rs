@@ -9,7 +9,7 @@ use std::fmt;
 pub struct SoftwareReport {
     /// The installed agents.
     pub agents: Vec<AgentVersion>,
-    /// Whether the failover agent sends traffic through a relay node. Restarting the agent would interrupt it.
+    /// Whether the failover agent sends traffic through a relay node. An agent restart would interrupt that traffic.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uses_relays: bool,
     /// Whether installed updates need a reboot to take effect.

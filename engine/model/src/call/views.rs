@@ -25,7 +25,7 @@ pub struct ProviderResource {
     /// The provider's own id.
     #[serde(rename = "external")]
     pub provider_id: String,
-    /// The fingerprint label of the spec it was created from.
+    /// The fingerprint of the spec that it was created from, read from its label.
     pub fingerprint: u64,
     /// Its state.
     pub state: MachineState,
@@ -56,7 +56,7 @@ impl ProviderResource {
     /// it, and without it the disks are unknown. It does not count as drift.
     pub const DISKS: &'static str = "disks_gib";
 
-    /// The field of a network that lists the additional disks in its region that belong to no machine.
+    /// The field of a network that lists the additional disks in the network's region that belong to no machine.
     pub const KEPT_DISKS: &'static str = "kept_disks";
 
     /// The field that lists the manifest's tags that are missing from the resource or should be removed from it. It is
@@ -93,7 +93,7 @@ pub struct MachineReport {
     /// Whether it has the cluster's marker file, which shows that preparation has started even if nothing is installed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub marked: bool,
-    /// Whether its peer was installed by a release without packet filters, and has no filter yet.
+    /// Whether a release without packet filters set up its mesh interface, so that it has no filter yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unfiltered: bool,
     /// The public key of its mesh interface, where it has one.
@@ -102,7 +102,7 @@ pub struct MachineReport {
     /// The mesh address it was given, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mesh_address: Option<Ipv4Addr>,
-    /// The serial of the state that last changed it. `None` if only an earlier release has changed it.
+    /// The run that last changed the machine. `None` if only an earlier release has changed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<Box<StateSerial>>,
     /// The certificates of its control plane, if it has one.
@@ -176,7 +176,7 @@ pub struct ClusterView {
     /// What its pods can lose besides the data of their PersistentVolumes.
     #[serde(default, skip_serializing_if = "PodRisks::is_empty")]
     pub pod_risks: Box<PodRisks>,
-    /// Its CoreDNS. `None` if it has none, or if its release does not support a CoreDNS pod on each node.
+    /// Its CoreDNS. `None` if it has none, or if its Kubernetes release does not support a CoreDNS pod on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,
     /// Its NetworkPolicies, if some nodes do not enforce them.

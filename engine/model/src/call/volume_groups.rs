@@ -9,7 +9,7 @@ use quorate_manifest::time::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The local volumes of one node that are connected by the pods that use them. Database replicas are in no group.
+/// The local volumes of one node that must move together because pods share them. Database replicas are in no group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeGroupView {
     /// The machine that has the volumes. During a move, the source machine.
@@ -98,8 +98,8 @@ impl VolumeGroupView {
         self.usage.map_or(self.capacity, |usage| usage.bytes)
     }
 
-    /// How long a move usually stops pods that terminate and start within seconds. The final copy reads the metadata of
-    /// every file on both nodes, and the content only of files that have changed.
+    /// The expected downtime of a move, for pods that terminate and start within seconds. The final copy reads the
+    /// metadata of every file on both nodes, and the content only of files that have changed.
     #[must_use]
     pub fn expected_pause(&self) -> Span {
         Span::from_secs(15 + self.usage.map_or(0, |usage| usage.files) / 10_000)
@@ -108,10 +108,10 @@ impl VolumeGroupView {
     /// Whether the manifest allows a move to stop all pods of a workload.
     #[must_use]
     pub fn may_interrupt(&self, permissions: &VolumeConsent) -> bool {
-        let names = [&permissions.may_interrupt[..], &permissions.may_lose].concat();
-        names_machine(&names, &self.machine)
-            || self.volumes.iter().all(|volume| names.contains(volume))
-            || self.claims.iter().all(|claim| names_claim(&names, claim))
+        let allowed = [&permissions.may_interrupt[..], &permissions.may_lose].concat();
+        names_machine(&allowed, &self.machine)
+            || self.volumes.iter().all(|volume| allowed.contains(volume))
+            || self.claims.iter().all(|claim| names_claim(&allowed, claim))
     }
 
     /// Returns the message that asks the user to allow this interruption in the manifest.

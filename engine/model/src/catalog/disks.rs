@@ -29,8 +29,8 @@ const AZURE_TIERS: [(u64, u8); 14] = [
     (u64::MAX, 80),
 ];
 
-/// Returns an SSD-backed disk type, because the vendor's default is too slow for etcd. A3 Ultra, bare metal types and
-/// all types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
+/// Returns an SSD-backed disk type, because the vendor's default is too slow for etcd. A3 Ultra, bare metal and all
+/// machine types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
 #[must_use]
 pub fn gcp_disk_type(machine_type: &str) -> &'static str {
     let series = machine_type.split('-').next().unwrap_or_default();
@@ -60,7 +60,9 @@ pub fn billed_disk_type(kind: ProviderKind, machine_type: &str, gib: u64) -> Opt
     match kind {
         ProviderKind::Gcp => Some(gcp_disk_type(machine_type).to_owned()),
         ProviderKind::Azure => {
-            let (_, tier) = AZURE_TIERS.into_iter().find(|(most, _)| gib <= *most)?;
+            let (_, tier) = AZURE_TIERS
+                .into_iter()
+                .find(|(max_gib, _)| gib <= *max_gib)?;
             let premium = azure_has_premium_disks(machine_type);
             Some(format!("{}{tier}", if premium { 'P' } else { 'E' }))
         }

@@ -22,10 +22,10 @@ pub(super) const MS_PER_100_KM: f64 = 1.574;
 pub(super) fn great_circle_km(a: &Region, b: &Region) -> f64 {
     let radians = |degrees: f64| degrees * std::f64::consts::PI / 180.0;
     let (lat_a, lat_b) = (radians(a.latitude), radians(b.latitude));
-    let half_lat = libm::sin((lat_b - lat_a) / 2.0);
-    let half_lon = libm::sin(radians(b.longitude - a.longitude) / 2.0);
-    let chord = half_lat * half_lat + libm::cos(lat_a) * libm::cos(lat_b) * half_lon * half_lon;
-    2.0 * EARTH_RADIUS_KM * libm::asin(libm::sqrt(chord.min(1.0)))
+    let sin_lat = libm::sin((lat_b - lat_a) / 2.0);
+    let sin_lon = libm::sin(radians(b.longitude - a.longitude) / 2.0);
+    let haversine = sin_lat * sin_lat + libm::cos(lat_a) * libm::cos(lat_b) * sin_lon * sin_lon;
+    2.0 * EARTH_RADIUS_KM * libm::asin(libm::sqrt(haversine.min(1.0)))
 }
 
 /// Returns the expected round-trip time over a distance.

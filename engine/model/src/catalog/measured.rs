@@ -16,14 +16,14 @@ impl Distances {
     #[must_use]
     pub fn of(rows: &[Distance]) -> Self {
         let row = |row: &Distance| {
-            let round = Rtt {
+            let measured = Rtt {
                 rtt: row.rtt.0,
                 jitter: row
                     .jitter
                     .map_or_else(|| default_jitter(row.rtt.0), |j| j.0),
                 source: RttSource::User,
             };
-            (location_pair(row), round)
+            (location_pair(row), measured)
         };
         Self {
             rows: rows.iter().map(row).collect(),
@@ -43,20 +43,20 @@ impl Distances {
         if self.rows.is_empty() {
             return None;
         }
-        self.rows.get(&pair(a, b)).copied()
+        self.rows.get(&pair_key(a, b)).copied()
     }
 }
 
-fn pair(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> RttPair {
-    let place = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
-    super::rtt::ordered_pair(place(a), place(b))
+fn pair_key(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> RttPair {
+    let location = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
+    super::rtt::ordered_pair(location(a), location(b))
 }
 
 /// Returns a row's two locations in sorted order, because a pair has the same distance in both directions.
 #[must_use]
 pub fn location_pair(row: &Distance) -> ((ProviderKind, String), (ProviderKind, String)) {
     let [a, b] = &row.between;
-    pair((a.kind, &a.region), (b.kind, &b.region))
+    pair_key((a.kind, &a.region), (b.kind, &b.region))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ mod header;
 mod row;
 
 use super::location_pair;
-use fields::{fields, quoted};
+use fields::{quoted, split_fields};
 use header::Header;
 use quorate_manifest::manifest::Distance;
 use quorate_manifest::time::Span;
@@ -23,13 +23,15 @@ pub const COLUMNS: &str =
 #[must_use]
 pub fn csv_line(row: &Distance) -> String {
     let [a, b] = &row.between;
-    let jitter = row.jitter.map_or_else(String::new, |jitter| ms(jitter.0));
+    let jitter = row
+        .jitter
+        .map_or_else(String::new, |jitter| format_ms(jitter.0));
     [
         a.kind.to_string(),
         a.region.clone(),
         b.kind.to_string(),
         b.region.clone(),
-        ms(row.rtt.0),
+        format_ms(row.rtt.0),
         jitter,
         row.statistic.clone(),
         row.date.clone(),
@@ -41,7 +43,7 @@ pub fn csv_line(row: &Distance) -> String {
 }
 
 /// Formats a span in milliseconds, such as `12.345`.
-fn ms(span: Span) -> String {
+fn format_ms(span: Span) -> String {
     let us = span.0 / 1_000;
     format!("{}.{:03}", us / 1_000, us % 1_000)
 }
@@ -68,36 +70,40 @@ impl fmt::Display for BadRow {
 /// # Errors
 /// Every bad row, each with its line and its fix.
 pub fn read_distances(text: &str) -> Result<Vec<Distance>, Vec<BadRow>> {
-    let (mut rows, mut bad) = (Vec::new(), Vec::new());
-    let mut known = BTreeMap::new();
+    let (mut rows, mut errors) = (Vec::new(), Vec::new());
+    let mut line_by_pair = BTreeMap::new();
     let mut lines = (1..).zip(text.lines().map(|line| line.trim_end_matches('\r')));
     let header = Header::read(&mut lines)?;
     let separator = header.separator;
     for (line, text) in lines {
-        let fields = fields(text, separator);
+        let fields = split_fields(text, separator);
         if fields.iter().all(|field| field.is_empty()) {
             continue;
         }
         match parse_row(&header.reorder(fields), separator) {
-            Ok(row) => match known.insert(location_pair(&row), line) {
+            Ok(row) => match line_by_pair.insert(location_pair(&row), line) {
                 None => rows.push(row),
-                Some(before) => bad.push(BadRow {
+                Some(earlier) => errors.push(BadRow {
                     line,
-                    what: format!("the same two locations are already in line {before}"),
+                    what: format!("the same two locations are already in line {earlier}"),
                     fix: "keep one of the two lines: a pair of locations has one round-trip time"
                         .to_owned(),
                 }),
             },
-            Err(found) => {
-                bad.extend(
-                    found
+            Err(problems) => {
+                errors.extend(
+                    problems
                         .into_iter()
                         .map(|(what, fix)| BadRow { line, what, fix }),
                 )
             }
         }
     }
-    if bad.is_empty() { Ok(rows) } else { Err(bad) }
+    if errors.is_empty() {
+        Ok(rows)
+    } else {
+        Err(errors)
+    }
 }
 
 #[cfg(test)]

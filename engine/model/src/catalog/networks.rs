@@ -12,7 +12,7 @@ const DIGITALOCEAN_RESERVED: [&str; 4] = [
     "10.246.0.0/24",
 ];
 
-/// The ranges from which DigitalOcean gives each droplet in a region a second address on its public interface, for
+/// The ranges of DigitalOcean's anchor IPs by region: each droplet's second address on its public interface, for
 /// reserved IPs. Those of fra1, nyc3, sfo3 and tor1 were read in the output of droplets; the others are general
 /// knowledge.
 const DIGITALOCEAN_ANCHORS: [(&str, &str); 12] = [
@@ -48,23 +48,23 @@ pub fn machines_per_network(kind: ProviderKind) -> Option<u64> {
 #[must_use]
 pub fn reserved_ranges(kind: ProviderKind) -> Vec<Ipv4Net> {
     match kind {
-        ProviderKind::Digitalocean => DIGITALOCEAN_RESERVED.map(range).to_vec(),
+        ProviderKind::Digitalocean => DIGITALOCEAN_RESERVED.map(parse_range).to_vec(),
         _ => Vec::new(),
     }
 }
 
-/// The range of the additional addresses that machines of a region have on their public interface.
+/// The range of a region's anchor IPs: the additional addresses that machines have on their public interface.
 #[must_use]
 pub fn anchor_range(kind: ProviderKind, region: &str) -> Option<Ipv4Net> {
     let region = normalize_name(region);
-    let mut known = DIGITALOCEAN_ANCHORS
+    let mut anchors = DIGITALOCEAN_ANCHORS
         .iter()
         .filter(|_| kind == ProviderKind::Digitalocean);
-    let found = known.find(|(name, _)| *name == region)?;
-    Some(range(found.1))
+    let found = anchors.find(|(name, _)| *name == region)?;
+    Some(parse_range(found.1))
 }
 
-fn range(text: &str) -> Ipv4Net {
+fn parse_range(text: &str) -> Ipv4Net {
     text.parse().expect("constants are ranges")
 }
 

@@ -41,8 +41,8 @@ static RETIRED: LazyLock<Vec<RetiredMachine>> = LazyLock::new(|| {
 pub fn successor(kind: ProviderKind, name: &str, region: &str) -> Option<&'static str> {
     let region = normalize_name(region);
     let is_match = |row: &&RetiredMachine| {
-        let here = row.regions.is_empty() || row.regions.iter().any(|known| *known == region);
-        row.kind == kind && row.name.eq_ignore_ascii_case(name) && here
+        let in_region = row.regions.is_empty() || row.regions.iter().any(|it| *it == region);
+        row.kind == kind && row.name.eq_ignore_ascii_case(name) && in_region
     };
     RETIRED.iter().find(is_match).map(|row| row.successor)
 }

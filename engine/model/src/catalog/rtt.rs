@@ -37,8 +37,8 @@ pub enum RttSource {
 /// measured rows lie between 0.1 and 0.4 ms.
 pub const WITHIN_ZONE: Rtt = estimated(Span::from_us(500), Span::from_us(100));
 
-/// The default for two machines in different zones of one region. They are several kilometres apart, so it is higher
-/// than within a zone, and in the low milliseconds that large providers design for.
+/// The default for two machines in different zones of one region. Zones are several kilometres apart, so the time is
+/// longer than within a zone, and in the low milliseconds that large providers design for.
 pub const BETWEEN_ZONES: Rtt = estimated(Span::from_ms(1), Span::from_us(100));
 
 /// The default if either location is unknown, such as a rack or a private cloud: the middle of the 10 to 40 ms that are
@@ -65,7 +65,7 @@ type RttLocation = (ProviderKind, String);
 /// The catalogue's rows, keyed by their two locations in sorted order.
 static ROWS: LazyLock<BTreeMap<RttPair, Rtt>> = LazyLock::new(|| {
     let ms = |field| Span::from_us(libm::round(rows::number(field) * 1_000.0) as u64);
-    let mut known = BTreeMap::new();
+    let mut by_pair = BTreeMap::new();
     for [
         a_provider,
         a_region,
@@ -93,10 +93,10 @@ static ROWS: LazyLock<BTreeMap<RttPair, Rtt>> = LazyLock::new(|| {
                 _ => RttSource::Estimated,
             },
         };
-        let before = known.insert(ordered_pair(a, b), row);
-        assert!(before.is_none(), "a pair of regions is listed once");
+        let duplicate = by_pair.insert(ordered_pair(a, b), row);
+        assert!(duplicate.is_none(), "a pair of regions is listed once");
     }
-    known
+    by_pair
 });
 
 pub(super) fn ordered_pair(a: RttLocation, b: RttLocation) -> RttPair {
@@ -109,8 +109,8 @@ pub(super) fn ordered_pair(a: RttLocation, b: RttLocation) -> RttPair {
 /// great-circle distance. Returns [`UNKNOWN_LOCATION`] if either region is not in the catalogue.
 #[must_use]
 pub fn rtt(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> Rtt {
-    let place = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
-    let pair = ordered_pair(place(a), place(b));
+    let location = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
+    let pair = ordered_pair(location(a), location(b));
     if let Some(row) = ROWS.get(&pair) {
         return *row;
     }

@@ -1,7 +1,7 @@
 //! Spreads the machines of a pool over its region's zones, if the pool names no zones.
 //!
-//! A few zones offer only old machine types. Such a zone's slots in the round-robin go to other zones, and all other
-//! machines keep theirs, because a machine stays in the zone in which it was created.
+//! A few zones offer only old machine types. Such a zone's slots in the round-robin go to other zones. All other slots
+//! keep their zone, because a machine stays in the zone in which it was created.
 
 use super::{region, rows};
 use quorate_manifest::manifest::ProviderKind;
@@ -44,10 +44,9 @@ impl ZoneSpread {
     /// The spread of a pool with this machine type.
     #[must_use]
     pub fn of(kind: ProviderKind, region_name: &str, machine_type: Option<&str>) -> Self {
-        let known = region(kind, region_name);
-        let zones = known.map_or(&[][..], |region| region.zones.as_slice());
-        let offered =
-            |zone: &&str| machine_type.is_none_or(|expected| offers(kind, zone, expected));
+        let found = region(kind, region_name);
+        let zones = found.map_or(&[][..], |region| region.zones.as_slice());
+        let offered = |zone: &&str| machine_type.is_none_or(|it| offers(kind, zone, it));
         let available: Vec<_> = zones.iter().copied().filter(offered).collect();
         let available = if available.is_empty() {
             zones.to_vec()
@@ -73,11 +72,15 @@ impl ZoneSpread {
     #[must_use]
     pub fn counts(&self, machines: u64) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
-        let shares = |zones: usize, count: u64| {
+        let split_evenly = |zones: usize, count: u64| {
             let zones = zones as u64;
             (0..zones).map(move |at| count / zones + u64::from(at < count % zones))
         };
-        for (zone, count) in self.zones.iter().zip(shares(self.zones.len(), machines)) {
+        for (zone, count) in self
+            .zones
+            .iter()
+            .zip(split_evenly(self.zones.len(), machines))
+        {
             if self.available.contains(zone) {
                 *counts.entry(*zone).or_default() += count;
                 continue;
@@ -85,7 +88,7 @@ impl ZoneSpread {
             for (other, count) in self
                 .available
                 .iter()
-                .zip(shares(self.available.len(), count))
+                .zip(split_evenly(self.available.len(), count))
             {
                 *counts.entry(*other).or_default() += count;
             }

@@ -36,13 +36,13 @@ impl OutageArea {
     /// Whether a location may lie in this area. An unknown region or zone matches any.
     #[must_use]
     pub fn may_contain(&self, provider: &str, region: Option<&str>, zone: Option<&str>) -> bool {
-        let agrees = |own: &Option<String>, other: Option<&str>| {
+        let may_match = |own: &Option<String>, other: Option<&str>| {
             let both = own.as_deref().zip(other);
             both.is_none_or(|(own, other)| {
                 own == other || normalize_name(own) == normalize_name(other)
             })
         };
-        self.provider == provider && agrees(&self.region, region) && agrees(&self.zone, zone)
+        self.provider == provider && may_match(&self.region, region) && may_match(&self.zone, zone)
     }
 }
 
@@ -74,16 +74,16 @@ impl LostServices {
     pub fn within<'a>(spec: &Cluster, areas: impl IntoIterator<Item = &'a OutageArea>) -> Self {
         let mut lost = BTreeSet::new();
         let orchestrator = spec.orchestrator.as_ref();
-        let state = orchestrator.and_then(|it| it.bucket.as_deref());
+        let state_provider = orchestrator.and_then(|it| it.bucket.as_deref());
         for area in areas {
-            for (at, place) in orchestrator_locations(spec).iter().enumerate() {
-                let (region, zone) = (place.region.as_deref(), place.zone.as_deref());
-                if area.may_contain(&place.provider, region, zone) {
+            for (at, location) in orchestrator_locations(spec).iter().enumerate() {
+                let (region, zone) = (location.region.as_deref(), location.zone.as_deref());
+                if area.may_contain(&location.provider, region, zone) {
                     lost.insert(SupportService::Orchestrator(at));
                 }
             }
             for (bucket, provider) in [
-                (SupportService::StateBucket, state),
+                (SupportService::StateBucket, state_provider),
                 (SupportService::BackupBucket, spec.backup_provider()),
             ] {
                 if provider.is_some_and(|provider| area.is_all_of(provider)) {
@@ -94,7 +94,7 @@ impl LostServices {
         Self(lost)
     }
 
-    /// Whether all `quorate run` processes are lost, and with them the snapshots on their disks.
+    /// Whether all `quorate run` processes are lost, and with them the etcd snapshots on their disks.
     #[must_use]
     pub fn has_all_orchestrators(&self, spec: &Cluster) -> bool {
         let count = orchestrator_locations(spec).len();
@@ -124,6 +124,6 @@ fn orchestrator_locations(spec: &Cluster) -> Vec<OrchestratorPlace> {
         region: pool.region.clone(),
         zone: None,
     });
-    let named = spec.orchestrator.iter().flat_map(|it| it.at.clone());
-    named.chain(standbys).collect()
+    let declared = spec.orchestrator.iter().flat_map(|it| it.at.clone());
+    declared.chain(standbys).collect()
 }

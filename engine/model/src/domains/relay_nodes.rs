@@ -22,14 +22,17 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     if !nodes.iter().any(|node| node.behind_nat) {
         return Vec::new();
     }
-    let table: PeerTable = nodes.iter().map(peer).collect();
-    let index: BTreeMap<Ipv4Addr, usize> =
+    let table: PeerTable = nodes.iter().map(placeholder_peer).collect();
+    let node_by_ip: BTreeMap<Ipv4Addr, usize> =
         nodes.iter().map(|it| it.mesh_address).zip(0..).collect();
     let mut relay_nodes = Vec::new();
     for (at, node) in nodes.iter().enumerate().filter(|(_, it)| it.behind_nat) {
         for tunnel in tunnels(&node.id, &table) {
-            let relay_node = index[&table[&tunnel.machine].address];
-            let reached = tunnel.allowed.iter().map(|network| index[&network.addr()]);
+            let relay_node = node_by_ip[&table[&tunnel.machine].address];
+            let reached = tunnel
+                .allowed
+                .iter()
+                .map(|network| node_by_ip[&network.addr()]);
             relay_nodes.extend(reached.filter(|other| *other != relay_node).map(|other| {
                 MeshRelayNode {
                     between: [at, other],
@@ -42,7 +45,7 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
 }
 
 /// Returns a peer with placeholder values: the choice of relay nodes depends on neither keys nor specific addresses.
-fn peer(node: &Node) -> MeshPeer {
+fn placeholder_peer(node: &Node) -> MeshPeer {
     MeshPeer {
         machine: node.id.clone(),
         key: MeshKey([0; 32]),

@@ -30,10 +30,10 @@ impl UsedRegion<'_> {
 
     fn refusal(&self) -> FixedSetting {
         let (provider, region) = (&self.provider.name, self.name);
-        let own = format!("Quorate's own network for {provider} in {region}");
+        let managed = format!("Quorate's own network for {provider} in {region}");
         let existing = format!("existing subnets for {provider} in {region}");
         let (running, desired, undo) = if self.uses_existing_subnets() {
-            (own, "existing subnets", "remove")
+            (managed, "existing subnets", "remove")
         } else {
             (existing, "Quorate's own network", "restore")
         };
@@ -71,7 +71,7 @@ fn used_regions(manifest: &Manifest) -> BTreeMap<(&str, &str), UsedRegion<'_>> {
 }
 
 /// Returns a refusal for each region whose network has changed since the `previous` manifest. `created` lists the
-/// resources in the journal; a region whose network a policy denied may still switch to existing subnets.
+/// journal's resources: a region whose network was never created (a policy denied it) may switch to existing subnets.
 #[must_use]
 pub fn switched_networks(
     previous: &Manifest,
@@ -117,8 +117,8 @@ pub(super) fn switched_observed_networks(
 
 fn runs_in(listed: &ProviderResource, region: &UsedRegion<'_>, observed: &Observation) -> bool {
     let peer = observed.history.peers.get(&listed.id);
-    let shown = listed.fields.get("region");
+    let listed_region = listed.fields.get("region");
     listed.kind == Kind::Machine
-        && (shown.is_some_and(|it| it == region.name)
+        && (listed_region.is_some_and(|it| it == region.name)
             || peer.is_some_and(|it| it.underlay == region.underlay()))
 }

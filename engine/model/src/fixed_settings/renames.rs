@@ -49,15 +49,18 @@ pub(super) fn renamed_pools(observed: &Observation, manifest: &Manifest) -> Vec<
         if running_pools.contains(pool.name.as_str()) {
             continue;
         }
-        let spec = desired.with_fingerprint(&node.id).map(|(_, spec)| spec);
+        let fingerprint = desired
+            .with_fingerprint(&node.id)
+            .map(|(_, fingerprint)| fingerprint);
         let listed = observed.listed();
-        let equal = listed.filter(|(at, it)| *at == pool.provider && Some(it.fingerprint) == spec);
+        let same_spec = listed
+            .filter(|(owner, it)| *owner == pool.provider && Some(it.fingerprint) == fingerprint);
         let host = node
             .existing
             .as_ref()
             .and_then(|it| hosts.other_at(&node.id, it));
-        let same = equal.map(|(_, machine)| &machine.id).chain(host);
-        if let Some(previous) = same.map(ResourceId::pool).find(is_gone) {
+        let candidates = same_spec.map(|(_, machine)| &machine.id).chain(host);
+        if let Some(previous) = candidates.map(ResourceId::pool).find(is_gone) {
             renamed.entry(previous).or_insert(pool);
         }
     }
@@ -66,7 +69,7 @@ pub(super) fn renamed_pools(observed: &Observation, manifest: &Manifest) -> Vec<
 
 fn renamed_pool((previous, pool): (&str, &NodePool)) -> FixedSetting {
     let name = &pool.name;
-    let otherwise = if pool.hosts.is_empty() {
+    let alternative = if pool.hosts.is_empty() {
         format!("to replace them, keep the pool {previous} with `count: 0` until they are gone")
     } else {
         "to reset them, first apply the manifest without them".to_owned()
@@ -76,13 +79,13 @@ fn renamed_pool((previous, pool): (&str, &NodePool)) -> FixedSetting {
         running: previous.to_owned(),
         desired: name.clone(),
         remedy: Some(format!(
-            "to keep its machines, write `previousName: {previous}` in the pool {name}; {otherwise}"
+            "to keep its machines, write `previousName: {previous}` in the pool {name}; {alternative}"
         )),
     }
 }
 
-/// Returns a refusal for each DNS provider that the manifest has dropped while it assigns its host names to another
-/// provider. The old provider's records could be neither changed nor deleted.
+/// Returns a refusal for each dropped DNS provider whose host names the manifest assigns to another provider. The old
+/// provider's records could be neither changed nor deleted.
 pub(super) fn renamed_dns_providers(
     observed: &Observation,
     manifest: &Manifest,
@@ -95,7 +98,7 @@ pub(super) fn renamed_dns_providers(
             continue;
         };
         let mut old = created.iter().filter_map(record_parts);
-        let previous = old.find(|(at, old)| *old == name && is_gone(at));
+        let previous = old.find(|(owner, old)| *old == name && is_gone(owner));
         renamed.extend(previous.map(|(previous, _)| (previous, provider.to_owned())));
     }
     let refusal = |(previous, name): (&str, String)| FixedSetting {

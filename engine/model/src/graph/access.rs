@@ -31,7 +31,7 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
         keys: keys.clone(),
         ..MachineAccess::default()
     };
-    // The provider's firewall cannot be turned off, and neither can a filter that replaces it.
+    // The packet filter cannot be turned off where it replaces a provider's firewall, which is always on.
     let is_optional = catalog::has_networks(node.provider_kind);
     if is_optional && !firewall.machines {
         return unfiltered_access(HostFirewall::Off);
@@ -49,7 +49,7 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
     };
     MachineAccess {
         ssh: ssh_sources(pool, firewall.ssh),
-        ports: merged(ports),
+        ports: merge_ports(ports),
         public_ports: public_ports(manifest),
         metadata: firewall.allow_metadata,
         filter,
@@ -72,19 +72,20 @@ fn ssh_sources(pool: &NodePool, mut allowed: Vec<Ipv4Net>) -> Vec<Ipv4Net> {
 pub(super) fn region_firewall(manifest: &Manifest, provider: &str, region: &str) -> ResourceSpec {
     let pools = manifest.spec.node_pools.iter();
     let region_pools = pools.filter(|pool| {
-        let place = pool.region.as_deref().unwrap_or(provider);
-        pool.provider == provider && place == region
+        let pool_region = pool.region.as_deref().unwrap_or(provider);
+        pool.provider == provider && pool_region == region
     });
     let region_pools: Vec<_> = region_pools.collect();
-    let ports_of = |role, open: fn(&Manifest, &NodePool) -> Vec<OpenPort>| {
-        let open = region_pools
+    let ports_of = |role, pool_ports: fn(&Manifest, &NodePool) -> Vec<OpenPort>| {
+        let pool_ports = region_pools
             .iter()
-            .map(|pool| (pool.name.clone(), open(manifest, pool)));
-        let (pools, ports): (Vec<_>, Vec<_>) = open.filter(|(_, ports)| !ports.is_empty()).unzip();
+            .map(|pool| (pool.name.clone(), pool_ports(manifest, pool)));
+        let (pools, ports): (Vec<_>, Vec<_>) =
+            pool_ports.filter(|(_, ports)| !ports.is_empty()).unzip();
         (!pools.is_empty()).then(|| RolePorts {
             role,
             pools,
-            ports: merged(ports.into_iter().flatten()),
+            ports: merge_ports(ports.into_iter().flatten()),
         })
     };
     let roles = [
@@ -135,20 +136,20 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
     }
     let balancers = manifest.spec.load_balancers.iter();
     let on_pool = balancers.filter(|balancer| balancer.pools.contains(&pool.name));
-    let open = |role: &LbRole| match role.kind {
+    let open_port = |listener: &LbRole| match listener.kind {
         LbKind::Api => OpenPort {
-            port: role.port,
+            port: listener.port,
             protocol: Protocol::Tcp,
             from: firewall(manifest).api,
         },
         LbKind::Ingress => OpenPort {
-            protocol: role.protocol,
-            ..open_to_all(role.port)
+            protocol: listener.protocol,
+            ..open_to_all(listener.port)
         },
     };
     let mut ports = Vec::new();
     for balancer in on_pool {
-        let listeners = balancer.listeners.iter().map(open);
+        let listeners = balancer.listeners.iter().map(open_port);
         ports.extend(listeners.clone());
         if publishes_rank(&manifest.spec, balancer) {
             // Every source that can reach a listener can also read the rank.
@@ -163,8 +164,9 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
 
 /// The port of the API server on a pool's machines, unless clients reach it through a load balancer.
 fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
-    let serves = manifest.spec.kubernetes.is_some() && pool.roles.contains(&Role::ControlPlane);
-    if serves && !has_api_balancer(manifest) {
+    let has_api_server =
+        manifest.spec.kubernetes.is_some() && pool.roles.contains(&Role::ControlPlane);
+    if has_api_server && !has_api_balancer(manifest) {
         vec![OpenPort {
             port: API_PORT,
             protocol: Protocol::Tcp,
@@ -176,21 +178,21 @@ fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
 }
 
 /// Sorts and deduplicates ports. Each port is open to the union of the sources of its entries.
-fn merged(ports: impl IntoIterator<Item = OpenPort>) -> Vec<OpenPort> {
-    let mut all = BTreeMap::<_, OpenPort>::new();
+fn merge_ports(ports: impl IntoIterator<Item = OpenPort>) -> Vec<OpenPort> {
+    let mut by_port = BTreeMap::<_, OpenPort>::new();
     for open in ports {
         let key = (open.port, open.protocol);
-        match all.get_mut(&key) {
-            None => drop(all.insert(key, open)),
-            Some(known) if known.from.is_empty() || open.from.is_empty() => known.from.clear(),
-            Some(known) => {
-                known.from.extend(open.from);
-                known.from.sort_unstable();
-                known.from.dedup();
+        match by_port.get_mut(&key) {
+            None => drop(by_port.insert(key, open)),
+            Some(entry) if entry.from.is_empty() || open.from.is_empty() => entry.from.clear(),
+            Some(entry) => {
+                entry.from.extend(open.from);
+                entry.from.sort_unstable();
+                entry.from.dedup();
             }
         }
     }
-    all.into_values().collect()
+    by_port.into_values().collect()
 }
 
 #[cfg(test)]
@@ -375,7 +377,13 @@ mod tests {
             from(80, &[one]),
             from(443, &[one, other]),
         ];
-        assert_eq!(merged(ports), [from(80, &[one]), from(443, &[one, other])]);
-        assert_eq!(merged([from(80, &[one]), from(80, &[])]), [open_to_all(80)]);
+        assert_eq!(
+            merge_ports(ports),
+            [from(80, &[one]), from(443, &[one, other])]
+        );
+        assert_eq!(
+            merge_ports([from(80, &[one]), from(80, &[])]),
+            [open_to_all(80)]
+        );
     }
 }

@@ -45,9 +45,9 @@ impl<'a> GraphBuilder<'a> {
             spec,
         };
         let needs = needs.iter().map(|need| (*need).clone()).collect();
-        let before = self
+        let duplicate = self
             .resources
             .insert(id.clone(), (Arc::new(resource), needs));
-        assert!(before.is_none(), "two resources are called {id}");
+        assert!(duplicate.is_none(), "two resources are called {id}");
     }
 }

@@ -47,14 +47,14 @@ pub(super) fn cluster_ports(manifest: &Manifest, pool: &NodePool) -> Vec<Cluster
     let Some(kubernetes) = &manifest.spec.kubernetes else {
         return Vec::new();
     };
-    let control_plane = pool.roles.contains(&Role::ControlPlane);
-    let api_server = control_plane && has_api_balancer(manifest);
-    let mut ports: Vec<_> = api_server
+    let is_control_plane = pool.roles.contains(&Role::ControlPlane);
+    let closes_api = is_control_plane && has_api_balancer(manifest);
+    let mut ports: Vec<_> = closes_api
         .then(|| from_row(API_SERVER))
         .into_iter()
         .collect();
     ports.extend(component_ports(kubernetes, pool));
-    if control_plane || pool.roles.contains(&Role::Worker) {
+    if is_control_plane || pool.roles.contains(&Role::Worker) {
         let PortRange { first, last } = node_ports(kubernetes);
         ports.extend([Tcp, Udp].map(|protocol| from_row(("node ports", protocol, first, last))));
     }
@@ -81,9 +81,9 @@ pub fn component_ports(kubernetes: &Kubernetes, pool: &NodePool) -> Vec<ClusterP
     rows.into_iter().map(from_row).collect()
 }
 
-fn from_row((of, protocol, first, last): PortRow) -> ClusterPorts {
+fn from_row((component, protocol, first, last): PortRow) -> ClusterPorts {
     ClusterPorts {
-        component: of.to_owned(),
+        component: component.to_owned(),
         protocol,
         ports: PortRange { first, last },
     }
@@ -94,8 +94,8 @@ fn from_row((of, protocol, first, last): PortRow) -> ClusterPorts {
 pub fn node_ports(kubernetes: &Kubernetes) -> PortRange {
     let arguments = kubernetes.api_server.extra_args.pairs();
     let mut arguments = arguments.into_iter();
-    let given = arguments.find(|(name, _)| *name == NODE_PORTS_ARGUMENT);
-    given
+    let found = arguments.find(|(name, _)| *name == NODE_PORTS_ARGUMENT);
+    found
         .and_then(|(_, range)| range.parse().ok())
         .unwrap_or(NODE_PORTS)
 }
@@ -104,5 +104,5 @@ pub fn node_ports(kubernetes: &Kubernetes) -> PortRange {
 pub(super) fn has_api_balancer(manifest: &Manifest) -> bool {
     let balancers = manifest.spec.load_balancers.iter();
     let mut listeners = balancers.flat_map(|balancer| &balancer.listeners);
-    listeners.any(|role| role.kind == LbKind::Api)
+    listeners.any(|it| it.kind == LbKind::Api)
 }

@@ -1,4 +1,4 @@
-//! Quorate's own processes on machines: failover agents with their witnesses, relay nodes and duties, and standbys.
+//! Quorate's own processes on machines: the failover agents (witnesses, relay nodes, extra duties) and the standbys.
 
 use super::builder::GraphBuilder;
 use super::load_balancing::{entry_nodes, listeners_on};
@@ -18,7 +18,7 @@ pub const FAILOVER_PORT: u16 = 7445;
 /// The TCP port on which control plane nodes and load balancers exchange information about Services.
 pub const SERVICES_PORT: u16 = 7446;
 
-/// Few, because an agent that cannot reach a machine queries all relay nodes. Two let a region survive losing one.
+/// Kept low, as an agent that cannot reach a machine queries all relay nodes. With two, a region can lose one.
 const RELAY_NODES_IN_A_REGION: usize = 2;
 
 /// Browsers and language runtimes cache an address for up to this long, in addition to its TTL.
@@ -34,16 +34,17 @@ impl GraphBuilder<'_> {
         let failover = topology.manifest.spec.failover;
         let is_everywhere = failover.is_some_and(|it| it.endpoints || it.relays);
         let witnesses = topology.with_role(Role::ControlPlane);
-        let witnesses = addresses(witnesses.filter(|_| failover.is_some_and(|it| it.endpoints)));
-        let relay_nodes = addresses(
+        let witnesses = mesh_ips(witnesses.filter(|_| failover.is_some_and(|it| it.endpoints)));
+        let relay_nodes = mesh_ips(
             failover_relay_nodes(topology)
                 .into_iter()
                 .map(|at| &topology.nodes[at]),
         );
         for node in &topology.nodes {
             let duties = duties(topology, node);
-            let forwards = listeners_on(topology, node).any(|(_, role)| role.needs_agent());
-            if !is_everywhere && !forwards && duties.is_empty() {
+            let has_listener =
+                listeners_on(topology, node).any(|(_, listener)| listener.needs_agent());
+            if !is_everywhere && !has_listener && duties.is_empty() {
                 continue;
             }
             let spec = ResourceSpec::FailoverAgent {
@@ -65,13 +66,13 @@ impl GraphBuilder<'_> {
             let Some(node) = nodes.find(|it| topology.pool_name(it) == pool) else {
                 continue;
             };
-            let names = serde_json::to_string(&(&spec.providers, &spec.load_balancers, &spec.dns));
+            let config = serde_json::to_string(&(&spec.providers, &spec.load_balancers, &spec.dns));
             // An update checks that the standby has the files and logins with which it replaces machines.
             let sources = local_sources(&topology.manifest).join("\n");
             let reads_ranks = spec.dns.iter().any(|it| reads_rank(spec, it));
             let sources = sources + if reads_ranks { "\nranks" } else { "" };
             let standby = ResourceSpec::Standby {
-                config_hash: hash_name(&(names.expect("a manifest is plain data") + &sources)),
+                config_hash: hash_name(&(config.expect("a manifest is plain data") + &sources)),
             };
             let links = node.id.child("links");
             self.add(
@@ -86,13 +87,13 @@ impl GraphBuilder<'_> {
 
 fn duties(topology: &Topology, node: &Node) -> AgentDuties {
     let (spec, mut duties) = (&topology.manifest.spec, AgentDuties::default());
-    if listeners_on(topology, node).any(|(_, role)| role.service) {
-        duties.controllers = addresses(topology.with_role(Role::ControlPlane));
+    if listeners_on(topology, node).any(|(_, listener)| listener.service) {
+        duties.controllers = mesh_ips(topology.with_role(Role::ControlPlane));
     }
     duties.marks_probes = spec.has_builtin(Builtin::NetworkPolicy)
         && spec.failover.is_some_and(|it| it.endpoints)
         && (node.has_role(Role::Worker) || node.has_role(Role::ControlPlane));
-    // Both ends must return to the relay node together, which agents of releases without private pools do not do.
+    // Both ends must switch back to the relay node together, which agents from before private pools do not do.
     duties.returns_to_relay_nodes = node.behind_nat
         && spec.failover.is_some_and(|it| it.relays)
         && spec.node_pools.iter().any(NodePool::is_private);
@@ -104,7 +105,10 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
         return duties;
     }
     for balancer in &spec.load_balancers {
-        let listeners = balancer.listeners.iter().filter(|role| role.service);
+        let listeners = balancer
+            .listeners
+            .iter()
+            .filter(|listener| listener.service);
         let ports: Vec<_> = listeners.clone().map(|it| (it.port, it.protocol)).collect();
         let reserved =
             listeners.filter_map(|it| Some(((it.port, it.protocol), it.reserved_for.clone()?)));
@@ -113,12 +117,12 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
                 name: balancer.name.clone(),
                 ports,
                 reserved: reserved.collect(),
-                machines: addresses(entry_nodes(topology, balancer)),
+                machines: mesh_ips(entry_nodes(topology, balancer)),
             });
         }
     }
     if spec.failover.is_some_and(|it| it.endpoints) {
-        duties.avoided = addresses(topology.nodes.iter().filter(|it| spec.avoids(&it.provider)));
+        duties.avoided = mesh_ips(topology.nodes.iter().filter(|it| spec.avoids(&it.provider)));
     }
     duties.drain_seconds = duties.avoids_degraded.then(|| drain_seconds(topology));
     duties.hints = has_hints(topology).then(|| hint_duty(topology));
@@ -131,14 +135,14 @@ fn hint_duty(topology: &Topology) -> HintDuty {
     let shares = caller_shares(topology).into_iter();
     HintDuty {
         caller_shares: shares.map(|(it, share)| (it.to_owned(), share)).collect(),
-        agents: addresses(topology.with_role(Role::ControlPlane)),
+        agents: mesh_ips(topology.with_role(Role::ControlPlane)),
     }
 }
 
 fn machines_by_provider(topology: &Topology) -> BTreeMap<String, Vec<Ipv4Addr>> {
     let providers = topology.manifest.spec.providers.iter().map(|provider| {
         let nodes = topology.nodes.iter();
-        let machines = addresses(nodes.filter(|it| it.provider == provider.name));
+        let machines = mesh_ips(nodes.filter(|it| it.provider == provider.name));
         (provider.name.clone(), machines)
     });
     providers.filter(|(_, it)| !it.is_empty()).collect()
@@ -153,7 +157,7 @@ fn drain_seconds(topology: &Topology) -> u64 {
     records.max().unwrap_or(0) + CLIENT_CACHE_SECONDS
 }
 
-fn addresses<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<Ipv4Addr> {
+fn mesh_ips<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<Ipv4Addr> {
     nodes.map(|node| node.mesh_address).collect()
 }
 

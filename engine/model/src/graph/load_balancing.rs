@@ -44,15 +44,15 @@ pub(super) fn backends<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<ProxyBa
     nodes.map(backend).collect()
 }
 
-/// Returns the load balancer machines that receive clients. Avoided providers are used only if there is no other.
+/// Returns the load balancer machines that clients connect to. Those at avoided providers are only a last resort.
 pub(super) fn entry_nodes<'a>(
     topology: &'a Topology,
     balancer: &'a LoadBalancer,
 ) -> impl Iterator<Item = &'a Node> {
     let is_avoided = |node: &Node| topology.manifest.spec.avoids(&node.provider);
-    let has_no_other = topology.load_balancer_nodes(balancer).all(is_avoided);
+    let all_avoided = topology.load_balancer_nodes(balancer).all(is_avoided);
     let nodes = topology.load_balancer_nodes(balancer);
-    nodes.filter(move |node| has_no_other || !is_avoided(node))
+    nodes.filter(move |node| all_avoided || !is_avoided(node))
 }
 
 /// Returns the listeners of the load balancers on this node.
@@ -61,8 +61,8 @@ pub(super) fn listeners_on<'a>(
     node: &'a Node,
 ) -> impl Iterator<Item = (&'a LoadBalancer, &'a LbRole)> {
     let balancers = topology.manifest.spec.load_balancers.iter();
-    let here = balancers.filter(|lb| lb.pools.iter().any(|p| p == topology.pool_name(node)));
-    here.flat_map(|balancer| {
+    let on_node = balancers.filter(|lb| lb.pools.iter().any(|p| p == topology.pool_name(node)));
+    on_node.flat_map(|balancer| {
         balancer
             .listeners
             .iter()
@@ -86,7 +86,7 @@ pub fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
         };
         let targets = || topology.with_role(target_role).filter(targeted);
         let avoided = targets().filter(|it| topology.manifest.spec.avoids(&it.provider));
-        // A migration counts and closes connections in a single HAProxy backend per cluster, so it allows no steering.
+        // A migration counts and closes connections in one HAProxy backend per cluster, so no target is preferred.
         let is_steered = !api && listener.old_cluster.is_none();
         let spec = &topology.manifest.spec;
         let steering = Steering {
@@ -115,7 +115,7 @@ pub fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
     listeners_on(topology, node).map(forward).collect()
 }
 
-/// Returns the targets that the load balancer on `node` prefers, if it has a choice.
+/// Returns the targets at `node`'s provider, which its load balancer prefers, if other providers have targets too.
 fn local_backends<'a>(
     topology: &Topology,
     balancer: &LoadBalancer,

@@ -21,23 +21,24 @@ pub(super) fn node_metadata(topology: &Topology, node: &Node) -> NodeMetadata {
     )
 }
 
-/// Returns the metadata of a pool's node, with that node's own `labels` added. Control plane nodes that are not workers
-/// get kubeadm's taint.
+/// Returns the metadata of a pool's node, with that node's region and zone labels added. Control plane nodes that are
+/// not workers get kubeadm's taint.
 pub fn pool_node_metadata(
     pool: &NodePool,
-    labels: impl IntoIterator<Item = (String, String)>,
+    location: impl IntoIterator<Item = (String, String)>,
 ) -> NodeMetadata {
-    let mut all = pool.labels.clone();
-    all.extend(
-        labels
+    let mut node_labels = pool.labels.clone();
+    node_labels.extend(
+        location
             .into_iter()
             .map(|(key, value)| (key, location_label(&value))),
     );
-    all.insert("quorate.dev/provider".to_owned(), pool.provider.clone());
-    all.insert("quorate.dev/pool".to_owned(), pool.name.clone());
+    node_labels.insert("quorate.dev/provider".to_owned(), pool.provider.clone());
+    node_labels.insert("quorate.dev/pool".to_owned(), pool.name.clone());
     if pool.extended_resources.get(NVIDIA_GPU) > Some(&0) {
         // The chart of NVIDIA's device plugin schedules the plugin only on nodes with such a label.
-        all.entry(format!("{NVIDIA_GPU}.present"))
+        node_labels
+            .entry(format!("{NVIDIA_GPU}.present"))
             .or_insert_with(|| "true".to_owned());
     }
     let mut taints = pool.taints.clone();
@@ -50,7 +51,7 @@ pub fn pool_node_metadata(
         });
     }
     NodeMetadata {
-        labels: all.into_iter().collect(),
+        labels: node_labels.into_iter().collect(),
         annotations: pool.annotations.clone().into_iter().collect(),
         taints,
     }

@@ -34,7 +34,7 @@ pub fn api_name(manifest: &Manifest) -> String {
     let spec = &manifest.spec;
     let fronts_api = |name: &str| {
         let mut balancers = spec.load_balancers.iter().filter(|lb| lb.name == name);
-        balancers.any(|lb| lb.listeners.iter().any(|role| role.kind == LbKind::Api))
+        balancers.any(|lb| lb.listeners.iter().any(|it| it.kind == LbKind::Api))
     };
     let dns = spec.dns.iter().find(|dns| fronts_api(&dns.load_balancer));
     dns.map_or_else(

@@ -66,7 +66,7 @@ pub(super) fn network_ids(
     provider: &str,
     region: &str,
 ) -> (ResourceId, ResourceId) {
-    let id = |what: &str| topology.id(&format!("{what}.{provider}/{region}"));
+    let id = |kind: &str| topology.id(&format!("{kind}.{provider}/{region}"));
     (id("network"), id("firewall"))
 }
 
@@ -77,9 +77,9 @@ pub const PROVIDER_NETWORK: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(10, 0, 0
 #[must_use]
 pub fn provider_network(manifest: &Manifest, provider: &str) -> Ipv4Net {
     let providers = manifest.spec.providers.iter();
-    let mut given = providers.filter(|known| known.name == provider);
-    let given = given.find_map(|known| known.network_cidr);
-    given.unwrap_or(PROVIDER_NETWORK)
+    let mut configured = providers.filter(|it| it.name == provider);
+    let configured = configured.find_map(|it| it.network_cidr);
+    configured.unwrap_or(PROVIDER_NETWORK)
 }
 
 /// A number of machines for each region of a provider.
@@ -102,14 +102,14 @@ pub fn max_machines<'a>(manifest: &'a Manifest, provider: &'a str) -> MachinesBy
 /// Returns the range of each region's network, in the order of `regions`. An existing network keeps its range as long
 /// as the range has an address for every machine.
 fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -> Vec<Ipv4Net> {
-    let whole = provider_network(&topology.manifest, provider);
+    let cidr = provider_network(&topology.manifest, provider);
     let limits = max_machines(&topology.manifest, provider);
     let demands = regions.iter().map(|(region, machines)| {
         let (network, _) = network_ids(topology, provider, region);
         let kept = topology.networks.get(&network).copied();
         RegionDemand {
             machines: limits.get(*region).copied().unwrap_or(0).max(*machines),
-            kept: kept.filter(|net| whole.contains(net) && machines_in(*net) >= *machines),
+            existing: kept.filter(|net| cidr.contains(net) && machines_in(*net) >= *machines),
         }
     });
     let demands: Vec<_> = demands.collect();
@@ -117,14 +117,14 @@ fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -
     let existing = topology.networks.range(id_prefix.clone()..);
     let existing = existing.take_while(|(id, _)| id.as_str().starts_with(id_prefix.as_str()));
     let existing: Vec<_> = existing.map(|(_, range)| *range).collect();
-    let mut ranges = region_ranges(whole, &demands, &existing);
+    let mut ranges = region_ranges(cidr, &demands, &existing);
     if ranges.contains(&None) {
-        // The new networks do not fit beside those that are about to be removed, so reuse their ranges.
-        ranges = region_ranges(whole, &demands, &[]);
+        // The new networks do not fit beside the networks that are about to be removed, so reuse the old ranges.
+        ranges = region_ranges(cidr, &demands, &[]);
     }
     ranges
         .into_iter()
-        .map(|range| range.unwrap_or(whole))
+        .map(|range| range.unwrap_or(cidr))
         .collect()
 }
 
@@ -133,23 +133,23 @@ fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -
 #[must_use]
 pub fn pod_subnet(mesh: Ipv4Net, pods: Ipv4Net, node: Ipv4Addr) -> Ipv4Net {
     // An address outside the mesh occurs only with a manifest that is refused anyway.
-    let number = u32::from(node).wrapping_sub(u32::from(mesh.network()));
-    let first = u32::from(pods.network()).saturating_add(number << 8);
-    Ipv4Net::new_assert(Ipv4Addr::from(first), 24)
+    let offset = u32::from(node).wrapping_sub(u32::from(mesh.network()));
+    let start = u32::from(pods.network()).saturating_add(offset << 8);
+    Ipv4Net::new_assert(Ipv4Addr::from(start), 24)
 }
 
 /// The MTU of the mesh, in bytes: the largest packet that fits every path between its nodes.
 #[must_use]
 pub fn mesh_mtu(manifest: &Manifest) -> u16 {
     let providers = manifest.spec.providers.iter();
-    let used = |name: &str| {
+    let is_used = |name: &str| {
         manifest
             .spec
             .node_pools
             .iter()
             .any(|pool| pool.provider == name)
     };
-    let kinds = providers.filter(|p| used(&p.name)).map(|p| p.kind);
+    let kinds = providers.filter(|p| is_used(&p.name)).map(|p| p.kind);
     match manifest.spec.mesh.mtu {
         Mtu::Auto => catalog::path_mtu(kinds) - MESH_OVERHEAD,
         Mtu::Fixed(bytes) => bytes,

@@ -49,17 +49,17 @@ impl GraphBuilder<'_> {
             needs,
         );
         let settings = self.topology.manifest.spec.kubernetes.as_ref();
-        let kubernetes = settings.map(|k| k.version.clone()).unwrap_or_default();
-        let kubernetes_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+        let version = settings.map(|k| k.version.clone()).unwrap_or_default();
+        let joins_cluster = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
         let host = node.id.child("host");
         let spec = ResourceSpec::Host {
-            kubernetes: if kubernetes_node {
-                kubernetes.clone()
+            kubernetes: if joins_cluster {
+                version.clone()
             } else {
                 String::new()
             },
-            is_control_plane: !kubernetes.is_empty() && node.has_role(Role::ControlPlane),
-            pods: self.pods(node, shared),
+            is_control_plane: !version.is_empty() && node.has_role(Role::ControlPlane),
+            pods: self.pod_bridge(node, shared),
             iscsi: node.has_role(Role::Worker) && has_longhorn(self.topology),
             egress: self.topology.manifest.spec.egress.clone(),
         };
@@ -72,7 +72,7 @@ impl GraphBuilder<'_> {
             mtu: shared.mesh_mtu,
             underlay: node.underlay(),
             dial_out: node.behind_nat,
-            pods: self.pods(node, shared).map(|bridge| bridge.subnet),
+            pods: self.pod_bridge(node, shared).map(|bridge| bridge.subnet),
             access: machine_access(self.topology, node),
         };
         self.add(&peer, &node.provider, spec, &[&host]);
@@ -81,7 +81,7 @@ impl GraphBuilder<'_> {
             keepalive_s: mesh.keepalive.0.as_secs() as u16,
         };
         self.add(&links, &node.provider, spec, &[&peer]);
-        if let Some(settings) = settings.filter(|_| kubernetes_node) {
+        if let Some(settings) = settings.filter(|_| joins_cluster) {
             self.kubernetes(node, settings, &links, shared);
         }
         if node.has_role(Role::LoadBalancer) {
@@ -125,7 +125,7 @@ impl GraphBuilder<'_> {
         }
         if node.has_role(Role::Worker) {
             // On a control plane node, the control plane resource carries the kubelet's settings too.
-            let (need, settings) = if node.has_role(Role::ControlPlane) {
+            let (dependency, settings) = if node.has_role(Role::ControlPlane) {
                 (&control_plane, NodeSettings::default())
             } else {
                 (&proxy, shared.worker.clone())
@@ -136,16 +136,21 @@ impl GraphBuilder<'_> {
                 metadata,
                 settings,
             };
-            self.add(&node.id.child("worker"), provider, spec, &[links, need]);
+            self.add(
+                &node.id.child("worker"),
+                provider,
+                spec,
+                &[links, dependency],
+            );
         }
     }
 
-    /// Returns a node's pod network if the `bridge` CNI is used. Its /24 is derived from the node's mesh address, so it
-    /// never changes either.
-    fn pods(&self, node: &Node, shared: &SharedSettings) -> Option<PodBridge> {
+    /// Returns a node's pod network if the `bridge` CNI is used. Like the node's mesh address, from which it is
+    /// derived, the /24 never changes.
+    fn pod_bridge(&self, node: &Node, shared: &SharedSettings) -> Option<PodBridge> {
         let settings = self.topology.manifest.spec.kubernetes.as_ref()?;
-        let kubernetes_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
-        if settings.cni.name != CniName::Bridge || !kubernetes_node {
+        let joins_cluster = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+        if settings.cni.name != CniName::Bridge || !joins_cluster {
             return None;
         }
         let mesh = &self.topology.manifest.spec.mesh;

@@ -8,8 +8,8 @@ use std::net::Ipv4Addr;
 
 /// The prefix length of a network with few machines.
 const SMALL_PREFIX: u8 = 24;
-/// A larger network is sized for four times the machines that the manifest allows, if enough addresses are free,
-/// because its range can never change.
+/// A network larger than a /24 gets these extra host bits (four times the manifest's machines) if enough addresses are
+/// free, because its range can never change.
 const SPARE_BITS: u8 = 2;
 /// The addresses that providers reserve in each network: five at AWS and Azure, fewer elsewhere.
 const RESERVED: u64 = 5;
@@ -20,7 +20,7 @@ pub struct RegionDemand {
     /// The maximum number of machines in the region.
     pub machines: u64,
     /// The range of its existing network, if that network is kept.
-    pub kept: Option<Ipv4Net>,
+    pub existing: Option<Ipv4Net>,
 }
 
 /// How many machines a network has addresses for.
@@ -40,29 +40,29 @@ pub fn region_ranges(
     regions: &[RegionDemand],
     taken: &[Ipv4Net],
 ) -> Vec<Option<Ipv4Net>> {
-    let mut ranges: Vec<_> = regions.iter().map(|region| region.kept).collect();
+    let mut ranges: Vec<_> = regions.iter().map(|region| region.existing).collect();
     let mut taken: Vec<_> = taken
         .iter()
         .chain(ranges.iter().flatten())
         .copied()
         .collect();
-    let exact: Vec<u8> = regions
+    let needed: Vec<u8> = regions
         .iter()
         .map(|region| prefix_for(region.machines))
         .collect();
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && exact[at] == SMALL_PREFIX {
-            let numbers = iter::once(at as u64).chain(0..blocks(whole, SMALL_PREFIX));
-            *range = free_block(whole, SMALL_PREFIX, numbers, &taken);
+        if range.is_none() && needed[at] == SMALL_PREFIX {
+            let indices = iter::once(at as u64).chain(0..block_count(whole, SMALL_PREFIX));
+            *range = free_block(whole, SMALL_PREFIX, indices, &taken);
             taken.extend(*range);
         }
     }
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && exact[at] < SMALL_PREFIX {
-            let mut prefixes = exact[at].saturating_sub(SPARE_BITS)..=exact[at];
+        if range.is_none() && needed[at] < SMALL_PREFIX {
+            let mut prefixes = needed[at].saturating_sub(SPARE_BITS)..=needed[at];
             *range = prefixes.find_map(|prefix| {
-                let numbers = (0..blocks(whole, prefix)).rev();
-                free_block(whole, prefix, numbers, &taken)
+                let indices = (0..block_count(whole, prefix)).rev();
+                free_block(whole, prefix, indices, &taken)
             });
             taken.extend(*range);
         }
@@ -78,26 +78,26 @@ fn prefix_for(machines: u64) -> u8 {
 }
 
 /// Returns how many networks with this prefix length fit into `whole`.
-fn blocks(whole: Ipv4Net, prefix: u8) -> u64 {
+fn block_count(whole: Ipv4Net, prefix: u8) -> u64 {
     let bits = prefix.checked_sub(whole.prefix_len());
     bits.map_or(0, |bits| 1u64 << bits)
 }
 
-/// Returns the first of the numbered networks that lies within `whole` and overlaps none that is `taken`.
+/// Returns the first block of `whole`, among those at `indices`, that overlaps none that is `taken`.
 fn free_block(
     whole: Ipv4Net,
     prefix: u8,
-    numbers: impl Iterator<Item = u64>,
+    indices: impl Iterator<Item = u64>,
     taken: &[Ipv4Net],
 ) -> Option<Ipv4Net> {
-    let first = u64::from(u32::from(whole.network()));
-    let block = |number: u64| {
-        let address = first + (number << (32 - prefix));
+    let base = u64::from(u32::from(whole.network()));
+    let block = |index: u64| {
+        let address = base + (index << (32 - prefix));
         Ipv4Net::new_assert(Ipv4Addr::from(address as u32), prefix)
     };
-    let free = |block: &Ipv4Net| !taken.iter().any(|other| overlap(*block, *other));
-    let numbers = numbers.filter(|number| *number < blocks(whole, prefix));
-    numbers.map(block).find(free)
+    let is_free = |block: &Ipv4Net| !taken.iter().any(|other| overlap(*block, *other));
+    let indices = indices.filter(|index| *index < block_count(whole, prefix));
+    indices.map(block).find(is_free)
 }
 
 fn overlap(a: Ipv4Net, b: Ipv4Net) -> bool {
@@ -116,7 +116,7 @@ mod tests {
     fn new(machines: u64) -> RegionDemand {
         RegionDemand {
             machines,
-            kept: None,
+            existing: None,
         }
     }
 
@@ -137,7 +137,7 @@ mod tests {
     fn existing_networks_keep_their_ranges() {
         let kept = RegionDemand {
             machines: 9_000,
-            kept: Some(net("10.0.0.0/24")),
+            existing: Some(net("10.0.0.0/24")),
         };
         let ranges = region_ranges(net("10.0.0.0/16"), &[new(3), kept], &[net("10.0.1.0/24")]);
         assert_eq!(

@@ -61,14 +61,17 @@ impl FromStr for MeshKey {
     type Err = InvalidMeshKey;
 
     fn from_str(text: &str) -> Result<Self, InvalidMeshKey> {
-        let wrong = || InvalidMeshKey(text.to_owned());
-        let digits = text.strip_suffix('=').ok_or_else(wrong)?.as_bytes();
+        let invalid = || InvalidMeshKey(text.to_owned());
+        let digits = text.strip_suffix('=').ok_or_else(invalid)?.as_bytes();
         if digits.len() != 43 {
-            return Err(wrong());
+            return Err(invalid());
         }
         let (mut bytes, mut bits, mut bit_count) = (Vec::with_capacity(32), 0u32, 0u32);
         for digit in digits {
-            let value = ALPHABET.iter().position(|c| c == digit).ok_or_else(wrong)?;
+            let value = ALPHABET
+                .iter()
+                .position(|c| c == digit)
+                .ok_or_else(invalid)?;
             bits = bits << 6 | value as u32;
             bit_count += 6;
             if bit_count >= 8 {
@@ -79,9 +82,9 @@ impl FromStr for MeshKey {
         }
         // The last digit carries two bits that belong to no byte.
         if bits != 0 {
-            return Err(wrong());
+            return Err(invalid());
         }
-        bytes.try_into().map(Self).map_err(|_| wrong())
+        bytes.try_into().map(Self).map_err(|_| invalid())
     }
 }
 

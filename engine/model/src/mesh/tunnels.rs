@@ -22,36 +22,38 @@ pub struct MeshTunnel {
     pub allowed: Vec<Ipv4Net>,
 }
 
-/// Returns the tunnels of `me`: one to every peer that it can connect to, or that can connect to it. Two peers behind
-/// different NATs reach each other through a relay node.
+/// Returns the tunnels of `machine`: one to every peer that it can connect to, or that can connect to it. Two peers
+/// behind different NATs reach each other through a relay node.
 ///
 /// # Panics
-/// If `me` is not in the table.
+/// If `machine` is not in the table.
 #[must_use]
-pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
-    let own = table.get(me).unwrap_or_else(|| panic!("{me} is a peer"));
+pub fn tunnels(machine: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
+    let local = table
+        .get(machine)
+        .unwrap_or_else(|| panic!("{machine} is a peer"));
     let mut tunnels: BTreeMap<&ResourceId, MeshTunnel> = BTreeMap::new();
-    let mut unreachable = Vec::new();
-    for peer in table.values().filter(|peer| peer.machine != *me) {
-        if !peer.has_tunnel_to(own) {
-            unreachable.push(peer);
+    let mut relayed = Vec::new();
+    for peer in table.values().filter(|peer| peer.machine != *machine) {
+        if !peer.has_tunnel_to(local) {
+            relayed.push(peer);
             continue;
         }
         let tunnel = MeshTunnel {
             machine: peer.machine.clone(),
             key: peer.key,
-            endpoint: peer.endpoint(own),
-            keepalive: own.dial_out && !peer.dial_out,
+            endpoint: peer.endpoint(local),
+            keepalive: local.dial_out && !peer.dial_out,
             allowed: peer.networks().collect(),
         };
         tunnels.insert(&peer.machine, tunnel);
     }
     // Peers behind the NAT of the same underlay have the same relay candidates, so cache those.
-    let mut relay_nodes: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
-    for peer in unreachable {
-        let candidates = relay_nodes.entry((peer.underlay.as_str(), peer.dial_out));
-        let candidates = candidates.or_insert_with(|| relay_candidates(own, peer, table));
-        let Some(relay_node) = relay_node_between(own, peer, candidates) else {
+    let mut cache: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
+    for peer in relayed {
+        let candidates = cache.entry((peer.underlay.as_str(), peer.dial_out));
+        let candidates = candidates.or_insert_with(|| relay_candidates(local, peer, table));
+        let Some(relay_node) = relay_node_between(local, peer, candidates) else {
             continue;
         };
         let tunnel = tunnels
@@ -88,14 +90,14 @@ fn relay_node_between<'a>(
     b: &MeshPeer,
     candidates: &[&'a MeshPeer],
 ) -> Option<&'a MeshPeer> {
-    let pair = mix(a.machine.stable_hash() ^ b.machine.stable_hash());
+    let pair_hash = mix(a.machine.stable_hash() ^ b.machine.stable_hash());
     if a.uses_subnet_nat() || b.uses_subnet_nat() {
         // Rendezvous hashing: when a relay node is added or removed, pairs that use other relay nodes keep them.
-        let rank = |peer: &&MeshPeer| mix(pair ^ peer.machine.stable_hash());
+        let rank = |peer: &&MeshPeer| mix(pair_hash ^ peer.machine.stable_hash());
         return candidates.iter().copied().max_by_key(rank);
     }
-    // The fingerprint of links does not include this choice. If the choice changed for existing hosts, repairing the
+    // The links' fingerprint does not include this choice. If the formula changed for existing hosts, repairing the
     // links at only one end would separate the two peers permanently.
     let count = candidates.len() as u64;
-    candidates.get((pair % count.max(1)) as usize).copied()
+    candidates.get((pair_hash % count.max(1)) as usize).copied()
 }

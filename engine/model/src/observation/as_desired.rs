@@ -27,19 +27,19 @@ impl Observation {
         let topology = &desired.topology;
         let providers = topology.manifest.spec.providers.iter();
         // Existing hosts appear in no provider's list.
-        let listing = providers.filter(|provider| provider.kind != ProviderKind::Static);
+        let with_api = providers.filter(|provider| provider.kind != ProviderKind::Static);
         let cluster = cluster(topology);
-        let first = cluster.as_ref().and_then(|view| view.members.first());
+        let first_member = cluster.as_ref().and_then(|view| view.members.first());
         let history = History {
             prepared: topology.nodes.iter().map(|node| node.id.clone()).collect(),
             peers: peers(desired),
-            first_control_plane: first.map(|member| member.machine.clone()),
+            first_control_plane: first_member.map(|member| member.machine.clone()),
             initialised: cluster.is_some(),
             ..History::default()
         };
         let machines = topology.nodes.iter();
         let mut observed = Self {
-            providers: listing
+            providers: with_api
                 .map(|provider| (provider.name.clone(), Ok(Vec::new())))
                 .collect(),
             machines: machines
@@ -49,32 +49,34 @@ impl Observation {
             life_signs: std::collections::BTreeMap::new(),
             history,
         };
-        let table = observed.history.peers.fingerprint();
+        let table_hash = observed.history.peers.fingerprint();
         let nodes = topology.nodes.iter();
-        let public: BTreeMap<_, _> = nodes
+        let public_ips: BTreeMap<_, _> = nodes
             .filter_map(|node| Some((&node.id, addresses(node).public?)))
             .collect();
         for resource in desired.resources() {
-            observed.add_resource(resource, table, &public);
+            observed.add_resource(resource, table_hash, &public_ips);
         }
         observed
     }
 
-    /// Adds a resource where it would be observed: at its provider, on its machine, or in the cluster. `table` is the
-    /// fingerprint of the peer table.
+    /// Adds a resource where it would be observed: at its provider, on its machine, or in the cluster. `table_hash` is
+    /// the fingerprint of the peer table.
     fn add_resource(
         &mut self,
         resource: &Resource,
-        table: u64,
-        public: &BTreeMap<&ResourceId, Ipv4Addr>,
+        table_hash: u64,
+        public_ips: &BTreeMap<&ResourceId, Ipv4Addr>,
     ) {
         let (id, kind) = (&resource.id, resource.spec.kind());
         let referred = resource.spec.refers_to().iter();
         let addresses: Vec<_> = referred
-            .filter_map(|id| Some((id.clone(), *public.get(id)?)))
+            .filter_map(|id| Some((id.clone(), *public_ips.get(id)?)))
             .collect();
         let fingerprint = match kind {
-            Kind::Links => links_fingerprint(resource.spec.fingerprint(), table, &id.machine()),
+            Kind::Links => {
+                links_fingerprint(resource.spec.fingerprint(), table_hash, &id.machine())
+            }
             _ => resource.spec.fingerprint_with(&addresses),
         };
         if kind.at_provider() {
@@ -87,7 +89,7 @@ impl Observation {
                 provider_id: String::new(),
                 fingerprint,
                 state: MachineState::Running,
-                address: public.get(id).copied(),
+                address: public_ips.get(id).copied(),
                 private: self.history.peers.get(id).and_then(|peer| peer.private),
                 powered_off: false,
                 host_key: None,
@@ -104,7 +106,7 @@ impl Observation {
             }
         } else if let Some(Ok(report)) = self.machines.get_mut(&id.machine()) {
             report.installed.push((kind, fingerprint));
-            if let Some(settings) = resource.spec.settings().filter(|one| !one.is_empty()) {
+            if let Some(settings) = resource.spec.settings().filter(|it| !it.is_empty()) {
                 report.settings = settings.clone();
             }
         }
@@ -191,10 +193,10 @@ fn addresses(node: &Node) -> MachineAddresses {
             private: address,
         };
     }
-    let invented = 0xCB00_0000 + u32::from(node.mesh_address) % 0xFF_FFFF;
-    let invented = Some(Ipv4Addr::from(invented));
+    let fake_ip = 0xCB00_0000 + u32::from(node.mesh_address) % 0xFF_FFFF;
+    let fake_ip = Some(Ipv4Addr::from(fake_ip));
     MachineAddresses {
-        public: invented.filter(|_| !node.behind_nat),
-        private: invented.filter(|_| node.behind_nat),
+        public: fake_ip.filter(|_| !node.behind_nat),
+        private: fake_ip.filter(|_| node.behind_nat),
     }
 }

@@ -18,14 +18,14 @@ const MAX_PODS: u32 = 1_000;
 /// Returns the volumes of the manifest's workloads, each with all its replicas.
 pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let spec = &topology.manifest.spec;
-    let workers_that = |fit: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
+    let workers_in = |fit: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
         let workers = topology.with_role(Role::Worker);
         workers
             .filter(|node| fit(&spec.node_pools[node.pool]))
             .collect()
     };
-    let workers = workers_that(&|pool| spec.stores_volumes(pool));
-    let untainted = workers_that(&NodePool::takes_pods);
+    let workers = workers_in(&|pool| spec.stores_volumes(pool));
+    let untainted = workers_in(&NodePool::takes_pods);
     let (mut volumes, mut databases, mut volume_groups) = (Vec::new(), Vec::new(), Vec::new());
     for workload in &spec.workloads {
         let storage = spec.storage_of(workload);
@@ -35,7 +35,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
         let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
             continue;
         };
-        let first = volumes.len();
+        let start = volumes.len();
         for pod in 0..workload.replicas.min(MAX_PODS) {
             let name = format!("{}-{pod}", workload.name);
             volumes.push(VolumeView {
@@ -50,9 +50,9 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
             });
         }
         if storage.is_none() && data.replication.is_some() && workload.replicas > 1 {
-            databases.push(database(&workload.name, &volumes[first..]));
+            databases.push(database(&workload.name, &volumes[start..]));
         } else if storage.is_none() {
-            volume_groups.extend(groups(&volumes[first..], workers));
+            volume_groups.extend(groups(&volumes[start..], workers));
         }
     }
     databases.sort_by(|a, b| a.name.cmp(&b.name));
@@ -158,9 +158,9 @@ fn place_replicas(
     spread: Domain,
 ) -> Vec<VolumeReplicaView> {
     let mut domains = BTreeSet::new();
-    let around = workers.iter().cycle().skip(first % workers.len());
-    let apart = (around.take(workers.len())).filter(|node| domains.insert(node.domain(spread)));
-    let mut replicas: Vec<_> = (apart.take(count as usize))
+    let rotated = workers.iter().cycle().skip(first % workers.len());
+    let distinct = (rotated.take(workers.len())).filter(|node| domains.insert(node.domain(spread)));
+    let mut replicas: Vec<_> = (distinct.take(count as usize))
         .map(|node| VolumeReplicaView {
             machine: node.id.clone(),
             state: VolumeReplicaState::Good,

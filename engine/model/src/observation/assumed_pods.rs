@@ -36,9 +36,9 @@ fn assumed_pods(topology: &Topology) -> PodsView {
         });
     }
     for workload in &manifest.spec.workloads {
-        let shared = pod_template(manifest, workload);
-        let (template, number) = (cluster.add_template(shared.clone()), view.templates.len());
-        view.templates.push(Arc::new(shared.clone()));
+        let base = pod_template(manifest, workload);
+        let (template, base_index) = (cluster.add_template(base.clone()), view.templates.len());
+        view.templates.push(Arc::new(base.clone()));
         let is_local = manifest.spec.has_local_volumes(workload);
         for id in 0..workload.replicas.min(MAX_PODS) as usize {
             let pod = Pod { template, id };
@@ -51,7 +51,7 @@ fn assumed_pods(topology: &Topology) -> PodsView {
                 let name = &node.node.labels[label::HOSTNAME];
                 view.templates.push(Arc::new(PodTemplate {
                     volume_affinity: vec![NodeSelector::label(label::HOSTNAME, name)],
-                    ..shared.clone()
+                    ..base.clone()
                 }));
             }
             node.pods.push(PodGroup {
@@ -59,7 +59,7 @@ fn assumed_pods(topology: &Topology) -> PodsView {
                 template: if is_local {
                     view.templates.len() - 1
                 } else {
-                    number
+                    base_index
                 },
                 count: 1,
                 has_claims: workload.data.is_some(),

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 pub type NewTaints = BTreeMap<ResourceId, Vec<Taint>>;
 
 impl Observation {
-    /// Returns the nodes that are missing a NoExecute taint of their pool and are due for an update, which sets it. A
-    /// changed value or effect counts as a new taint. A taint that a user removed is not restored until the next
-    /// update.
+    /// Returns the nodes that are missing a NoExecute taint of their pool and are due for an update, which sets the
+    /// taint. A changed value or effect counts as a new taint. A taint that a user removed is not restored until the
+    /// next update.
     pub fn new_taints(&self, desired: &Desired) -> NewTaints {
         let topology = &desired.topology;
         let cluster = self
@@ -25,8 +25,8 @@ impl Observation {
             let taints = evicting_taints(&pool.taints);
             let needs_update = |(part, kind)| {
                 let spec = desired.with_fingerprint(&node.machine.child(part));
-                let both = spec.zip(self.installed(&node.machine, kind));
-                both.is_some_and(|((_, spec), installed)| spec != installed || node.drained)
+                let fingerprints = spec.zip(self.installed(&node.machine, kind));
+                fingerprints.is_some_and(|((_, spec), installed)| spec != installed || node.drained)
             };
             let parts = [
                 ("control-plane", Kind::ControlPlane),

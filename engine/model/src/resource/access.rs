@@ -7,7 +7,6 @@ use quorate_manifest::manifest::{Protocol, Role};
 use quorate_manifest::units::PortRange;
 use serde::{Deserialize, Serialize};
 
-/// The default SSH port.
 const SSH_PORT: u16 = 22;
 
 /// A port that is open to the outside.

@@ -35,7 +35,7 @@ impl CaRotationStep {
     const ALL: [Self; 4] = [Self::Make, Self::Trust, Self::Use, Self::Forget];
 
     /// Returns the last segment of the step's resource id.
-    fn part(self) -> &'static str {
+    fn segment(self) -> &'static str {
         match self {
             Self::Make => "make-authorities",
             Self::Trust => "trust-authorities",
@@ -82,15 +82,15 @@ impl ResourceId {
     /// Returns the id of a CA rotation step of this machine's node. It has no spec; an update performs the step.
     #[must_use]
     pub fn ca_rotation(&self, step: CaRotationStep) -> Self {
-        self.child(step.part())
+        self.child(step.segment())
     }
 
     /// Returns the CA rotation step that this id names, if any.
     #[must_use]
     pub fn ca_rotation_step(&self) -> Option<CaRotationStep> {
-        let part = self.0.rsplit('/').next();
+        let last = self.0.rsplit('/').next();
         let mut steps = CaRotationStep::ALL.into_iter();
-        steps.find(|step| part == Some(step.part()) && *self != self.machine())
+        steps.find(|step| last == Some(step.segment()) && *self != self.machine())
     }
 
     /// Returns the id of this machine's operating system. It has no spec; an update reboots the machine.
@@ -105,14 +105,14 @@ impl ResourceId {
         self.0.rsplit('/').next() == Some(SYSTEM) && *self != self.machine()
     }
 
-    /// The `providerID` of this machine's Node. A cloud controller manager deletes a Node that is not ready and that it does
-    /// not find in its own account and region. It cannot look up an ID with this scheme, so it keeps the Node.
+    /// The `providerID` of this machine's Node. A cloud controller manager deletes a NotReady Node that is not in its
+    /// own account and region. It cannot look up an ID with the scheme `quorate://`, so it keeps the Node.
     #[must_use]
     pub fn provider_id(&self) -> String {
         format!("quorate://{self}")
     }
 
-    /// Returns the id of the provider ID and instance type label of this machine's Node, which an update adds. The
+    /// Returns the id of the update that adds the `providerID` and the instance type label to this machine's Node. The
     /// step's spec is that of the machine, with its actual type.
     #[must_use]
     pub fn node_identity(&self) -> Self {
@@ -156,7 +156,7 @@ impl ResourceId {
         *self == self.machine().monitor()
     }
 
-    /// Returns the id of a local PersistentVolume on this machine. It has no spec, and stands for its volume group.
+    /// Returns the id of a local PersistentVolume on this machine. It has no spec; its step moves the volume group.
     #[must_use]
     pub fn volume(&self, name: &str) -> Self {
         self.child(&format!("volume-{name}"))

@@ -40,10 +40,10 @@ impl FirewallRules {
             rules.add(format!("tcp {port}"), None, anywhere());
             rules.add(format!("udp {port}"), None, anywhere());
         }
-        for part in roles {
-            for open in &part.ports {
+        for group in roles {
+            for open in &group.ports {
                 let name = format!("{} {}", open.protocol.name(), open.port);
-                rules.add(name, Some(part.role), open.blocks());
+                rules.add(name, Some(group.role), open.blocks());
             }
         }
         Some(rules)
@@ -148,11 +148,11 @@ impl OpenPort {
 /// Whether one of `others` contains `block`, which may be a single address.
 #[must_use]
 pub fn is_inside(block: &str, others: &BTreeSet<String>) -> bool {
-    let Some(own) = parse_block(block) else {
+    let Some(network) = parse_block(block) else {
         return others.contains(block);
     };
     let mut others = others.iter().filter_map(|other| parse_block(other));
-    others.any(|other| other.contains(&own))
+    others.any(|other| other.contains(&network))
 }
 
 /// Returns the suffix of the name of a rule that applies only to `role`.

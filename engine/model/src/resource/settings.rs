@@ -82,11 +82,11 @@ impl NodeSettings {
             (old != new).then(|| format!("{key} {} -> {}", text(old), text(new)))
         });
         let mut changed: Vec<_> = changed.collect();
-        let more = changed.len().saturating_sub(MAX_DESCRIBED);
+        let omitted = changed.len().saturating_sub(MAX_DESCRIBED);
         changed.truncate(MAX_DESCRIBED);
         let mut text = changed.join(", ");
-        if more > 0 {
-            text.push_str(&format!(" and {more} more"));
+        if omitted > 0 {
+            text.push_str(&format!(" and {omitted} more"));
         }
         (!text.is_empty()).then_some(text)
     }
@@ -99,12 +99,12 @@ impl NodeSettings {
             self.add(&format!("{name}.{field}"), value);
         }
         for (argument, value) in arguments.pairs() {
-            let setting_key = key(&format!("{name}.extraArgs.{argument}"));
-            let all = match self.0.get(&setting_key) {
-                Some(before) => format!("{before} {}", shortened(value)),
+            let setting_key = to_key(&format!("{name}.extraArgs.{argument}"));
+            let combined = match self.0.get(&setting_key) {
+                Some(earlier) => format!("{earlier} {}", shortened(value)),
                 None => shortened(value),
             };
-            self.0.insert(setting_key, all);
+            self.0.insert(setting_key, combined);
         }
     }
 
@@ -114,22 +114,22 @@ impl NodeSettings {
         }
     }
 
-    fn add(&mut self, at: &str, value: &Value) {
+    fn add(&mut self, path: &str, value: &Value) {
         match value {
             Value::Object(fields) if !fields.is_empty() => {
                 for (field, value) in fields {
-                    self.add(&format!("{at}.{field}"), value);
+                    self.add(&format!("{path}.{field}"), value);
                 }
             }
             Value::String(text) => {
-                self.0.insert(key(at), shortened(text));
+                self.0.insert(to_key(path), shortened(text));
             }
             Value::Null
             | Value::Bool(_)
             | Value::Number(_)
             | Value::Array(_)
             | Value::Object(_) => {
-                self.0.insert(key(at), shortened(&value.to_string()));
+                self.0.insert(to_key(path), shortened(&value.to_string()));
             }
         }
     }
@@ -137,13 +137,13 @@ impl NodeSettings {
 
 impl fmt::Display for NodeSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut all = self.0.iter();
-        all.try_for_each(|(key, value)| writeln!(f, "{key} {value}"))
+        let mut entries = self.0.iter();
+        entries.try_for_each(|(key, value)| writeln!(f, "{key} {value}"))
     }
 }
 
 /// Converts a path to a key without whitespace, because a space ends the key in the text form.
-fn key(path: &str) -> String {
+fn to_key(path: &str) -> String {
     path.replace(char::is_whitespace, "_")
 }
 

@@ -180,7 +180,7 @@ pub enum ResourceSpec {
     },
     /// See [`Kind::Standby`].
     Standby {
-        /// A hash of the manifest's parts that DNS health checks need. A standby reads those only when it starts.
+        /// A hash of the parts of the manifest that DNS health checks need, which a standby reads only when it starts.
         #[serde(rename = "names")]
         config_hash: u64,
     },
@@ -208,7 +208,7 @@ pub enum ResourceSpec {
         /// The file with the release to install; `None` for the upstream project's own.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         manifest: Option<String>,
-        /// Providers at which volumes can stay local.
+        /// The providers at which a volume can keep all its replicas.
         #[serde(rename = "near", default, skip_serializing_if = "Vec::is_empty")]
         local_volumes: Vec<LocalVolumes>,
         /// Whether Longhorn is kept from force-deleting the pods of a lost node.
@@ -316,9 +316,10 @@ impl ResourceSpec {
     /// record set is outdated after a machine is replaced although its spec has not changed.
     #[must_use]
     pub fn fingerprint_with(&self, addresses: &[(ResourceId, Ipv4Addr)]) -> u64 {
-        let known = |id: &ResourceId| addresses.iter().find(|(known, _)| known == id);
-        let refers = self.refers_to().iter().filter_map(known);
-        refers.fold(self.fingerprint(), |hash, (_, address)| {
+        let address_of =
+            |id: &ResourceId| addresses.iter().find(|(address_of, _)| address_of == id);
+        let referenced = self.refers_to().iter().filter_map(address_of);
+        referenced.fold(self.fingerprint(), |hash, (_, address)| {
             mix(hash ^ u64::from(address.to_bits()))
         })
     }
@@ -330,7 +331,7 @@ impl ResourceSpec {
     /// Never: a spec has no map with keys other than text.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
-        // The other fields only describe an add-on, and a changed description is no reason to apply it again.
+        // Only the digest counts: the other fields describe the add-on, and a new description is no reason to reapply.
         if let Self::Addon(addon) = self {
             return hash_name(&addon.digest);
         }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
-/// By default, all healthy backends get the same share of new connections.
+/// The rules for choosing a backend. By default, all healthy backends get the same share of new connections.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Steering {
@@ -12,7 +12,7 @@ pub struct Steering {
     pub local: Option<LocalBackends>,
     /// Whether the failover agent keeps new connections away from avoided machines.
     pub follows_agent: bool,
-    /// Whether the load balancer publishes its rank for DNS health checks.
+    /// Whether the load balancer publishes its [rank](crate::dns_checks) for DNS health checks.
     pub publishes_rank: bool,
 }
 
@@ -29,7 +29,7 @@ pub struct LocalBackends {
     pub addresses: Vec<Ipv4Addr>,
     /// The number of the load balancer's machines at this provider.
     pub balancers: usize,
-    /// The number of its machines at all providers.
+    /// The number of the load balancer's machines at all providers.
     pub all_balancers: usize,
 }
 
@@ -37,8 +37,8 @@ impl LocalBackends {
     /// Returns how many of 1,000 connections are reserved for the local backends, given the numbers of usable
     /// backends at this provider and at the others. The remaining connections are spread over all usable backends.
     ///
-    /// This is the largest share with which no backend gets more than twice its even share, even if the other
-    /// providers keep nothing local. It needs no knowledge of them, so HAProxy can calculate it for each connection.
+    /// This is the largest share with which no backend gets more than twice its even share, even if the other providers
+    /// keep nothing local. It needs no data from other load balancers, so HAProxy can calculate it per connection.
     #[must_use]
     pub fn reserved_per_mille(&self, local: usize, remote: usize) -> usize {
         (1_000 * local * self.all_balancers / (remote * self.balancers).max(1)).min(1_000)

@@ -22,12 +22,12 @@ const AMPLE_DISK: u64 = 1 << 46;
 
 /// CPU, memory and pods that are left for workloads on a machine of this size.
 #[must_use]
-pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceList {
-    let capacity = machine.unwrap_or(DEFAULT_CAPACITY);
+pub fn allocatable(manifest: &Manifest, size: Option<Resources>) -> ResourceList {
+    let capacity = size.unwrap_or(DEFAULT_CAPACITY);
     let setting = |name: &str| manifest.spec.kubernetes.as_ref()?.kubelet.get(name);
     let text = |name: &str, key: &str| match setting(name)?.get(key)? {
         Value::String(text) => Some(text.clone()),
-        number => Some(number.to_string()),
+        positive => Some(positive.to_string()),
     };
     let cpu = |name| Some(text(name, "cpu")?.parse::<Cpu>().ok()?.0);
     let memory = |(name, key)| {
@@ -46,9 +46,10 @@ pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceL
         ("evictionHard", "memory.available"),
     ]
     .map(memory);
-    let number = |name| setting(name)?.as_u64().filter(|number| *number > 0);
-    let by_cores = number("podsPerCore").map(|each| each.saturating_mul(capacity.cpu.0) / 1_000);
-    let pods = number("maxPods").unwrap_or(MAX_PODS);
+    let positive = |name| setting(name)?.as_u64().filter(|positive| *positive > 0);
+    let by_cores =
+        positive("podsPerCore").map(|per_core| per_core.saturating_mul(capacity.cpu.0) / 1_000);
+    let pods = positive("maxPods").unwrap_or(MAX_PODS);
     let pods = pods.min(by_cores.unwrap_or(u64::MAX));
     ResourceList::new(
         unreserved(capacity.cpu.0, &cpu),

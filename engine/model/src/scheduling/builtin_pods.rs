@@ -10,7 +10,7 @@ pub(super) fn reserve(manifest: &Manifest, pool: &NodePool, allocatable: &mut Re
         let requests = match builtin {
             Builtin::NetworkPolicy => ResourceList::default(),
             _ if !is_control_plane => continue,
-            // Its single pod prefers control plane nodes, and may be on any of them.
+            // The provisioner's single pod prefers control plane nodes, and may be on any of them.
             Builtin::LocalStorage => ResourceList::default(),
             Builtin::MetricsServer => ResourceList::new(100, 200 << 20),
         };

@@ -11,7 +11,7 @@ const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local
 /// The namespaces into which Longhorn and Rook are installed.
 pub const STORAGE_NAMESPACES: [&str; 2] = ["longhorn-system", "rook-ceph"];
 
-/// A pod of Longhorn or Rook. The data guard decides whether the data that it serves allows the node's removal.
+/// A pod of Longhorn or Rook. The data guard, not the autoscaler, decides whether its data blocks a node's removal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoragePod {
     /// Runs on every storage node, without a DaemonSet: an instance manager or an OSD.
@@ -27,8 +27,8 @@ impl StoragePod {
     #[must_use]
     pub fn of(pod: &PodTemplate) -> Option<Self> {
         let label = |key: &str| pod.labels.get(key).map(String::as_str);
-        let of_ceph = label("app").and_then(|app| app.strip_prefix("rook-ceph-"));
-        match (label("longhorn.io/component"), of_ceph) {
+        let ceph_daemon = label("app").and_then(|app| app.strip_prefix("rook-ceph-"));
+        match (label("longhorn.io/component"), ceph_daemon) {
             (Some("instance-manager"), _) | (_, Some("osd" | "crashcollector" | "exporter")) => {
                 Some(Self::OnEachNode)
             }
@@ -66,7 +66,7 @@ pub fn is_safe_to_evict(annotations: &Labels) -> bool {
 #[must_use]
 pub fn is_disposable_volume(annotations: &Labels, volume: &str) -> bool {
     let listed = annotations.get(SAFE_VOLUMES);
-    listed.is_some_and(|all| all.split(',').any(|it| it.trim() == volume))
+    listed.is_some_and(|names| names.split(',').any(|it| it.trim() == volume))
 }
 
 /// The properties of a pod that determine whether the autoscaler may evict it.

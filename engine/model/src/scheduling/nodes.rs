@@ -67,20 +67,20 @@ pub fn pool_size(
 pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
     let location = [(label::REGION, site.region), (label::ZONE, site.zone)];
     let metadata = pool_node_metadata(pool, location.map(|it| (it.0.to_owned(), it.1.to_owned())));
-    let machine = vendor_type(manifest, pool, site.machine_type);
+    let vendor = vendor_type(manifest, pool, site.machine_type);
     let size = pool_size(manifest, pool, site.machine_type);
-    let mut node = described_node(manifest, site.machine, &metadata, size);
+    let mut node = base_node(manifest, site.machine, &metadata, size);
     let disk = ephemeral_storage(manifest, pool);
     node.allocatable = node.allocatable.with(ResourceList::EPHEMERAL_STORAGE, disk);
     node.allocatable.0.extend(pool.extended_resources.clone());
-    let architecture = if machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
+    let architecture = if vendor.is_some_and(|(kind, name)| is_arm(kind, name)) {
         "arm64"
     } else {
         "amd64"
     };
-    let known = node.labels.entry(label::ARCH.to_owned());
-    known.or_insert_with(|| architecture.to_owned());
-    if let Some(value) = machine.and_then(|(_, name)| instance_type(name)) {
+    let arch_label = node.labels.entry(label::ARCH.to_owned());
+    arch_label.or_insert_with(|| architecture.to_owned());
+    if let Some(value) = vendor.and_then(|(_, name)| instance_type(name)) {
         node.labels.entry(INSTANCE_TYPE.to_owned()).or_insert(value);
     }
     if pool.roles.contains(&Role::ControlPlane) {
@@ -117,7 +117,7 @@ pub fn topology_node(manifest: &Manifest, node: &topology::Node) -> Node {
     pool_node(manifest, pool, &NodeSite::of(node))
 }
 
-fn described_node(
+fn base_node(
     manifest: &Manifest,
     machine: &str,
     metadata: &NodeMetadata,

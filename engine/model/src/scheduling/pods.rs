@@ -31,10 +31,10 @@ pub const LOWEST_PRIORITY_TO_GROW: i32 = -10;
 pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
     if let Some(object) = &workload.object {
         let mut pod = PodTemplate::clone(&object.pod);
-        let advised = workload.spread.filter(|it| Some(*it) != object.spread);
-        let own = LabelSelector::of(pod.labels.clone());
+        let added = workload.spread.filter(|it| Some(*it) != object.spread);
+        let own_labels = LabelSelector::of(pod.labels.clone());
         pod.spread
-            .extend(advised.map(|it| constraint(manifest, it, &own)));
+            .extend(added.map(|it| constraint(manifest, it, &own_labels)));
         return pod;
     }
     let labels = Labels::from([(NAME.to_owned(), workload.name.clone())]);
@@ -63,7 +63,7 @@ pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
 
 /// Returns a workload's own spread constraint, followed by defaults for the levels that it does not cover. With a
 /// preferred provider, one pod runs elsewhere; otherwise pods are spread evenly over providers if possible. Any
-/// constraint disables the scheduler's default spread over nodes, so another constraint restores that.
+/// constraint disables the scheduler's default spread over nodes, so a constraint over nodes is added.
 #[must_use]
 pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
     if workload.object.is_some() {
@@ -71,8 +71,8 @@ pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
     }
     let mut providers = workload.preference_spread().unwrap_or(EVENLY);
     if !has_minor(manifest, TAINTS_POLICY) {
-        // A strict rule would leave pods pending after the loss of a provider. The schedulers of these releases still
-        // follow the preference.
+        // A strict rule would leave pods pending after the loss of a provider. Schedulers without `nodeTaintsPolicy`
+        // still follow the preference.
         providers.when_unsatisfiable = WhenUnsatisfiable::ScheduleAnyway;
     }
     let nodes = Spread {
@@ -80,19 +80,19 @@ pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
         max_skew: workload.prefer.as_ref().map_or(1, |_| DEFAULT_NODE_SKEW),
         ..EVENLY
     };
-    let own = workload.spread.map(|spread| spread.across);
+    let own_level = workload.spread.map(|spread| spread.across);
     let defaults = [providers, nodes].into_iter();
     let defaults =
-        defaults.filter(|defaults| workload.replicas > 1 && own != Some(defaults.across));
+        defaults.filter(|defaults| workload.replicas > 1 && own_level != Some(defaults.across));
     workload.spread.into_iter().chain(defaults).collect()
 }
 
 /// Whether the cluster has this minor release of Kubernetes or a later one.
 #[must_use]
-pub fn has_minor(manifest: &Manifest, first: u32) -> bool {
+pub fn has_minor(manifest: &Manifest, oldest: u32) -> bool {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(Kubernetes::minor);
-    minor.is_none_or(|minor| minor >= first)
+    minor.is_none_or(|minor| minor >= oldest)
 }
 
 fn constraint(manifest: &Manifest, spread: Spread, selector: &LabelSelector) -> SpreadConstraint {

@@ -31,8 +31,8 @@ pub fn has_evicting_taints(manifest: &Manifest) -> bool {
     taints.any(|taint| taint.effect == manifest::TaintEffect::NoExecute)
 }
 
-/// Returns the taints that a drain prepares for, if the call carries its node's spec. Such a drain evicts only the pods
-/// that do not tolerate them.
+/// Returns the NoExecute taints that a node is about to get, if the drain call carries the node's spec. Such a drain
+/// evicts only the pods that do not tolerate these taints.
 #[must_use]
 pub fn drained_for(drain: &Call) -> Option<Vec<Taint>> {
     match &drain.resource.as_ref()?.spec {

@@ -38,7 +38,7 @@ pub fn static_host<'a>(manifest: &'a Manifest, machine: &ResourceId) -> Option<&
     let (pool, number) = (path.next()?, path.next()?.parse::<u32>().ok()?);
     let pool = manifest.spec.node_pools.iter().find(|p| p.name == pool)?;
     let mut hosts = pool.numbered_hosts();
-    hosts.find_map(|(known, host)| (known == number).then_some(host))
+    hosts.find_map(|(it, host)| (it == number).then_some(host))
 }
 
 fn machine_id(manifest: &Manifest, pool: &NodePool, number: u32) -> ResourceId {
@@ -61,10 +61,10 @@ pub struct FreeSite {
 /// Returns the next machine that a pool would get in each of its zones.
 pub fn free_sites(
     manifest: &Manifest,
-    index: usize,
+    pool_index: usize,
     is_taken: impl Fn(&ResourceId) -> bool,
 ) -> Vec<FreeSite> {
-    let layout = PoolLayout::new(manifest, index);
+    let layout = PoolLayout::new(manifest, pool_index);
     let site = |number| FreeSite {
         machine: machine_id(manifest, layout.pool, number),
         number,
@@ -82,7 +82,7 @@ pub fn free_sites(
 /// The properties that all nodes of a pool share.
 pub(super) struct PoolLayout<'a> {
     manifest: &'a Manifest,
-    index: usize,
+    pool_index: usize,
     pool: &'a NodePool,
     provider: &'a Provider,
     region: String,
@@ -92,8 +92,8 @@ pub(super) struct PoolLayout<'a> {
 }
 
 impl<'a> PoolLayout<'a> {
-    pub(super) fn new(manifest: &'a Manifest, index: usize) -> Self {
-        let pool = &manifest.spec.node_pools[index];
+    pub(super) fn new(manifest: &'a Manifest, pool_index: usize) -> Self {
+        let pool = &manifest.spec.node_pools[pool_index];
         let provider = provider(manifest, &pool.provider);
         let region = pool.region.clone().unwrap_or_else(|| provider.name.clone());
         let from_catalogue = || {
@@ -104,7 +104,7 @@ impl<'a> PoolLayout<'a> {
             zones: ZoneSpread::of(provider.kind, &region, pool.machine_type.as_deref()),
             capacity: pool.capacity.or_else(from_catalogue),
             manifest,
-            index,
+            pool_index,
             pool,
             provider,
             region,
@@ -126,8 +126,8 @@ impl<'a> PoolLayout<'a> {
 
     /// Returns the zone that a machine number maps to, if the pool names no zone.
     fn spread_zone(&self, number: u32) -> Option<&'static str> {
-        let names_none = self.pool.zone.is_none() && self.pool.zones.is_empty();
-        self.zones.zone(number).filter(|_| names_none)
+        let is_automatic = self.pool.zone.is_none() && self.pool.zones.is_empty();
+        self.zones.zone(number).filter(|_| is_automatic)
     }
 
     fn zone(&self, number: u32) -> String {
@@ -148,7 +148,7 @@ impl<'a> PoolLayout<'a> {
         Ok(Node {
             mesh_address: addresses.address(&id)?,
             id,
-            pool: self.index,
+            pool: self.pool_index,
             number,
             provider: provider.name.clone(),
             provider_kind: provider.kind,

@@ -15,24 +15,25 @@ pub(super) fn numbers(
     inputs: &TopologyInputs,
     zone: impl Fn(u32) -> Option<&'static str>,
 ) -> Vec<u32> {
-    let of_pool = |machines: &BTreeSet<ResourceId>| -> BTreeSet<u32> {
+    let numbers_in = |machines: &BTreeSet<ResourceId>| -> BTreeSet<u32> {
         let ids = machines.range(ResourceId::new(prefix)..);
         let numbers = ids.map_while(|id| id.as_str().strip_prefix(prefix));
         numbers.filter_map(|number| number.parse().ok()).collect()
     };
-    let (retired, gone) = (of_pool(&inputs.retired), of_pool(&inputs.gone));
-    let mut kept = &of_pool(&inputs.existing) - &retired;
+    let (retired, gone) = (numbers_in(&inputs.retired), numbers_in(&inputs.gone));
+    let mut kept = &numbers_in(&inputs.existing) - &retired;
     // The number of machines that each zone is missing; negative if it has too many.
     let mut deficits: BTreeMap<_, i64> = BTreeMap::new();
     (1..=size).for_each(|number| *deficits.entry(zone(number)).or_default() += 1);
     (kept.iter()).for_each(|number| *deficits.entry(zone(*number)).or_default() -= 1);
 
-    // A machine that is gone is recreated neither in place of an existing one nor in a zone that has enough.
+    // Drop gone machines in zones with a surplus. While the pool is too large, drop other gone ones, then any surplus.
     for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
         for number in kept.clone().into_iter().rev() {
             let deficit = deficits.entry(zone(number)).or_default();
-            let fits = (!only_gone || gone.contains(&number)) && (!only_surplus || *deficit < 0);
-            if fits && (kept.len() > size as usize || (only_gone && only_surplus)) {
+            let is_candidate =
+                (!only_gone || gone.contains(&number)) && (!only_surplus || *deficit < 0);
+            if is_candidate && (kept.len() > size as usize || (only_gone && only_surplus)) {
                 kept.remove(&number);
                 *deficit += 1;
             }

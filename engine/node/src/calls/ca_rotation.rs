@@ -10,8 +10,7 @@ use crate::workloads::restart_workloads;
 use quorate_model::call::{CallResult, Reply};
 use quorate_model::resource::{CaRotationStep, Kind};
 
-/// The file name of the Kubernetes CA certificate.
-const KUBERNETES: &str = "ca.crt";
+const KUBERNETES_CA: &str = "ca.crt";
 
 impl NodeCall<'_> {
     pub(super) async fn rotate_cas(&self, step: CaRotationStep) -> CallResult {
@@ -20,19 +19,19 @@ impl NodeCall<'_> {
             let done = Box::pin(generate_cas(node()?)).await?;
             return Ok(Reply::Done.with_notes(done.notes));
         }
-        let new = self.cluster.newest_cas().await?;
+        let new_cas = self.cluster.newest_cas().await?;
         let is_worker = self.call.kind == Kind::Worker;
         // A worker signs nothing, and does not connect to etcd.
-        let files = new.iter().map(|(path, pem)| (*path, pem.as_str()));
+        let files = new_cas.iter().map(|(path, pem)| (*path, pem.as_str()));
         let files: Vec<_> = files
-            .filter(|(path, _)| !is_worker || *path == KUBERNETES)
+            .filter(|(path, _)| !is_worker || *path == KUBERNETES_CA)
             .collect();
         let (mut notes, mut kubelet) = (Vec::new(), None);
         if step == CaRotationStep::Use && is_worker {
             kubelet = Some(self.kubelet_certificate().await?);
         } else if step == CaRotationStep::Use {
             // Restart workloads before any API server presents a certificate that only the new CAs have signed.
-            let ca = files.iter().find(|(path, _)| *path == KUBERNETES);
+            let ca = files.iter().find(|(path, _)| *path == KUBERNETES_CA);
             let ca = ca.map_or("", |(_, pem)| pem);
             let ca_hash = sha256(ca);
             let restart = restart_workloads(node()?, ca, &ca_hash[..16]);
@@ -51,8 +50,8 @@ impl NodeCall<'_> {
     async fn kubelet_certificate(&self) -> NodeResult<IssuedCertificate> {
         let other = self.cluster.other_control_plane().await?;
         let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
-        let kubelet = ClientCertificate::of_kubelet(&node_name(&self.machine));
-        let issued = Box::pin(issue_certificate(node, kubelet)).await?;
+        let request = ClientCertificate::of_kubelet(&node_name(&self.machine));
+        let issued = Box::pin(issue_certificate(node, request)).await?;
         self.cluster.validate_certificate(issued.value)
     }
 }

@@ -1,4 +1,4 @@
-//! What handling a call needs besides the steps on nodes.
+//! The orchestrator's part of a call: everything that is not a step on a node.
 
 use crate::credentials::IssuedCertificate;
 use crate::init::InitialCas;
@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 
 /// The orchestrator's access to the cluster during one call. "The node" means the node on the call's machine.
 pub trait ClusterDriver: Sync {
-    /// Opens a session with a machine, for one procedure. Its first step after `timeout` fails with `Busy`.
+    /// Opens a session with a machine, for one procedure. After `timeout`, the session's next step fails with `Busy`.
     ///
     /// # Errors
     /// As [`NodeSession::new`].

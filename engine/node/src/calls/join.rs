@@ -15,11 +15,11 @@ impl NodeCall<'_> {
     /// Runs `kubeadm join --control-plane`, which adds and starts a member of etcd and an API server.
     pub(super) async fn join_control_plane(&self, address: Ipv4Addr) -> CallResult {
         let role = NodeRole::ControlPlane;
-        let (mut credentials, mut another_follows) = (None, false);
+        let (mut credentials, mut more_joins) = (None, false);
         if self.join_state(role).await?.needs_credentials() {
             let members = self.cluster.members().await?;
             self.remove_old_member(&members).await?;
-            another_follows = members.len() as u64 + 1 < self.desired_members();
+            more_joins = members.len() as u64 + 1 < self.desired_members();
             self.cluster.step(ClusterStep::SnapshotBeforeJoin).await?;
             credentials = Some(self.join_credentials(role).await?);
         }
@@ -27,7 +27,7 @@ impl NodeCall<'_> {
         let (registration, fingerprint) =
             (self.registration(address, &metadata), self.fingerprint());
         let node = self.joining_node(JOIN_TIMEOUT)?;
-        let node = node.before_another_join(another_follows);
+        let node = node.before_another_join(more_joins);
         self.run_kubeadm_join(node, &registration, credentials, Some(fingerprint))
             .await?;
         Ok(Reply::Done)
@@ -39,7 +39,7 @@ impl NodeCall<'_> {
         pools.map(|pool| pool.node_range().0).sum()
     }
 
-    /// Opens the session for a join, with the part of `timeout` that the preceding steps leave.
+    /// Opens the session for a join. `SHORT_TIMEOUT` is deducted from `timeout` for the preceding steps.
     fn joining_node(&self, timeout: Span) -> NodeResult<NodeSession<'_>> {
         self.node(Span(timeout.0 - SHORT_TIMEOUT.0))
     }
@@ -79,12 +79,12 @@ impl NodeCall<'_> {
         }
     }
 
-    /// Removes a machine's old etcd member before the machine joins, unless it is a voter. A voter must stay, because
-    /// replacing it with a new member would break it.
+    /// Removes a machine's old etcd member before the machine joins. Fails if that member is a voter, which a second
+    /// join would break.
     async fn remove_old_member(&self, members: &[MemberView]) -> NodeResult {
         let machine = &self.machine;
-        let votes = |it: &MemberView| it.machine == *machine && it.started && !it.learner;
-        if members.iter().any(votes) {
+        let is_own_voter = |it: &MemberView| it.machine == *machine && it.started && !it.learner;
+        if members.iter().any(is_own_voter) {
             let message = format!(
                 "{machine}: its etcd member is a voter, but its API server does not respond: \
                  wait until it recovers, or replace the machine"
@@ -99,8 +99,8 @@ impl NodeCall<'_> {
         let other = self.cluster.other_control_plane().await?;
         let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
         let name = node_name(&self.machine);
-        let invitation = create_join_credentials(node, &name, role, other.ca_cert_hash);
-        Ok(Box::pin(invitation).await?.value)
+        let creation = create_join_credentials(node, &name, role, other.ca_cert_hash);
+        Ok(Box::pin(creation).await?.value)
     }
 }
 

@@ -1,5 +1,5 @@
 //! Encryption at rest: every control plane node has the same keys. They are generated on one node and copied to the
-//! others over SSH. The only other place that stores them is the encrypted copies of snapshots.
+//! others over SSH. Elsewhere they are stored only in the encrypted copies of etcd snapshots.
 
 use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::config::{KubeadmConfig, ServerFile};
@@ -58,8 +58,8 @@ impl NodeCall<'_> {
             return Ok(None);
         }
         let all = self.all_keys().await?;
-        let known = all.into_iter().find_map(|(_, state)| state.file);
-        let file = known.unwrap_or_else(|| KeyFile {
+        let existing = all.into_iter().find_map(|(_, state)| state.file);
+        let file = existing.unwrap_or_else(|| KeyFile {
             in_clear: true,
             keys: vec![EncryptionKey::new()],
         });
@@ -85,10 +85,10 @@ impl NodeCall<'_> {
                         write_keys(node(at)?, &file.to_string()).await?;
                     }
                 }
-                KeyStep::Rewrite(first) => drop(rewrite_secrets(node(0)?, &first).await?),
-                KeyStep::Mark(others, first) => {
+                KeyStep::Rewrite(key_name) => drop(rewrite_secrets(node(0)?, &key_name).await?),
+                KeyStep::Mark(others, key_name) => {
                     for at in others {
-                        mark_keys(node(at)?, &first).await?;
+                        mark_keys(node(at)?, &key_name).await?;
                     }
                 }
             }
@@ -98,7 +98,7 @@ impl NodeCall<'_> {
     }
 
     /// Rotates the key when the first control plane node's certificates are renewed. If the cluster does not respond
-    /// because they had expired, the next renewal rotates it.
+    /// because its certificates had expired, the next renewal rotates the key.
     pub(super) async fn replace_key(&self, config: &KubeadmConfig<'_>) -> NodeResult {
         if config.encryption() != Some(EncryptionProvider::Secretbox) {
             return Ok(());
@@ -135,10 +135,10 @@ impl NodeCall<'_> {
     async fn keys_on(&self, machine: &ResourceId) -> NodeResult<KeyFileState> {
         let node = self.cluster.node(machine, SHORT_TIMEOUT)?;
         let found = Box::pin(read_keys(node, true)).await?.value;
-        let sum = found.file.as_deref().map(sha256);
+        let checksum = found.file.as_deref().map(sha256);
         Ok(KeyFileState {
             file: key_file(machine, &found)?,
-            in_use: sum.is_some() && sum == found.in_use,
+            in_use: checksum.is_some() && checksum == found.in_use,
             encrypted_with: found.encrypted_with,
         })
     }

@@ -27,8 +27,8 @@ impl NodeCall<'_> {
             self.cluster.step(ClusterStep::Drain).await?;
         }
         if should_start || state.value == MaintenanceStage::Started {
-            let installs = settings.is_some_and(|it| it.updates == SystemUpdates::Security);
-            let started = start_maintenance(self.node(UPDATE_TIMEOUT)?, installs).await;
+            let with_updates = settings.is_some_and(|it| it.updates == SystemUpdates::Security);
+            let started = start_maintenance(self.node(UPDATE_TIMEOUT)?, with_updates).await;
             state = started.map_err(while_rebooting)?;
         }
         match &state.value {
@@ -47,7 +47,7 @@ impl NodeCall<'_> {
     /// Returns `Busy` until the node has reported Ready since this boot, and its etcd member is healthy.
     async fn require_back_in_service(&self, boot_id: &str) -> NodeResult {
         let machine = &self.machine;
-        let missing = if !self.cluster.is_ready_since(boot_id).await? {
+        let problem = if !self.cluster.is_ready_since(boot_id).await? {
             "its node is not ready yet"
         } else if !self.is_control_plane() {
             return Ok(());
@@ -59,7 +59,7 @@ impl NodeCall<'_> {
             }
             "its etcd member is not healthy yet"
         };
-        let message = format!("{machine} has rebooted, but {missing}");
+        let message = format!("{machine} has rebooted, but {problem}");
         Err(ApiError::new(ErrorClass::Busy, message))
     }
 }

@@ -1,4 +1,4 @@
-//! Obtains a kubelet's serving certificate: approves its request, and waits until it has stored the certificate.
+//! Obtains a kubelet's serving certificate: approves the request, and waits until the kubelet has stored the result.
 
 use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::node::NodeResult;
@@ -15,7 +15,7 @@ const STARTED_WAIT: Span = Span::from_secs(20);
 
 impl NodeCall<'_> {
     /// Obtains a serving certificate if the kubelet needs one. A node works without it, so a failure does not fail the
-    /// call: the next observation shows that it is missing, and the resulting step reports the cause.
+    /// call: the next observation shows the missing certificate, and the resulting step reports the cause.
     pub(super) async fn offer_serving_certificate(&self, address: Ipv4Addr) {
         let kubernetes = self.manifest.spec.kubernetes.as_ref();
         if kubernetes.is_some_and(requests_serving_certificates) {
@@ -23,8 +23,8 @@ impl NodeCall<'_> {
         }
     }
 
-    /// Replaces a certificate that is missing or due. Left alone, a kubelet may wait until 90% of the lifetime has
-    /// passed, which a user who runs `quorate apply` only every few months would miss.
+    /// Replaces a certificate that is missing or due. By itself, a kubelet may not request one until 90% of the
+    /// lifetime has passed, and a `quorate apply` every few months would approve the request too late.
     pub(super) async fn renew_serving_certificate(&self) -> CallResult {
         let address = self.mesh_address()?;
         let old = self.serving_certificate().await?;

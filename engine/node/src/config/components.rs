@@ -18,13 +18,13 @@ struct Arguments<'a>(Vec<(&'a str, String)>);
 impl<'a> Arguments<'a> {
     /// Adds the manifest's arguments, which override Quorate's.
     fn with(mut self, extra: &'a ExtraArgs) -> Self {
-        let theirs = extra.pairs();
-        let replaced = |name: &str| theirs.iter().any(|(other, _)| *other == name);
+        let overrides = extra.pairs();
+        let replaced = |name: &str| overrides.iter().any(|(other, _)| *other == name);
         self.0.retain(|(name, _)| !replaced(name));
-        let theirs = theirs
+        let overrides = overrides
             .iter()
             .map(|(name, value)| (*name, (*value).to_owned()));
-        self.0.extend(theirs);
+        self.0.extend(overrides);
         self
     }
 }
@@ -33,33 +33,33 @@ impl KubeadmConfig<'_> {
     /// The API server's section.
     pub(super) fn api_server(&self) -> Value {
         let settings = &self.settings.api_server;
-        let mut ours = Vec::new();
+        let mut args = Vec::new();
         if self.release.awaits_pod_exit() {
             // After SIGTERM the server reports that it is not ready, and serves until load
             // balancers have noticed.
-            ours.push(("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()));
+            args.push(("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()));
         }
         if self.release.ends_watches() {
             let grace = "shutdown-watch-termination-grace-period";
-            ours.push((grace, WATCH_GRACE_PERIOD.to_owned()));
+            args.push((grace, WATCH_GRACE_PERIOD.to_owned()));
         }
         if self.hardened {
-            ours.push(("profiling", "false".to_owned()));
+            args.push(("profiling", "false".to_owned()));
             // Pod tokens expire at their stated time, and not a year later.
             let extended = "service-account-extend-token-expiration";
-            ours.push((extended, "false".to_owned()));
+            args.push((extended, "false".to_owned()));
         }
-        let theirs = settings.extra_args.pairs();
-        let disables = |it: &(&str, &str)| {
+        let user_args = settings.extra_args.pairs();
+        let disables_deny = |it: &(&str, &str)| {
             it.0 == "disable-admission-plugins" && it.1.contains(DENY_EXTERNAL_IPS)
         };
-        if self.denies_external_ips && !theirs.iter().any(disables) {
+        if self.denies_external_ips && !user_args.iter().any(disables_deny) {
             // `NodeRestriction` is kubeadm's own default.
             let plugins = format!("NodeRestriction,{DENY_EXTERNAL_IPS}");
-            ours.push(("enable-admission-plugins", plugins));
+            args.push(("enable-admission-plugins", plugins));
         }
         if let Some((audit, policy)) = self.audit().zip(self.audit_policy()) {
-            ours.extend([
+            args.extend([
                 ("audit-policy-file", policy.path()),
                 ("audit-log-path", format!("{AUDIT_LOG}/audit.log")),
                 ("audit-log-maxage", audit.max_age.to_string()),
@@ -69,19 +69,19 @@ impl KubeadmConfig<'_> {
         }
         if settings.encryption.is_some() {
             let reload = "encryption-provider-config-automatic-reload";
-            ours.push(("encryption-provider-config", KEYS.to_owned()));
-            ours.push((reload, "true".to_owned()));
+            args.push(("encryption-provider-config", KEYS.to_owned()));
+            args.push((reload, "true".to_owned()));
         }
         if let Some(oidc) = &settings.oidc {
-            ours.extend(oidc_arguments(oidc, self.oidc_ca()));
+            args.extend(oidc_arguments(oidc, self.oidc_ca()));
         }
         if let Some(admission) = self.admission() {
-            ours.push(("admission-control-config-file", admission.path()));
+            args.push(("admission-control-config-file", admission.path()));
         }
         let mut server = Map::new();
         server.insert("certSANs".into(), json!(self.names()));
         let volumes = self.server_volumes();
-        self.add_component(&mut server, ours, &settings.extra_args, volumes);
+        self.add_component(&mut server, args, &settings.extra_args, volumes);
         if let Some(timeout) = self.release.component_timeout() {
             server.insert("timeoutForControlPlane".into(), json!(timeout));
         }
@@ -92,37 +92,37 @@ impl KubeadmConfig<'_> {
     pub(super) fn controller_manager(&self, has_signer: bool) -> Option<Value> {
         let settings = &self.settings.controller_manager;
         let signer = has_signer.then(|| ("cluster-signing-cert-file", SIGNER.to_owned()));
-        let mut ours: Vec<_> = signer.into_iter().collect();
+        let mut args: Vec<_> = signer.into_iter().collect();
         if self.settings.cni.name == CniName::Bridge {
             // The mesh assigns the nodes' pod ranges, and Kubernetes would assign different ones.
-            ours.push(("allocate-node-cidrs", "false".to_owned()));
+            args.push(("allocate-node-cidrs", "false".to_owned()));
         }
-        ours.extend(self.hardened.then(|| ("profiling", "false".to_owned())));
+        args.extend(self.hardened.then(|| ("profiling", "false".to_owned())));
         let volumes = volumes(&settings.extra_volumes);
         let mut section = Map::new();
-        self.add_component(&mut section, ours, &settings.extra_args, volumes);
+        self.add_component(&mut section, args, &settings.extra_args, volumes);
         (!section.is_empty()).then(|| section.into())
     }
 
     /// The scheduler's section; none if everything has kubeadm's defaults.
     pub(super) fn scheduler(&self) -> Option<Value> {
         let settings = &self.settings.scheduler;
-        let ours = self.hardened.then(|| ("profiling", "false".to_owned()));
+        let args = self.hardened.then(|| ("profiling", "false".to_owned()));
         let volumes = volumes(&settings.extra_volumes);
         let mut section = Map::new();
-        let ours = ours.into_iter().collect();
-        self.add_component(&mut section, ours, &settings.extra_args, volumes);
+        let args = args.into_iter().collect();
+        self.add_component(&mut section, args, &settings.extra_args, volumes);
         (!section.is_empty()).then(|| section.into())
     }
 
     fn add_component(
         &self,
         section: &mut Map<String, Value>,
-        ours: Vec<(&str, String)>,
+        defaults: Vec<(&str, String)>,
         extra: &ExtraArgs,
         volumes: Vec<Value>,
     ) {
-        let Arguments(arguments) = Arguments(ours).with(extra);
+        let Arguments(arguments) = Arguments(defaults).with(extra);
         if !arguments.is_empty() {
             section.insert("extraArgs".into(), self.release.arguments(&arguments));
         }
@@ -139,9 +139,9 @@ impl KubeadmConfig<'_> {
 
     /// Whether the API server gets an encryption configuration: Quorate's, or the user's own.
     pub(crate) fn reads_keys(&self) -> bool {
-        let theirs = self.settings.api_server.extra_args.pairs();
-        let is_keys = |it: &(&str, &str)| it.0 == "encryption-provider-config";
-        self.encryption().is_some() || theirs.iter().any(is_keys)
+        let user_args = self.settings.api_server.extra_args.pairs();
+        let is_key_config = |it: &(&str, &str)| it.0 == "encryption-provider-config";
+        self.encryption().is_some() || user_args.iter().any(is_key_config)
     }
 
     fn server_volumes(&self) -> Vec<Value> {
@@ -154,15 +154,15 @@ impl KubeadmConfig<'_> {
             volume["pathType"] = json!("DirectoryOrCreate");
             volume
         };
-        let mut all = Vec::new();
+        let mut mounts = Vec::new();
         if settings.encryption.is_some() || !self.server_files().is_empty() {
-            all.push(volume("quorate-files", SERVER_FILES, true));
+            mounts.push(volume("quorate-files", SERVER_FILES, true));
         }
         if self.audit().is_some() {
-            all.push(volume("quorate-audit", AUDIT_LOG, false));
+            mounts.push(volume("quorate-audit", AUDIT_LOG, false));
         }
-        all.extend(volumes(&settings.extra_volumes));
-        all
+        mounts.extend(volumes(&settings.extra_volumes));
+        mounts
     }
 }
 
@@ -174,13 +174,13 @@ fn oidc_arguments(oidc: &Oidc, ca: Option<ServerFile>) -> Vec<(&'static str, Str
         ("oidc-groups-prefix", oidc.groups_prefix.clone()),
         ("oidc-ca-file", ca.map(|ca| ca.path())),
     ];
-    let mut all = vec![
+    let mut args = vec![
         ("oidc-issuer-url", oidc.issuer_url.clone()),
         ("oidc-client-id", oidc.client_id.clone()),
     ];
     let given = optional.into_iter();
-    all.extend(given.filter_map(|(name, value)| Some((name, value?))));
-    all
+    args.extend(given.filter_map(|(name, value)| Some((name, value?))));
+    args
 }
 
 fn volumes(extra: &[ExtraVolume]) -> Vec<Value> {

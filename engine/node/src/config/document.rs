@@ -9,18 +9,18 @@ pub(super) fn new_document(api_version: &str, kind: &str) -> Map<String, Value> 
     document
 }
 
-/// A document with our defaults, which the manifest can override.
+/// Creates a document from Quorate's `defaults` and the manifest's `overrides`.
 pub(super) fn merged<'a>(
     (api_version, kind): (&str, &str),
-    ours: Value,
-    theirs: impl IntoIterator<Item = (&'a String, &'a Value)>,
+    defaults: Value,
+    overrides: impl IntoIterator<Item = (&'a String, &'a Value)>,
 ) -> Map<String, Value> {
     let mut document = new_document(api_version, kind);
-    let Value::Object(ours) = ours else {
+    let Value::Object(defaults) = defaults else {
         unreachable!("our defaults are an object")
     };
-    document.extend(ours);
-    for (name, value) in theirs {
+    document.extend(defaults);
+    for (name, value) in overrides {
         merge_into(document.entry(name.clone()).or_insert(Value::Null), value);
     }
     document

@@ -9,8 +9,8 @@ impl KubeadmConfig<'_> {
         self.registration_with(node, None)
     }
 
-    /// Like [`Self::registration`], for a joining control plane node. The node is ready before its etcd member, but
-    /// kubeadm sets the taints only after that. So the kubelet registers with them, as a worker's kubelet does.
+    /// Like [`Self::registration`], for a joining control plane node. The node is Ready before its etcd member is, and
+    /// kubeadm taints it only after both are. So the kubelet registers with the taints, as a worker's kubelet does.
     pub(super) fn tainted_registration(&self, node: &NodeRegistration<'_>) -> Value {
         let taints: Vec<_> = node.taints.iter().map(taint_argument).collect();
         let argument = (!taints.is_empty()).then(|| ("register-with-taints", taints.join(",")));
@@ -72,23 +72,23 @@ pub(super) fn may_label_itself(key: &str) -> bool {
     let Some((domain, _)) = key.split_once('/') else {
         return true;
     };
-    let below = |parent: &str| {
+    let is_under = |parent: &str| {
         domain
             .strip_suffix(parent)
             .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
     };
-    if !below("kubernetes.io") && !below("k8s.io") {
+    if !is_under("kubernetes.io") && !is_under("k8s.io") {
         return true;
     }
-    if below("node-restriction.kubernetes.io") {
+    if is_under("node-restriction.kubernetes.io") {
         return false;
     }
-    let known = [
+    let allowed = [
         "kubernetes.io/hostname",
         "kubernetes.io/os",
         "kubernetes.io/arch",
         "topology.kubernetes.io/region",
         "topology.kubernetes.io/zone",
     ];
-    known.contains(&key) || below("kubelet.kubernetes.io") || below("node.kubernetes.io")
+    allowed.contains(&key) || is_under("kubelet.kubernetes.io") || is_under("node.kubernetes.io")
 }

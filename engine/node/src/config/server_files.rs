@@ -34,8 +34,8 @@ impl ServerFile {
         Self { name, text }
     }
 
-    /// Returns the marker file that records that the cluster was initialised with Quorate's defaults. Joining control
-    /// plane nodes copy it. If the defaults change, this content must change too for new clusters.
+    /// Returns the marker file with the generation of Quorate's defaults with which the cluster was initialised.
+    /// Joining control plane nodes copy it. If the defaults change, the generation must change too for new clusters.
     pub fn defaults() -> Self {
         Self::new("defaults", "2\n")
     }
@@ -105,7 +105,7 @@ impl KubeadmConfig<'_> {
             "omitStages": ["RequestReceived"],
             "rules": rules,
         });
-        Some(ServerFile::hashed("audit-policy", "yaml", text(&policy)))
+        Some(ServerFile::hashed("audit-policy", "yaml", to_json(&policy)))
     }
 
     /// The certificate authority of the OpenID Connect provider.
@@ -146,11 +146,11 @@ impl KubeadmConfig<'_> {
         Some(ServerFile::hashed(
             "admission",
             "yaml",
-            text(&configuration),
+            to_json(&configuration),
         ))
     }
 }
 
-fn text(value: &Value) -> String {
+fn to_json(value: &Value) -> String {
     serde_json::to_string_pretty(value).expect("plain data") + "\n"
 }

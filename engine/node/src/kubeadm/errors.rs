@@ -5,8 +5,8 @@ use crate::step::KubeadmCommand;
 use quorate_model::call::ErrorClass;
 use std::collections::BTreeSet;
 
-/// As their last step, kubeadm 1.34.0 and 1.34.1 look up the node by the machine's host name, which may differ (kubeadm
-/// issue 3244). The kubelet has its settings by then, but a control plane's upgrade has more steps left.
+/// Whether a failure can be ignored. kubeadm 1.34.0 and 1.34.1 fail in their last step if the node is not named after
+/// the host (kubeadm issue 3244). The kubelet has its settings by then, but a control plane's upgrade is unfinished.
 pub(super) fn is_harmless(command: &KubeadmCommand, is_worker: bool, log: &str) -> bool {
     let is_last = match command {
         KubeadmCommand::FetchKubeletConfig => true,
@@ -38,15 +38,15 @@ pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
         ];
         !is_warning && (line.starts_with("error") || signs.iter().any(|it| line.contains(it)))
     };
-    let mut words = first_lines(log.lines().filter(is_error), 4);
-    if words.is_empty() {
-        words = last_lines(log, 4);
+    let mut detail = first_lines(log.lines().filter(is_error), 4);
+    if detail.is_empty() {
+        detail = last_lines(log, 4);
     }
-    let mentions = |signs: &[&str]| signs.iter().any(|it| words.contains(it));
+    let mentions = |signs: &[&str]| signs.iter().any(|it| detail.contains(it));
     if mentions(&["o space left on device", "isk quota exceeded"]) {
-        (ErrorClass::Quota, format!("its disk is full: {words}"))
+        (ErrorClass::Quota, format!("its disk is full: {detail}"))
     } else if mentions(&["already exists in the cluster"]) {
-        let why = format!("Kubernetes still has the machine's old node as ready: {words}");
+        let why = format!("Kubernetes still has the machine's old node as ready: {detail}");
         (ErrorClass::Busy, why)
     } else if mentions(&[
         "strict decoding error",
@@ -55,10 +55,10 @@ pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
         "error converting YAML",
         "nvalid value:",
     ]) {
-        let why = format!("kubeadm rejects the settings in spec.kubernetes: {words}");
+        let why = format!("kubeadm rejects the settings in spec.kubernetes: {detail}");
         (ErrorClass::Invalid, why)
     } else {
-        (ErrorClass::Retryable, format!("kubeadm: {words}"))
+        (ErrorClass::Retryable, format!("kubeadm: {detail}"))
     }
 }
 
@@ -66,30 +66,30 @@ pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
 fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
     let names: BTreeSet<&str> = lines.iter().filter_map(|it| it.split(']').next()).collect();
     let lines: Vec<String> = lines.iter().map(|line| format!("[{line}")).collect();
-    let words = first_lines(lines.iter().map(String::as_str), 4);
-    let are_among = |known: &[&str]| names.iter().all(|name| known.contains(name));
-    if are_among(&["ImagePull"]) && is_offline {
+    let detail = first_lines(lines.iter().map(String::as_str), 4);
+    let only_failed = |checks: &[&str]| names.iter().all(|name| checks.contains(name));
+    if only_failed(&["ImagePull"]) && is_offline {
         let why = format!(
-            "images are missing: {words}: put them into images/ of the packages for new machines, and \
+            "images are missing: {detail}: put them into images/ of the packages for new machines, and \
              import them on this one with `ctr --namespace k8s.io images import FILE`"
         );
         (ErrorClass::Invalid, why)
-    } else if are_among(&["ImagePull"]) {
-        let mut why = format!("cannot pull images: {words}");
+    } else if only_failed(&["ImagePull"]) {
+        let mut why = format!("cannot pull images: {detail}");
         if lines.iter().any(|it| it.contains("403 Forbidden")) {
             why += ": if the registry blocks the machine's address, set `egress.proxy`, or add a mirror to \
                     `kubernetes.registries`. To give a new cloud machine another address, delete it at its provider \
                     (at Hetzner, keep its Primary IP), and run `quorate apply` again";
         }
         (ErrorClass::Retryable, why)
-    } else if are_among(&["CreateJob", "ControlPlaneNodesReady"]) {
+    } else if only_failed(&["CreateJob", "ControlPlaneNodesReady"]) {
         // Before an upgrade, kubeadm starts a pod that must finish in 15 s, and its image may have to be pulled.
-        let why = format!("the cluster is not ready for the upgrade: {words}");
+        let why = format!("the cluster is not ready for the upgrade: {detail}");
         (ErrorClass::Retryable, why)
     } else {
         let names = Vec::from_iter(names).join(",");
         let why = format!(
-            "a preflight check of kubeadm failed: {words}: correct that, or list {names} under \
+            "a preflight check of kubeadm failed: {detail}: correct that, or list {names} under \
              spec.kubernetes.ignorePreflightErrors"
         );
         (ErrorClass::Invalid, why)
@@ -98,8 +98,8 @@ fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
 
 /// Returns the last lines of a log, joined into one line.
 pub(super) fn last_lines(log: &str, limit: usize) -> String {
-    let before = log.lines().count().saturating_sub(limit);
-    first_lines(log.lines().skip(before), limit)
+    let skipped = log.lines().count().saturating_sub(limit);
+    first_lines(log.lines().skip(skipped), limit)
 }
 
 #[cfg(test)]

@@ -34,12 +34,12 @@ impl RestoreStep {
         }
     }
 
-    /// Executes the step on its machine, for the restore `id`. `mesh` is the address at which other members reach it.
+    /// Executes the step on its machine, for the restore `id`. `address` is the machine's mesh address.
     ///
     /// # Errors
     /// The same as for [`restore`].
-    pub async fn execute(&self, node: NodeSession<'_>, id: &str, mesh: Ipv4Addr) -> NodeResult {
-        let (paths, peer) = (EtcdPaths::of(id), format!("https://{mesh}:2380"));
+    pub async fn execute(&self, node: NodeSession<'_>, id: &str, address: Ipv4Addr) -> NodeResult {
+        let (paths, peer) = (EtcdPaths::of(id), format!("https://{address}:2380"));
         let done = Box::pin(restore(node, &paths, &self.action, &peer));
         done.await.map(drop)
     }
@@ -84,51 +84,51 @@ pub enum EtcdRestoreSource {
     Disk,
 }
 
-/// Returns the steps that restore the data on the control plane node `onto`. A snapshot is uploaded and prepared before
-/// anything stops. All other members stop before the new cluster starts, because two clusters must never serve under
+/// Returns the steps that restore the data on the control plane node `target`. A snapshot is uploaded and prepared
+/// before anything stops. All other members stop before the new cluster starts, as two clusters must never serve under
 /// one name. An unreachable control plane node must be destroyed or disconnected first, and is not in `control_planes`.
 ///
 /// # Panics
-/// If `onto` is not in `control_planes`.
+/// If `target` is not in `control_planes`.
 #[must_use]
 pub fn restore_plan(
     source: &EtcdRestoreSource,
-    onto: &ResourceId,
+    target: &ResourceId,
     control_planes: &[ResourceId],
 ) -> Vec<RestoreStep> {
     assert!(
-        control_planes.contains(onto),
-        "{onto} is not a control plane node"
+        control_planes.contains(target),
+        "{target} is not a control plane node"
     );
-    let step = |machine: &ResourceId, message| RestoreStep {
+    let step = |machine: &ResourceId, action| RestoreStep {
         machine: machine.clone(),
-        action: message,
+        action,
     };
     let others: Vec<_> = control_planes
         .iter()
-        .filter(|machine| *machine != onto)
+        .filter(|machine| *machine != target)
         .collect();
     let mut steps = Vec::new();
     if let EtcdRestoreSource::Snapshot(file) = source {
-        steps.push(step(onto, RestoreAction::Upload(file.clone())));
-        steps.push(step(onto, RestoreAction::Prepare));
+        steps.push(step(target, RestoreAction::Upload(file.clone())));
+        steps.push(step(target, RestoreAction::Prepare));
     }
     steps.extend(
         others
             .iter()
             .map(|machine| step(machine, RestoreAction::Stop)),
     );
-    steps.push(step(onto, RestoreAction::Stop));
+    steps.push(step(target, RestoreAction::Stop));
     if *source == EtcdRestoreSource::Disk {
-        steps.push(step(onto, RestoreAction::CopyDisk));
-        steps.push(step(onto, RestoreAction::Prepare));
+        steps.push(step(target, RestoreAction::CopyDisk));
+        steps.push(step(target, RestoreAction::Prepare));
     }
     steps.extend(
         others
             .iter()
             .map(|machine| step(machine, RestoreAction::MoveAside)),
     );
-    steps.push(step(onto, RestoreAction::Replace));
-    steps.push(step(onto, RestoreAction::Start));
+    steps.push(step(target, RestoreAction::Replace));
+    steps.push(step(target, RestoreAction::Start));
     steps
 }

@@ -5,7 +5,6 @@ use quorate_manifest::units::Date;
 /// The kinds whose pods Quorate restarts.
 pub(super) const WORKLOADS: [&str; 4] = ["Deployment", "ReplicaSet", "DaemonSet", "StatefulSet"];
 
-/// The maximum number of pods that one message lists.
 const MAX_LISTED: usize = 20;
 
 /// Pods as `namespace/name`, grouped by who can restart them.

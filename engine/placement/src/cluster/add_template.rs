@@ -1,4 +1,4 @@
-//! Compiles a pod template into the indexes of the catalog.
+//! Compiles a pod template: replaces its names and selectors by indexes into the [`Catalog`].
 
 use super::catalog::Catalog;
 use super::node_rules::NodeRules;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// The CPU and memory that scores assume for a pod that requests none.
 const ASSUMED_REQUESTS: [u64; 2] = [100, 200 << 20];
-/// The keys and skews of kube-scheduler's default constraints.
+/// The topology keys and `maxSkew` values of kube-scheduler's default spread constraints.
 const DEFAULT_SPREAD: [(&str, u32); 2] = [(label::HOSTNAME, 3), (label::ZONE, 5)];
 /// The score that a bound pod's required affinity adds for the pods that it selects.
 const REQUIRED_AFFINITY_WEIGHT: i64 = 1;

@@ -27,7 +27,7 @@ pub(super) struct Catalog {
     pub(super) resources: Vec<Resource>,
     pub(super) keys: Vec<TopologyKey>,
     pub(super) templates: Vec<Arc<Template>>,
-    /// Indexed by rule set, then by node.
+    /// Whether a node satisfies a set of [`NodeRules`]. Indexed by the set's value in `rules`, then by node.
     pub(super) fits: Vec<Vec<NodeFit>>,
     rules: BTreeMap<Arc<NodeRules>, usize>,
     pub(super) groups: PodGroups,
@@ -41,7 +41,7 @@ pub(super) struct Resource {
     pub(super) allocatable: Vec<u64>,
 }
 
-/// A label whose values are domains.
+/// A node label whose values are topology domains.
 #[derive(Debug, Clone)]
 pub(super) struct TopologyKey {
     pub(super) name: String,
@@ -51,7 +51,7 @@ pub(super) struct TopologyKey {
 }
 
 impl TopologyKey {
-    pub(super) fn domains(&self) -> usize {
+    pub(super) fn domain_count(&self) -> usize {
         self.domains.len()
     }
 
@@ -96,8 +96,8 @@ impl Catalog {
         for key in &mut self.keys {
             key.set_node(id, &node);
         }
-        for (rules, number) in &self.rules {
-            set(&mut self.fits[*number], id, rules.fit(&node));
+        for (rules, index) in &self.rules {
+            set(&mut self.fits[*index], id, rules.fit(&node));
         }
         set(&mut self.hashes, id, hash_of(&node.name));
         let size = [CPU, MEMORY].map(|it| Divisor::new(self.resources[it].allocatable[id]));
@@ -166,7 +166,7 @@ impl Catalog {
 
 fn set<T>(list: &mut Vec<T>, at: usize, value: T) {
     match list.get_mut(at) {
-        Some(known) => *known = value,
+        Some(slot) => *slot = value,
         None => list.push(value),
     }
 }

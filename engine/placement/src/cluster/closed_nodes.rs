@@ -37,12 +37,12 @@ impl ClosedNodes {
         order: impl Iterator<Item = usize>,
         limit: usize,
     ) -> Vec<usize> {
-        let (mut nodes, none) = (Vec::with_capacity(limit), Victims::default());
+        let (mut nodes, no_victims) = (Vec::with_capacity(limit), Victims::default());
         for node in order {
             if self.is_closed.get(node) == Some(&true) {
                 continue;
             }
-            match filter.refusal(node, &none) {
+            match filter.refusal(node, &no_victims) {
                 None => nodes.push(node),
                 Some(
                     Refusal::Deleted

@@ -33,7 +33,7 @@ pub(super) struct Victims {
     requests: Vec<u64>,
     /// The number of victims that use a host port that the pod needs.
     on_ports: u32,
-    /// For each counter: its index, the number of victims, and the number of victims that are not terminating.
+    /// For each counter (a set of pods): its index, the number of victims in it, and how many are not terminating.
     counts: Vec<(usize, u32, u32)>,
 }
 
@@ -117,16 +117,16 @@ impl<'a> Filter<'a> {
 
     /// Counts the reasons for which these nodes refuse the pod.
     pub(super) fn explain(&self, nodes: impl Iterator<Item = usize>) -> Unschedulable {
-        let (none, catalog) = (Victims::default(), &self.cluster.catalog);
-        let mut counted = BTreeMap::<Reason, u32>::new();
+        let (no_victims, catalog) = (Victims::default(), &self.cluster.catalog);
+        let mut by_reason = BTreeMap::<Reason, u32>::new();
         let mut insufficient = vec![0_u32; catalog.resources.len()];
         for node in nodes {
-            let reason = match self.refusal(node, &none) {
+            let reason = match self.refusal(node, &no_victims) {
                 None | Some(Refusal::Deleted) => continue,
                 Some(Refusal::Resources) => {
                     for request in &self.pod.requests {
                         insufficient[request.0] +=
-                            u32::from(self.is_insufficient(node, *request, &none));
+                            u32::from(self.is_insufficient(node, *request, &no_victims));
                     }
                     continue;
                 }
@@ -146,13 +146,13 @@ impl<'a> Filter<'a> {
                 Some(Refusal::PodAntiAffinity) => Reason::PodAntiAffinity,
                 Some(Refusal::AntiAffinityOfOthers) => Reason::AntiAffinityOfOthers,
             };
-            *counted.entry(reason).or_default() += 1;
+            *by_reason.entry(reason).or_default() += 1;
         }
         let insufficient = catalog.resources.iter().zip(insufficient);
         let insufficient = insufficient.filter(|(_, nodes)| *nodes > 0);
-        counted
+        by_reason
             .extend(insufficient.map(|(it, nodes)| (Reason::Insufficient(it.name.clone()), nodes)));
-        let mut reasons: Vec<_> = counted.into_iter().collect();
+        let mut reasons: Vec<_> = by_reason.into_iter().collect();
         reasons.sort_by_key(|(_, nodes)| std::cmp::Reverse(*nodes));
         Unschedulable { reasons }
     }
@@ -201,8 +201,8 @@ impl<'a> Filter<'a> {
     ) -> bool {
         let freed = victims.requests.get(resource).copied().unwrap_or(0);
         let taken = self.cluster.requested[resource][node].wrapping_sub(freed);
-        let all = self.cluster.catalog.resources[resource].allocatable[node];
-        amount > all.saturating_sub(taken)
+        let allocatable = self.cluster.catalog.resources[resource].allocatable[node];
+        amount > allocatable.saturating_sub(taken)
     }
 
     fn pods_on_ports(&self, node: usize) -> u32 {
@@ -232,7 +232,7 @@ impl<'a> Filter<'a> {
 
     #[inline]
     fn affinity_refusal(&self, node: usize, victims: &Victims) -> Option<Refusal> {
-        let is_near = |counts: &DomainCounts<'_>| {
+        let has_match = |counts: &DomainCounts<'_>| {
             counts
                 .at(node)
                 .is_some_and(|pods| pods > victims.counted(counts).0)
@@ -243,11 +243,11 @@ impl<'a> Filter<'a> {
                 && counts.at(node).is_some()
                 && counts.total == victims.counted(counts).0
         };
-        if !self.affinity.iter().all(is_near) && !self.affinity.iter().all(is_first) {
+        if !self.affinity.iter().all(has_match) && !self.affinity.iter().all(is_first) {
             Some(Refusal::PodAffinity)
-        } else if self.anti_affinity.iter().any(is_near) {
+        } else if self.anti_affinity.iter().any(has_match) {
             Some(Refusal::PodAntiAffinity)
-        } else if self.avoided_by.iter().any(is_near) {
+        } else if self.avoided_by.iter().any(has_match) {
             Some(Refusal::AntiAffinityOfOthers)
         } else {
             None

@@ -5,8 +5,8 @@ use super::pod_groups::TermEffect;
 use super::{Cluster, Pod, TemplateId};
 
 impl Cluster {
-    /// Whether the pods of these templates fit without preemption, in any order of `pods` and with
-    /// any seed. `false` can also mean that this quick test cannot tell.
+    /// Whether a pod of each of `templates` fits without preemption, for any order of the competing `pods` and any
+    /// seed. `false` can also mean that this quick test cannot tell.
     #[must_use]
     pub fn fit_in_any_order(&self, templates: &[TemplateId], pods: &[Pod]) -> bool {
         let mut largest = vec![1; self.catalog.resources.len()];
@@ -38,8 +38,8 @@ impl Cluster {
         let mut pods_to_fill = 0_u64;
         feasible.any(|node| {
             let by_resource = pod.requests.iter().map(|(resource, amount)| {
-                let all = self.catalog.resources[*resource].allocatable[node];
-                let free = all.saturating_sub(self.requested[*resource][node]);
+                let allocatable = self.catalog.resources[*resource].allocatable[node];
+                let free = allocatable.saturating_sub(self.requested[*resource][node]);
                 (free - amount) / largest[*resource] + 1
             });
             pods_to_fill = pods_to_fill.saturating_add(by_resource.min().unwrap_or(0));

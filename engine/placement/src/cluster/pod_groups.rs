@@ -1,7 +1,7 @@
 //! Which pods the selectors of templates match, and which pods have affinity terms that select them.
 //!
-//! Each group of pods has a counter, and so do the pods that own a term. Selectors and templates are indexed by their
-//! labels, so a new selector or template is compared with only a few others.
+//! A *counter* is the index of a set of pods: a [`Group`], or the pods that have an affinity term. Selectors and
+//! templates are indexed by their labels, so a new selector or template is compared with only a few others.
 
 use crate::pod::{Namespaces, PodAffinityTerm, PodTemplate};
 use crate::selector::{LabelSelector, Operator};
@@ -117,20 +117,20 @@ impl PodGroups {
             return *counter;
         }
         let counter = self.counters.len();
-        let with = |label: &Label| self.templates_by_label.get(label).map_or(&[][..], |it| it);
-        let needed = group.iter().flat_map(PodSelector::required_labels);
-        let rarest = needed.min_by_key(|label| with(label).len());
-        let mut found = match &rarest {
-            Some(label) => with(label).to_vec(),
+        let having = |label: &Label| self.templates_by_label.get(label).map_or(&[][..], |it| it);
+        let required = group.iter().flat_map(PodSelector::required_labels);
+        let rarest = required.min_by_key(|label| having(label).len());
+        let mut members = match &rarest {
+            Some(label) => having(label).to_vec(),
             None => (0..self.templates.len()).collect(),
         };
-        found.retain(|id| group_matches(&group, &self.templates[*id].0));
-        for id in &found {
+        members.retain(|id| group_matches(&group, &self.templates[*id].0));
+        for id in &members {
             self.templates[*id].1.push(counter);
         }
         self.counters.push(Counter {
             terms: Vec::new(),
-            counts_older_templates: found.iter().any(|id| id + 1 < self.templates.len()),
+            counts_older_templates: members.iter().any(|id| id + 1 < self.templates.len()),
         });
         self.counter_of.insert(Arc::clone(&group), counter);
         let indexed = self.groups_by_label.entry(rarest).or_default();
@@ -141,8 +141,8 @@ impl PodGroups {
     /// Records that the newest template has a term that selects the pods of the counter `target`.
     pub(super) fn add_term(&mut self, target: usize, key: usize, effect: TermEffect) {
         let mut terms = self.counters[target].terms.iter();
-        let known = terms.find(|term| (term.key, term.effect) == (key, effect));
-        let owners = known.map(|term| term.owners).unwrap_or_else(|| {
+        let existing = terms.find(|term| (term.key, term.effect) == (key, effect));
+        let owners = existing.map(|term| term.owners).unwrap_or_else(|| {
             let owners = self.counters.len();
             self.counters.push(Counter::default());
             self.counters[target].terms.push(OwnedTerm {

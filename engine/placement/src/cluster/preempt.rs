@@ -45,7 +45,7 @@ impl Cluster {
         }
         let filter = Filter::new(self, pod.template);
         let tie_break = TieBreak::of(self, pod, seed);
-        let all = self.states.len();
+        let node_count = self.states.len();
         let candidates = tie_break.order(self).filter_map(|node| {
             let (victims, violations) =
                 self.victims(&filter, template.priority, node, protection)?;
@@ -53,11 +53,11 @@ impl Cluster {
             Some((Preemption { node, victims }, violations))
         });
         let best = candidates
-            .take((all / 10).max(100))
+            .take((node_count / 10).max(100))
             .min_by_key(|(it, violations)| {
                 let priorities = || it.victims.iter().map(|pod| i64::from(self.priority(*pod)));
                 let sum: i64 = priorities().map(|it| it - i64::from(i32::MIN)).sum();
-                let rank = Reverse(tie_break.rank(self, it.node.0));
+                let tie_rank = Reverse(tie_break.rank(self, it.node.0));
                 let age = Reverse(it.victims.first().map(|pod| protection(*pod).started));
                 (
                     *violations,
@@ -65,7 +65,7 @@ impl Cluster {
                     sum,
                     it.victims.len(),
                     age,
-                    rank,
+                    tie_rank,
                 )
             });
         best.map(|it| it.0)

@@ -104,7 +104,7 @@ impl Cluster {
     }
 
     fn unrequested(&self, node: NodeId, resource: usize) -> u64 {
-        let all = self.catalog.resources[resource].allocatable[node.0];
-        all.saturating_sub(self.requested[resource][node.0])
+        let allocatable = self.catalog.resources[resource].allocatable[node.0];
+        allocatable.saturating_sub(self.requested[resource][node.0])
     }
 }

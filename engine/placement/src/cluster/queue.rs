@@ -39,16 +39,16 @@ impl Cluster {
         };
         let mut tries_all = true;
         loop {
-            let before = (result.bound.len(), result.preempted.len());
+            let old_counts = (result.bound.len(), result.preempted.len());
             self.attempt(&mut result, tries_all, seed, protection);
-            if before == (result.bound.len(), result.preempted.len()) {
+            if old_counts == (result.bound.len(), result.preempted.len()) {
                 return result;
             }
-            tries_all = before.1 < result.preempted.len();
+            tries_all = old_counts.1 < result.preempted.len();
         }
     }
 
-    /// Makes one attempt for each pending pod. Without `tries_all`, skips pods that only free capacity can help.
+    /// Tries each pending pod once. Unless `tries_all` is set, skips the pods that binding other pods cannot help.
     fn attempt(
         &mut self,
         result: &mut ScheduledPods,

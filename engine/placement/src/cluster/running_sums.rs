@@ -4,7 +4,7 @@ use super::template::Term;
 use super::topology::CountingRule;
 use super::{BoundPod, Cluster, PodCount, TemplateId};
 
-/// The counts of one rule.
+/// The pod counts of one affinity term or spread constraint.
 #[derive(Debug, Clone)]
 pub(super) struct RunningSums {
     rule: CountingRule,
@@ -50,12 +50,12 @@ impl RunningSums {
 
     /// Re-evaluates whether a node and its pods count.
     fn recount(&mut self, cluster: &Cluster, node: usize) {
-        let now = cluster.counted_domain(self.rule, node).map(|it| it as u32);
-        if now == self.counted_for[node] {
+        let current = cluster.counted_domain(self.rule, node).map(|it| it as u32);
+        if current == self.counted_for[node] {
             return;
         }
         let count = cluster.counts[self.rule.term().counter].get(&node);
-        for (domain, step) in [(self.counted_for[node], -1), (now, 1)] {
+        for (domain, step) in [(self.counted_for[node], -1), (current, 1)] {
             self.counted_for[node] = domain;
             self.add_pods(node, count.copied().unwrap_or_default(), step);
             if let Some(domain) = domain {
@@ -67,15 +67,14 @@ impl RunningSums {
 }
 
 impl Cluster {
-    /// Speeds up the placement of a template whose pods are on many nodes, with the same results. In
-    /// return, each change of a node's state takes longer. The effect ends when a node is added or
-    /// updated.
+    /// Speeds up the placement of a template whose pods are on many nodes, with the same results, but slows down each
+    /// change of a node's state. The effect ends when a node is added or updated.
     pub fn expect_many_pods(&mut self, template: TemplateId) {
         let pod = &self.catalog.templates[template.0];
         let of_others = self.catalog.groups.terms_selecting(template.0);
-        let of_others = of_others.map(|held| Term {
-            counter: held.owners,
-            key: held.key,
+        let of_others = of_others.map(|owned| Term {
+            counter: owned.owners,
+            key: owned.key,
         });
         let terms = pod.affinity.iter().chain(&pod.anti_affinity).copied();
         let terms = terms
@@ -87,7 +86,7 @@ impl Cluster {
             if self.running_sums(rule).is_some() {
                 continue;
             }
-            let domains = self.catalog.keys[rule.term().key].domains();
+            let domains = self.catalog.keys[rule.term().key].domain_count();
             let mut sums = RunningSums {
                 rule,
                 counted_for: vec![None; self.states.len()],

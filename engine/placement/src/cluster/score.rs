@@ -34,11 +34,11 @@ impl Cluster {
         seed: u64,
         closed: &mut ClosedNodes,
     ) -> Option<NodeId> {
-        let all = self.states.len();
+        let total = self.states.len();
         let limit = self
-            .sample
-            .unwrap_or(nodes_to_score(all))
-            .min(all - closed.count);
+            .score_limit
+            .unwrap_or(nodes_to_score(total))
+            .min(total - closed.count);
         if limit == 0 {
             return None;
         }
@@ -54,15 +54,15 @@ impl Cluster {
             *score += self.resource_scores(template, *node);
         }
         let best = scores.iter().max()?;
-        let equal = nodes.iter().zip(&scores).filter(|it| it.1 == best);
-        let chosen = equal.max_by_key(|(node, _)| tie_break.rank(self, **node));
+        let tied = nodes.iter().zip(&scores).filter(|it| it.1 == best);
+        let chosen = tied.max_by_key(|(node, _)| tie_break.rank(self, **node));
         chosen.map(|(node, _)| NodeId(*node))
     }
 
     /// Limits the number of nodes that are scored for a pod, like a low `percentageOfNodesToScore`. This is faster, but
     /// misses the best node more often. A pod that fits somewhere still gets a node.
     pub fn score_at_most(&mut self, nodes: NonZeroUsize) {
-        self.sample = Some(nodes.get());
+        self.score_limit = Some(nodes.get());
     }
 
     /// The nodes that suit a bound pod equally well, including its own: they have capacity, and the pods' rules score
@@ -74,8 +74,8 @@ impl Cluster {
             let fits = |node: &usize| *node == own.0 || filter.refusal(*node, &none).is_none();
             let nodes: Vec<usize> = (0..cluster.states.len()).filter(fits).collect();
             let scores = cluster.rule_scores(pod, &nodes);
-            let least = scores[nodes.partition_point(|node| *node < own.0)];
-            let equal = nodes.iter().zip(scores).filter(|it| it.1 >= least);
+            let own_score = scores[nodes.partition_point(|node| *node < own.0)];
+            let equal = nodes.iter().zip(scores).filter(|it| it.1 >= own_score);
             equal.map(|(node, _)| NodeId(*node)).collect()
         })
     }
@@ -102,7 +102,7 @@ impl Cluster {
 
     /// The sum of the scores for free capacity (`LeastAllocated`) and for balanced use of CPU and memory.
     fn resource_scores(&self, pod: &Template, node: usize) -> i64 {
-        let (mut free, mut used, mut known) = (0, [0; 2], 0);
+        let (mut free, mut used, mut measured) = (0, [0; 2], 0);
         for resource in [CPU, MEMORY] {
             let Some(size) = self.catalog.sizes[node][resource] else {
                 continue;
@@ -113,14 +113,14 @@ impl Cluster {
             let requested = self.requested[resource][node];
             let requested = requested.saturating_add(pod.main_requests[resource]);
             used[resource] = size.divide(requested.min(all).saturating_mul(1 << FRAC_BITS)) as i64;
-            known += 1;
+            measured += 1;
         }
-        let deviation = if known == 2 && pod.main_requests != [0, 0] {
+        let deviation = if measured == 2 && pod.main_requests != [0, 0] {
             (used[CPU] - used[MEMORY]).abs() / 2
         } else {
             0
         };
-        let free = if known == 2 { free / 2 } else { free };
+        let free = if measured == 2 { free / 2 } else { free };
         free + ((MAX_SCORE * ((1 << FRAC_BITS) - deviation)) >> FRAC_BITS)
     }
 
@@ -130,19 +130,19 @@ impl Cluster {
         if spreads.is_empty() {
             return;
         }
-        let mut scored = Vec::with_capacity(nodes.len());
+        let mut positions = Vec::with_capacity(nodes.len());
         for (at, node) in nodes.iter().enumerate() {
             if self.has_keys(pod, &spreads[0], *node) {
-                scored.push(at);
+                positions.push(at);
             }
         }
-        let mut crowding = vec![0i64; scored.len()];
+        let mut crowding = vec![0i64; positions.len()];
         for spread in spreads {
             let counts = self.spread_counts(spread);
-            let domains = counts.among(scored.iter().map(|at| nodes[*at])).count();
+            let domains = counts.among(positions.iter().map(|at| nodes[*at])).count();
             let weight = logarithm(domains as u32 + 2);
             let tolerance = (i64::from(spread.max_skew) - 1).max(0) << FRAC_BITS;
-            for (sum, at) in crowding.iter_mut().zip(&scored) {
+            for (sum, at) in crowding.iter_mut().zip(&positions) {
                 let pods = counts.at(nodes[*at]);
                 *sum += pods.map_or(0, |pods| i64::from(pods) * weight + tolerance);
             }
@@ -153,7 +153,7 @@ impl Cluster {
         let least = crowding.iter().copied().min().unwrap_or(0);
         let most = crowding.iter().copied().max().unwrap_or(0);
         let divisor = Divisor::new(most as u64);
-        for (sum, at) in crowding.iter().zip(scored) {
+        for (sum, at) in crowding.iter().zip(positions) {
             let score =
                 divisor.map(|it| it.divide((MAX_SCORE * (most + least - sum)) as u64) as i64);
             scores[at] += SPREAD_WEIGHT * score.unwrap_or(MAX_SCORE);
@@ -164,9 +164,9 @@ impl Cluster {
     fn add_affinity_scores(&self, pod: Pod, nodes: &[usize], scores: &mut [i64]) {
         let own = &self.catalog.templates[pod.template.0].preferences;
         let of_others = self.catalog.groups.terms_selecting(pod.template.0);
-        let of_others = of_others.filter_map(|held| {
-            let (counter, key) = (held.owners, held.key);
-            match held.effect {
+        let of_others = of_others.filter_map(|owned| {
+            let (counter, key) = (owned.owners, owned.key);
+            match owned.effect {
                 TermEffect::Scores(weight) => Some((Term { counter, key }, weight)),
                 TermEffect::Forbids => None,
             }
@@ -189,21 +189,21 @@ impl Cluster {
 }
 
 /// In a large cluster, kube-scheduler stops searching when it has found this many feasible nodes.
-fn nodes_to_score(all: usize) -> usize {
-    let percent = 50usize.saturating_sub(all / 125).max(5);
-    (all * percent / 100).max(100)
+fn nodes_to_score(nodes: usize) -> usize {
+    let percent = 50usize.saturating_sub(nodes / 125).max(5);
+    (nodes * percent / 100).max(100)
 }
 
 /// The natural logarithm with [`FRAC_BITS`] fractional bits. Each squaring gives one bit of the binary logarithm.
 fn logarithm(value: u32) -> i64 {
     const LN_2: i64 = 45_426;
     let mut binary = i64::from(value.ilog2());
-    let mut rest = (u64::from(value) << 30) >> binary;
+    let mut mantissa = (u64::from(value) << 30) >> binary;
     for _ in 0..FRAC_BITS {
-        rest = (rest * rest) >> 30;
-        let bit = rest >> 31;
+        mantissa = (mantissa * mantissa) >> 30;
+        let bit = mantissa >> 31;
         binary = binary * 2 + bit as i64;
-        rest >>= bit;
+        mantissa >>= bit;
     }
     (binary * LN_2) >> FRAC_BITS
 }

@@ -12,7 +12,7 @@ pub(super) struct Template {
     pub(super) tolerates_unreachable: bool,
     /// Resource indexes with their non-zero amounts. Each pod also takes one slot of the node's pod limit.
     pub(super) requests: Vec<(usize, u64)>,
-    /// The CPU and memory requests.
+    /// The CPU and memory requests. `scored` has the same values, with defaults in place of zeros.
     pub(super) main_requests: [u64; 2],
     pub(super) scored: [u64; 2],
     pub(super) strict_spread: Vec<Spread>,
@@ -23,7 +23,7 @@ pub(super) struct Template {
     pub(super) preferences: Vec<(Term, i64)>,
 }
 
-/// A pod counter, grouped by the domains of a topology key.
+/// A compiled affinity term: the index of the set of pods that it counts, and the index of its topology key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Term {
     pub(super) counter: usize,

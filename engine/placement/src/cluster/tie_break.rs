@@ -4,7 +4,7 @@
 
 use super::{Cluster, Pod};
 
-/// The choices for one pod.
+/// The hash from which all random choices for one pod are derived.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TieBreak(u64);
 

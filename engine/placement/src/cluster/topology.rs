@@ -1,4 +1,4 @@
-//! The pods of a counter, summed by the domains of a topology key.
+//! Counts the pods that an affinity term or a spread constraint selects, by topology domain.
 
 use super::node_rules::NodeFit;
 use super::template::{Spread, Template, Term};
@@ -58,17 +58,15 @@ impl DomainCounts<'_> {
 }
 
 impl Cluster {
-    /// The pods that count for an affinity term.
     pub(super) fn affinity_counts(&self, term: Term) -> DomainCounts<'_> {
         self.by_domain(CountingRule::Affinity(term))
     }
 
-    /// The pods that count for a spread constraint.
     pub(super) fn spread_counts(&self, spread: &Spread) -> DomainCounts<'_> {
         self.by_domain(CountingRule::Spread(*spread))
     }
 
-    /// The number of pods from which the skew of a strict constraint is measured.
+    /// The lowest pod count of any eligible domain, from which a `DoNotSchedule` constraint measures the skew.
     pub(super) fn global_minimum(&self, spread: &Spread, counts: &DomainCounts<'_>) -> u32 {
         let rule = CountingRule::Spread(*spread);
         if let Some(sums) = self.running_sums(rule) {
@@ -107,8 +105,8 @@ impl Cluster {
         self.states[node] == NodeState::Unreachable && !pod.tolerates_unreachable
     }
 
-    /// Whether a node has the topology keys of all constraints that are as strict as this one. The default constraints
-    /// also apply to nodes that are missing one of their keys.
+    /// Whether a node has the topology keys of all constraints with the same `whenUnsatisfiable` as `spread`. The
+    /// default constraints also apply to nodes that are missing one of their keys.
     #[inline]
     pub(super) fn has_keys(&self, pod: &Template, spread: &Spread, node: usize) -> bool {
         let spreads = if spread.is_strict {
@@ -132,7 +130,7 @@ impl Cluster {
         if let Some(sums) = self.running_sums(rule) {
             return counts(Cow::Borrowed(&sums.pods[..]), sums.total);
         }
-        let (mut pods, mut total) = (vec![0; key.domains()], 0);
+        let (mut pods, mut total) = (vec![0; key.domain_count()], 0);
         for (node, count) in &self.counts[counter] {
             if let Some(domain) = self.counted_domain(rule, *node) {
                 pods[domain] += rule.pods(*count);

@@ -17,7 +17,7 @@ impl Cluster {
     /// Runs `changes` and rolls them back. Trials can be nested. An added node remains as a deleted node, and an added
     /// template remains too.
     pub fn trial<R>(&mut self, changes: impl FnOnce(&mut Self) -> R) -> R {
-        let outer = self.undo.replace(Vec::new());
+        let outer_log = self.undo.replace(Vec::new());
         let result = changes(self);
         for change in self.undo.take().into_iter().flatten().rev() {
             match change {
@@ -27,20 +27,20 @@ impl Cluster {
                 Undo::Node(id, node) => self.nodes_mut().set_node(id.0, node),
             }
         }
-        self.undo = outer;
+        self.undo = outer_log;
         result
     }
 
     /// Like [`Self::trial`], but removes the added nodes completely, so that they do not change the choices of later
     /// trials.
     pub fn trial_with_new_nodes<R>(&mut self, changes: impl FnOnce(&mut Self) -> R) -> R {
-        let nodes = self.states.len();
+        let old_count = self.states.len();
         let result = self.trial(changes);
-        if self.states.len() > nodes {
-            self.nodes_mut().truncate_nodes(nodes);
-            self.states.truncate(nodes);
-            self.pods.truncate(nodes);
-            self.scored.truncate(nodes);
+        if self.states.len() > old_count {
+            self.nodes_mut().truncate_nodes(old_count);
+            self.states.truncate(old_count);
+            self.pods.truncate(old_count);
+            self.scored.truncate(old_count);
             self.grow_sums();
         }
         result

@@ -1,4 +1,4 @@
-//! Checks add-ons: they are never deleted, no other step waits for them, and the user's are applied one at a time.
+//! Checks add-ons: they are never deleted, no other kind of step waits for them, and user add-ons run one at a time.
 
 use super::PlanCheck;
 use crate::plan::Step;

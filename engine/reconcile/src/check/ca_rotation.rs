@@ -32,10 +32,10 @@ impl PlanCheck<'_> {
         if action != CaRotationStep::Use && step.change != Some(restart) {
             self.report(at, format!("{title} bypasses the quorum guard"));
         }
-        let is_same = |other: &Step| {
+        let is_same_action = |other: &Step| {
             other.kind == Kind::ControlPlane && ca_rotation_step(other) == Some(action)
         };
-        let earlier = self.plan.steps[..at].iter().rposition(is_same);
+        let earlier = self.plan.steps[..at].iter().rposition(is_same_action);
         if let Some(earlier) = earlier.filter(|earlier| !self.depends_on(at, *earlier)) {
             let text = format!("{title} may run at the same time as step {}", earlier + 1);
             self.report(at, text);
@@ -46,7 +46,7 @@ impl PlanCheck<'_> {
     /// `kind`. Worker nodes communicate only with control plane nodes.
     fn lagging_node(&self, needed: CaRotationStage, kind: Kind) -> Option<&ResourceId> {
         let members = &self.observed.cluster()?.members;
-        let is_connected = |machine: &ResourceId| {
+        let communicates = |machine: &ResourceId| {
             let mut members = members.iter();
             kind == Kind::ControlPlane || members.any(|member| member.machine == *machine)
         };
@@ -55,7 +55,7 @@ impl PlanCheck<'_> {
         let reports = machines.filter_map(|(id, machine)| Some((id, report(machine)?)));
         let newest = reports.clone().map(|(_, report)| report.issued_s).max()?;
         let mut lagging = reports.filter(|(id, report)| {
-            is_connected(id) && (report.issued_s != newest || report.stage < needed)
+            communicates(id) && (report.issued_s != newest || report.stage < needed)
         });
         lagging.next().map(|(id, _)| id)
     }

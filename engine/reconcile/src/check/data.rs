@@ -12,12 +12,12 @@ impl PlanCheck<'_> {
     /// Replays the plan against the data guard. Steps on machines with volume replicas must depend on each other, so
     /// the order in the plan is the only order in which they can run.
     pub(super) fn data_safety(&mut self) {
-        let Some(observed) = DataGuard::observed(self.observed) else {
+        let Some(initial) = DataGuard::observed(self.observed) else {
             return self.unobserved_replicas();
         };
         self.volume_moves();
-        let mut guard = observed.clone();
-        let mut last: Option<usize> = None;
+        let mut guard = initial.clone();
+        let mut last_serialized: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
             if step.moves_volumes() {
                 guard.record_move(step.resource.clone());
@@ -27,31 +27,35 @@ impl PlanCheck<'_> {
             let disruption = least_disruption(step);
             if let Some(disruption) = disruption {
                 let is_node = self.ready_nodes.contains_key(&machine);
-                if is_node || observed.must_serialize(&machine, Disruption::Destroy) {
+                if is_node || initial.must_serialize(&machine, Disruption::Destroy) {
                     self.consult_guard(at, disruption, &guard);
                 }
             }
-            self.database_replicas(at, &observed);
-            let moved = step.until.and_then(WaitCondition::completed_disruption);
+            self.database_replicas(at, &initial);
+            let awaited = step.until.and_then(WaitCondition::completed_disruption);
             let must_serialize = match disruption {
-                Some(disruption) => observed.must_serialize(&machine, disruption),
-                None if moved.is_some() => observed.must_serialize(&machine, Disruption::Evacuate),
-                None => step.ends_drain() && last.is_some_and(|last| self.drains(last, step)),
+                Some(disruption) => initial.must_serialize(&machine, disruption),
+                None if awaited.is_some() => initial.must_serialize(&machine, Disruption::Evacuate),
+                None => {
+                    step.ends_drain()
+                        && last_serialized
+                            .is_some_and(|last_serialized| self.drains(last_serialized, step))
+                }
             };
             if must_serialize
-                && let Some(before) = last.replace(at)
-                && !self.depends_on(at, before)
+                && let Some(previous) = last_serialized.replace(at)
+                && !self.depends_on(at, previous)
             {
-                let (title, other) = (step.title(), self.plan.steps[before].title());
+                let (title, other) = (step.title(), self.plan.steps[previous].title());
                 let text =
                     format!("{title} affects volume replicas, but does not wait for {other}");
                 self.report(at, text);
             }
             // Replicas count as moved only after a step has waited for the move.
-            let done =
+            let immediate =
                 disruption.filter(|it| !matches!(it, Disruption::Evacuate | Disruption::Retire));
-            if let Some(done) = done.or(moved) {
-                guard.disrupt(&machine, done);
+            if let Some(immediate) = immediate.or(awaited) {
+                guard.disrupt(&machine, immediate);
             }
             if step.ends_drain() {
                 guard.resume(&machine);
@@ -61,7 +65,7 @@ impl PlanCheck<'_> {
 
     /// A switchover precedes the interruption or removal of a database's primary, and the wait for replacement replicas
     /// follows the removal.
-    fn database_replicas(&mut self, at: usize, observed: &DataGuard<'_>) {
+    fn database_replicas(&mut self, at: usize, initial: &DataGuard<'_>) {
         let step = &self.plan.steps[at];
         let machine = step.resource.machine();
         let replicas = machine.child("replicas");
@@ -69,8 +73,8 @@ impl PlanCheck<'_> {
             self.must_follow(at, Verb::Retire, &replicas);
         }
         let declared = step.data.as_ref().map(|data| data.disruption);
-        let takes_replicas = matches!(declared, Some(Disruption::Interrupt | Disruption::Retire));
-        if takes_replicas && observed.needs_switchover(&machine, &self.plan.permissions) {
+        let stops_replicas = matches!(declared, Some(Disruption::Interrupt | Disruption::Retire));
+        if stops_replicas && initial.needs_switchover(&machine, &self.plan.permissions) {
             self.must_follow(at, Verb::SwitchOver, &replicas);
         }
     }

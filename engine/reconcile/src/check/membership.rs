@@ -13,25 +13,25 @@ impl PlanCheck<'_> {
             .observed
             .cluster()
             .map_or(Vec::new(), |members| members.members.clone());
-        let mut last: Option<usize> = None;
+        let mut previous: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
             let initialises = step.verb == Verb::Init;
             if step.change.is_none() && !initialises {
                 continue;
             }
-            if let Some(last) = last.replace(at)
+            if let Some(previous) = previous.replace(at)
                 && !step
                     .after
                     .iter()
                     .chain(&step.settled)
-                    .any(|dep| *dep as usize == last)
+                    .any(|dep| *dep as usize == previous)
             {
                 self.problems.push(Problem {
                     step: at,
                     text: format!(
                         "{} may run at the same time as step {}",
                         step.title(),
-                        last + 1
+                        previous + 1
                     ),
                 });
             }
@@ -69,34 +69,35 @@ pub(super) fn healthy_voter(machine: ResourceId, leader: bool) -> MemberView {
 }
 
 /// Applies a change to the members, as if it had succeeded.
-pub(super) fn apply_change(change: &MemberChange, view: &mut Vec<MemberView>) {
+pub(super) fn apply_change(change: &MemberChange, members: &mut Vec<MemberView>) {
     match change {
         MemberChange::AddLearner(machine) => {
-            let before = view.iter().find(|member| member.machine == *machine);
+            let existing = members.iter().find(|member| member.machine == *machine);
             let joined = MemberView {
-                learner: before.is_none_or(|member| member.learner),
+                learner: existing.is_none_or(|member| member.learner),
                 ..healthy_voter(machine.clone(), false)
             };
-            view.retain(|member| member.machine != *machine);
-            view.push(joined);
+            members.retain(|member| member.machine != *machine);
+            members.push(joined);
         }
         MemberChange::Promote(machine) => {
-            view.iter_mut()
+            members
+                .iter_mut()
                 .filter(|m| m.machine == *machine)
                 .for_each(|m| (m.learner, m.healthy) = (false, true));
         }
         MemberChange::MoveLeader(machine) => {
-            let was_leader = view
+            let was_leader = members
                 .iter()
                 .any(|member| member.machine == *machine && member.leader);
             let can_lead = |m: &MemberView| !m.learner && m.healthy && m.machine != *machine;
-            if was_leader && let Some(successor) = view.iter().position(can_lead) {
-                for (index, member) in view.iter_mut().enumerate() {
+            if was_leader && let Some(successor) = members.iter().position(can_lead) {
+                for (index, member) in members.iter_mut().enumerate() {
                     member.leader = index == successor;
                 }
             }
         }
-        MemberChange::Remove(machine) => view.retain(|member| member.machine != *machine),
+        MemberChange::Remove(machine) => members.retain(|member| member.machine != *machine),
         MemberChange::Restart(_) => {}
     }
 }

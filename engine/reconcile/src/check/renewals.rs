@@ -6,7 +6,7 @@ use quorate_model::call::{CertificateAge, Verb};
 
 impl PlanCheck<'_> {
     /// Certificates are renewed on one machine at a time. While the cluster is unreachable, only expired certificates
-    /// are renewed, because they may be the cause.
+    /// are renewed, because their expiry may be why it is unreachable.
     pub(super) fn renewal(&mut self, at: usize, step: &Step) {
         if !is_renewal(step) {
             return;
@@ -23,8 +23,8 @@ impl PlanCheck<'_> {
         }
         let earlier = self.plan.steps[..at].iter().rposition(is_renewal);
         let waits = |earlier: usize| {
-            let mut before = step.after.iter().chain(&step.settled);
-            before.any(|dep| *dep as usize == earlier)
+            let mut deps = step.after.iter().chain(&step.settled);
+            deps.any(|dep| *dep as usize == earlier)
         };
         if let Some(earlier) = earlier.filter(|earlier| !waits(*earlier)) {
             let text = format!("{title} may run at the same time as step {}", earlier + 1);

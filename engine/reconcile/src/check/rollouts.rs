@@ -12,10 +12,10 @@ impl PlanCheck<'_> {
             return;
         }
         let mut earlier = self.plan.steps[..at].iter();
-        if let Some(before) = earlier.rposition(|it| self.reconfigures_peer(it))
-            && !self.depends_on(at, before)
+        if let Some(previous) = earlier.rposition(|it| self.reconfigures_peer(it))
+            && !self.depends_on(at, previous)
         {
-            let text = format!("{} does not wait for step {}", step.title(), before + 1);
+            let text = format!("{} does not wait for step {}", step.title(), previous + 1);
             self.report(at, text);
         }
     }
@@ -29,9 +29,9 @@ impl PlanCheck<'_> {
             return false;
         }
         let machine = step.resource.machine();
-        let peer = self.by_resource.get(&machine.child("peer"));
+        let peer_steps = self.by_resource.get(&machine.child("peer"));
         let creates = |at: &usize| self.plan.steps[*at].verb == Verb::Create;
         self.observed.installed(&machine, Kind::Peer).is_some()
-            && !peer.into_iter().flatten().any(creates)
+            && !peer_steps.into_iter().flatten().any(creates)
     }
 }

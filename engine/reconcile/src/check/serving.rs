@@ -55,8 +55,9 @@ impl PlanCheck<'_> {
         }
         let steps = || self.plan.steps.iter().enumerate();
         let required = self.dependencies(at);
-        let is_server = |step: &Step| (step.verb, step.kind) == (Verb::Create, Kind::ControlPlane);
-        if !steps().any(|(other, step)| is_server(step) && required.contains(&other)) {
+        let creates_server =
+            |step: &Step| (step.verb, step.kind) == (Verb::Create, Kind::ControlPlane);
+        if !steps().any(|(other, step)| creates_server(step) && required.contains(&other)) {
             return Some("takes the last API server away".to_owned());
         }
         let updates_proxy = |step: &Step| (step.verb, step.kind) == (Verb::Update, Kind::ApiProxy);
@@ -73,7 +74,7 @@ impl PlanCheck<'_> {
 
     fn listener_impact(&self, at: usize, forward: &ForwardedPort) -> Option<String> {
         let cluster = self.observed.cluster()?;
-        let part = if forward.api {
+        let role = if forward.api {
             "control-plane"
         } else {
             "worker"
@@ -84,14 +85,14 @@ impl PlanCheck<'_> {
             self.ready_nodes.contains_key(machine)
                 || members.any(|member| member.healthy && member.machine == *machine)
         };
-        let joins = |machine| self.create_step(&ResourceId::child(machine, part));
+        let join_step = |machine| self.create_step(&ResourceId::child(machine, role));
         let is_new = |machine: &ResourceId| cluster.nodes.iter().all(|it| it.machine != *machine);
-        let is_idle = !machines().any(works)
+        let is_broken = !machines().any(works)
             && machines().any(is_new)
             && !machines()
-                .filter_map(joins)
+                .filter_map(join_step)
                 .any(|join| self.depends_on(at, join));
-        is_idle.then(|| format!("leaves {} without a backend that works", forward.listener))
+        is_broken.then(|| format!("leaves {} without a backend that works", forward.listener))
     }
 
     fn dns_record_impact(&self, at: usize, machines: &[ResourceId]) -> Option<String> {
@@ -105,13 +106,13 @@ impl PlanCheck<'_> {
                 .iter()
                 .filter_map(|it| self.create_step(&it.child("balancer")))
         };
-        let is_dead = !machines.iter().any(installed)
+        let is_broken = !machines.iter().any(installed)
             && balancers().next().is_some()
             && !balancers().any(|balancer| self.depends_on(at, balancer));
-        is_dead.then(|| "may leave the DNS record without a load balancer that works".to_owned())
+        is_broken.then(|| "may leave the DNS record without a load balancer that works".to_owned())
     }
 
-    /// While no machine at a provider responds, any open port may be the only one on which they can be reached.
+    /// While no machine at a provider responds, any open firewall port may be the only one on which SSH reaches them.
     fn login_impact(&self, step: &Step, spec: &ResourceSpec) -> Option<String> {
         let mut listed = self.observed.listed();
         let (provider, firewall) = listed.find(|(_, it)| it.id == step.resource)?;
@@ -137,13 +138,13 @@ impl PlanCheck<'_> {
         };
         let others = self.ready_nodes.values().filter(is_worker);
         let others = others.filter(|it| it.machine != machine && self.accepts_pods(it));
-        let mut drained = Vec::new();
+        let mut uncordons = Vec::new();
         for other in others {
             let id = other.machine.child("worker");
             let steps = self.by_resource.get(&id).map_or(&[][..], Vec::as_slice);
             let find = |verb| steps.iter().find(|it| self.plan.steps[**it].verb == verb);
             match (find(Verb::Drain), find(Verb::Update)) {
-                (Some(drain), Some(back)) if *drain < at => drained.push(*back),
+                (Some(drain), Some(uncordon)) if *drain < at => uncordons.push(*uncordon),
                 (Some(_), None) => {}
                 (None, _) | (Some(_), Some(_)) => return None,
             }
@@ -151,21 +152,21 @@ impl PlanCheck<'_> {
         let is_join =
             |(_, step): &(usize, &Step)| (step.verb, step.kind) == (Verb::Create, Kind::Worker);
         let joins = self.plan.steps.iter().enumerate().filter(is_join);
-        let capacity_steps: Vec<_> = joins.map(|(join, _)| join).chain(drained).collect();
-        // A worker node that is removed permanently waits for the others anyway, and is not blocked if they fail.
+        let capacity_steps: Vec<_> = joins.map(|(join, _)| join).chain(uncordons).collect();
+        // A permanent removal waits for the other workers' updates anyway, and is not blocked if those updates fail.
         let is_upgrade = self.by_resource[&step.resource]
             .iter()
             .any(|it| self.plan.steps[*it].verb == Verb::Update);
         let required = self.dependencies(at);
-        let has_capacity = capacity_steps.iter().any(|place| {
-            required.contains(place)
-                || (!is_upgrade && self.plan.steps[*place].verb == Verb::Update)
+        let has_capacity = capacity_steps.iter().any(|index| {
+            required.contains(index)
+                || (!is_upgrade && self.plan.steps[*index].verb == Verb::Update)
         });
         (!has_capacity && !capacity_steps.is_empty())
             .then(|| "may leave its pods without a worker".to_owned())
     }
 
-    /// The control plane nodes that serve now, and whose etcd member no step before `at` removes.
+    /// The control plane nodes that serve the API now, and whose etcd member is not removed by a step before `at`.
     fn api_servers_at(&self, at: usize) -> impl Iterator<Item = &ResourceId> {
         let cluster = self.observed.cluster().into_iter();
         cluster

@@ -24,8 +24,8 @@ impl PlanCheck<'_> {
         else {
             return;
         };
-        let parts = ["control-plane", "worker"].map(|part| machine.child(part));
-        let mut node_steps = parts
+        let node_ids = ["control-plane", "worker"].map(|part| machine.child(part));
+        let mut node_steps = node_ids
             .iter()
             .filter_map(|id| self.by_resource.get(id))
             .flatten();

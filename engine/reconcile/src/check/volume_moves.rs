@@ -5,10 +5,10 @@ use super::PlanCheck;
 impl PlanCheck<'_> {
     pub(super) fn volume_moves(&mut self) {
         let steps = || self.plan.steps.iter().enumerate();
-        let (mut last, mut problems) = (None, Vec::new());
+        let (mut previous, mut problems) = (None, Vec::new());
         for (at, step) in steps().filter(|(_, it)| it.resource.moved_volume().is_some()) {
             let title = step.title();
-            if last
+            if previous
                 .replace(at)
                 .is_some_and(|earlier| !self.depends_on(at, earlier))
             {
@@ -17,11 +17,11 @@ impl PlanCheck<'_> {
                     format!("{title} does not wait for the previous volume move"),
                 ));
             }
-            let Some(planned) = self.plan.volume_move(&step.resource) else {
+            let Some(volume_move) = self.plan.volume_move(&step.resource) else {
                 problems.push((at, format!("{title} has no target nodes")));
                 continue;
             };
-            let group = &planned.group;
+            let group = &volume_move.group;
             if group.moving.is_some() {
                 continue;
             }
@@ -36,7 +36,8 @@ impl PlanCheck<'_> {
                         format!("{} does not wait for {title}", other.title()),
                     ));
                 }
-                if planned.candidates.contains(&machine) && self.create_step(&machine).is_none() {
+                if volume_move.candidates.contains(&machine) && self.create_step(&machine).is_none()
+                {
                     problems.push((
                         at,
                         format!("{title} may move data to {machine}, which is removed"),

@@ -6,8 +6,8 @@ use quorate_model::call::Verb;
 use quorate_model::resource::Kind;
 
 impl PlanCheck<'_> {
-    /// Volumes are detached, and a Node with writers is deleted, only after the machine is fenced: it is gone, was
-    /// reset, or was seen powered off after the pods were evicted.
+    /// Volumes are detached, and a Node whose pods have attachable volumes is deleted, only after the machine is
+    /// fenced: it is gone, was reset, or was seen powered off after the pods were evicted.
     pub(super) fn writers(&mut self, at: usize, step: &Step) {
         let deletes_node =
             step.verb == Verb::Delete && matches!(step.kind, Kind::Worker | Kind::ControlPlane);

@@ -60,7 +60,8 @@ impl<'a> DataGuard<'a> {
         })
     }
 
-    /// Drained machines with a replica that a database on this machine is missing until they are uncordoned or removed.
+    /// The drained machines that this machine's databases wait for: each has a replica that is out of date until the
+    /// machine is uncordoned or removed.
     pub fn awaited_machines(&self, machine: &ResourceId) -> impl Iterator<Item = &'a ResourceId> {
         let replicas = self
             .databases_on(machine)
@@ -70,8 +71,8 @@ impl<'a> DataGuard<'a> {
         machines.filter(move |other| *other != machine && self.is_drained(other))
     }
 
-    /// A drained machine that must finish before this one is drained: its replica may still be evicted, and cannot
-    /// return to a cordoned node. Of two drained machines, the one whose replica is unavailable goes first.
+    /// Finds a drained machine that must finish before this one is drained: its replica may still be evicted, and
+    /// cannot return to a cordoned node. Of two drained machines, the one whose replica is unavailable goes first.
     #[must_use]
     pub fn drained_earlier(&self, machine: &ResourceId) -> Option<&'a ResourceId> {
         if self.is_drained(machine) {
@@ -107,9 +108,9 @@ impl<'a> DataGuard<'a> {
     #[must_use]
     pub fn allow_rollback(&self, machine: &ResourceId) -> Option<Result<(), DataRefusal>> {
         let verdicts = self.databases_on(machine).filter_map(|database| {
-            let old = database.next_to_roll_back(machine)?;
+            let retired = database.next_to_roll_back(machine)?;
             let verdict = if self.is_available(machine) {
-                database.allow_rollback(old, &|it| self.is_available(it))
+                database.allow_rollback(retired, &|it| self.is_available(it))
             } else {
                 Err(DatabaseRefusal::Down(machine.clone()))
             };
@@ -130,8 +131,8 @@ impl<'a> DataGuard<'a> {
         for database in self.databases_on(machine) {
             let may_interrupt = self.may_interrupt(database, machine, approval);
             if let Some(left) = self.too_few_left(database, machine, disruption) {
-                // An invalid declaration makes all replicas needed, so the refusal names that cause.
-                let described = match &database.unsettled {
+                // With an invalid declaration, the database needs all its replicas, so the refusal names that cause.
+                let label = match &database.unsettled {
                     Some(why) => format!("{} ({why})", database.name),
                     None => database.name.clone(),
                 };
@@ -139,13 +140,13 @@ impl<'a> DataGuard<'a> {
                     accepted.interrupted.extend([database.name.clone()])
                 } else {
                     refusals.push(DataRefusal::Unwritable {
-                        volumes: [described].into(),
+                        volumes: [label].into(),
                         left,
                         needed: database.needed,
                     })
                 }
             }
-            let is_allowed = match disruption {
+            let is_waived = match disruption {
                 Disruption::Interrupt | Disruption::SwitchOver => may_interrupt,
                 Disruption::Retire => false,
                 Disruption::Evacuate | Disruption::Destroy | Disruption::Forget => {
@@ -153,7 +154,7 @@ impl<'a> DataGuard<'a> {
                 }
             };
             let refusal = self.allow_for_database(database, machine, disruption).err();
-            let refusal = refusal.filter(|_| !is_allowed);
+            let refusal = refusal.filter(|_| !is_waived);
             refusals.extend(refusal.map(|why| DataRefusal::Database(database.name.clone(), why)));
         }
         let worst = refusals.into_iter().min_by_key(DataRefusal::is_transient);
@@ -167,16 +168,16 @@ impl<'a> DataGuard<'a> {
         disruption: Disruption,
     ) -> Result<(), DatabaseRefusal> {
         let works = &|it: &ResourceId| self.is_available(it);
-        let own = || database.replicas.iter().filter(|it| it.machine == *machine);
+        let local = || database.replicas.iter().filter(|it| it.machine == *machine);
         match disruption {
             Disruption::Forget => Ok(()),
-            Disruption::Retire if !works(machine) && own().any(|it| !self.is_retired(it)) => {
+            Disruption::Retire if !works(machine) && local().any(|it| !self.is_retired(it)) => {
                 Err(DatabaseRefusal::Down(machine.clone()))
             }
             Disruption::Retire => database.allow_retirement(machine, works),
             Disruption::Evacuate | Disruption::Destroy => {
                 // A retired replica may still be needed until its replacement has all the data.
-                if own().any(|it| it.state == ReplicaState::Retired) {
+                if local().any(|it| it.state == ReplicaState::Retired) {
                     database.require_current(0, |_| true, works)
                 } else {
                     Ok(())
@@ -191,13 +192,13 @@ impl<'a> DataGuard<'a> {
                     }
                     _ => {}
                 }
-                let active = own().filter(|it| it.state != ReplicaState::Retired);
+                let active = local().filter(|it| it.state != ReplicaState::Retired);
                 database.require_current(
                     active.count() as u32,
                     |it| it.machine != *machine,
                     works,
                 )?;
-                let has_primary = own().any(|it| it.state == ReplicaState::Primary);
+                let has_primary = local().any(|it| it.state == ReplicaState::Primary);
                 if has_primary && disruption == Disruption::Interrupt {
                     Err(DatabaseRefusal::Primary)
                 } else {
@@ -207,7 +208,7 @@ impl<'a> DataGuard<'a> {
         }
     }
 
-    /// The number of replicas that remain during a step, if a complete database cannot accept writes with so few.
+    /// Returns how many replicas a fully replicated database keeps during a step, if they are too few to accept writes.
     fn too_few_left(
         &self,
         database: &DatabaseView,
@@ -215,21 +216,21 @@ impl<'a> DataGuard<'a> {
         disruption: Disruption,
     ) -> Option<u32> {
         let serving = self.serving_count(database, machine);
-        let taken = match disruption {
+        let stopped = match disruption {
             Disruption::Interrupt => serving,
             Disruption::Retire => serving.min(1),
             _ => 0,
         };
-        let left = database.desired.saturating_sub(taken);
-        (taken > 0 && left < database.needed).then_some(left)
+        let left = database.desired.saturating_sub(stopped);
+        (stopped > 0 && left < database.needed).then_some(left)
     }
 
     /// The number of replicas on a machine that are serving their database now, or may be.
     fn serving_count(&self, database: &DatabaseView, machine: &ResourceId) -> u32 {
-        let own = database
+        let local = database
             .remaining_replicas()
             .filter(|it| it.machine == *machine);
-        let serving = own.filter(|replica| match self.availability(machine) {
+        let serving = local.filter(|replica| match self.availability(machine) {
             _ if self.is_retired(replica) || replica.state == ReplicaState::Retiring => false,
             Availability::Up => true,
             Availability::Drained => replica.state.is_current(),
@@ -238,7 +239,7 @@ impl<'a> DataGuard<'a> {
         serving.count() as u32
     }
 
-    /// A machine whose replicas will be replaced stands in for their replacements, so it counts even after it is gone.
+    /// Whether a machine's replicas count. A replaced machine stands in for the new replicas, even after it is gone.
     fn is_available(&self, machine: &ResourceId) -> bool {
         matches!(
             self.availability(machine),
@@ -256,13 +257,13 @@ impl<'a> DataGuard<'a> {
             || self.is_listed(database, machine, &approval.may_lose)
     }
 
-    /// Whether `names` lists the machine, or all volumes that the database has on it.
+    /// Whether `names`, from `mayLose` or `mayInterrupt`, lists the machine or all of the database's volumes on it.
     fn is_listed(&self, database: &DatabaseView, machine: &ResourceId, names: &[String]) -> bool {
-        let is_own = |volume: &&VolumeView| {
+        let in_database = |volume: &&VolumeView| {
             let mut replicas = database.replicas.iter();
             replicas.any(|replica| replica.volumes.contains(&volume.name))
         };
-        let mut volumes = self.volumes_on(machine).filter(is_own).peekable();
+        let mut volumes = self.volumes_on(machine).filter(in_database).peekable();
         names_machine(names, machine)
             || (volumes.peek().is_some() && volumes.all(|volume| names_volume(names, volume)))
     }

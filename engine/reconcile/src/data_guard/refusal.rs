@@ -51,7 +51,7 @@ impl DataRefusal {
         }
     }
 
-    /// Whether only additional earlier steps can clear the refusal: a replica or a primary has moved to the machine.
+    /// Whether only a new plan can clear the refusal, because a replica or a primary has moved to the machine.
     #[must_use]
     pub fn needs_new_plan(&self) -> bool {
         matches!(

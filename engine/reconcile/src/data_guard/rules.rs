@@ -37,8 +37,7 @@ enum Impact {
 }
 
 impl DataGuard<'_> {
-    /// Whether `mayLose` lists the machine, so that all its data may be lost. Nothing then has to be known about that
-    /// data.
+    /// Whether `mayLose` lists the machine, so that all its data may be lost, even data that could not be observed.
     #[must_use]
     pub fn may_lose_all(machine: &ResourceId, approval: &VolumeConsent) -> bool {
         names_machine(&approval.may_lose, machine)
@@ -53,7 +52,7 @@ impl DataGuard<'_> {
     /// - No step takes down a database replica unless all others are up to date.
     ///
     /// # Errors
-    /// The worst impact on a volume that `consent` does not allow, with all affected volumes.
+    /// The worst impact on a volume that `approval` does not allow, with all affected volumes.
     pub fn allow(
         &self,
         machine: &ResourceId,
@@ -97,21 +96,22 @@ impl DataGuard<'_> {
             let Some(impact) = self.impact(index, machine, disruption) else {
                 continue;
             };
-            let lose = may_lose || names_volume(&approval.may_lose, volume);
-            let interrupt = lose || may_interrupt || names_volume(&approval.may_interrupt, volume);
+            let loss_ok = may_lose || names_volume(&approval.may_lose, volume);
+            let outage_ok =
+                loss_ok || may_interrupt || names_volume(&approval.may_interrupt, volume);
             match impact {
                 Impact::LastReplica
                 | Impact::OnlyReplica
                 | Impact::DatabaseReplica
                 | Impact::AwaitsMove
-                    if lose =>
+                    if loss_ok =>
                 {
                     accepted.lost.extend(describe_volume(volume));
                 }
-                Impact::Unwritable { .. } if interrupt => {
+                Impact::Unwritable { .. } if outage_ok => {
                     accepted.interrupted.extend(describe_volume(volume));
                 }
-                Impact::Rebuilding if lose => {}
+                Impact::Rebuilding if loss_ok => {}
                 _ => refused.push((impact, volume)),
             }
         }
@@ -141,14 +141,14 @@ impl DataGuard<'_> {
         let rebuilding = self.count_replicas(index, Some(machine), VolumeReplicaState::Rebuilding);
         let serves = self.serves(volume, machine);
         let survives = self.survives(index, machine);
-        let is_quorum = volume.system == VolumeSystem::CephMonitors;
+        let is_monitors = volume.system == VolumeSystem::CephMonitors;
         let disruption = match (disruption, volume.system) {
             // The storage creates new replicas before it drops this one, provided that it has one to copy from.
             (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
                 return (!self.has_source(index, machine)).then_some(Impact::LastReplica);
             }
-            // A provider can be wrong about a machine, and a replica that the storage forgets is lost. For a volume
-            // that nobody is known to have used, this risk does not justify leaving the cluster a machine short.
+            // A provider can wrongly report a machine as gone, and a replica that the storage forgets is lost. If a
+            // volume has no known use, this risk does not justify leaving the cluster a machine short.
             (Disruption::Forget, _) => {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
                 return (is_last && !volume.unused).then_some(Impact::LastReplica);
@@ -166,7 +166,7 @@ impl DataGuard<'_> {
         };
         let destroys = disruption == Disruption::Destroy;
         // Monitors without a quorum cannot add a monitor, and any of them may be the one that would restore the quorum.
-        if destroys && (!survives || (is_quorum && !serves && good < volume.needed)) {
+        if destroys && (!survives || (is_monitors && !serves && good < volume.needed)) {
             return Some(Impact::LastReplica);
         }
         if !destroys && (!serves || volume.needed == 0) {
@@ -176,8 +176,8 @@ impl DataGuard<'_> {
             let (left, needed) = (good, volume.needed);
             return Some(Impact::Unwritable { left, needed });
         }
-        let is_short = (serves && good < volume.needed) || good + 1 < volume.desired;
-        (is_short && rebuilding > 0).then_some(Impact::Rebuilding)
+        let is_degraded = (serves && good < volume.needed) || good + 1 < volume.desired;
+        (is_degraded && rebuilding > 0).then_some(Impact::Rebuilding)
     }
 
     fn local_impact(&self, volume: &VolumeView, machine: &ResourceId) -> Option<Impact> {
@@ -201,17 +201,17 @@ impl DataGuard<'_> {
         let (movable, stranded): (Vec<_>, Vec<_>) = volumes
             .filter(|(_, volume)| volume.system != VolumeSystem::Local)
             .partition(|(index, _)| self.has_source(*index, machine));
-        let left = movable.into_iter().filter(|(index, volume)| {
+        let pending = movable.into_iter().filter(|(index, volume)| {
             self.count_replicas(*index, Some(machine), VolumeReplicaState::Good) < volume.desired
         });
-        let left: BTreeSet<_> = left
+        let pending: BTreeSet<_> = pending
             .flat_map(|(_, volume)| describe_volume(volume))
             .collect();
-        let to_move =
-            (!left.is_empty()).then(|| format!("replicas of {} have to move", list_names(&left)));
+        let to_move = (!pending.is_empty())
+            .then(|| format!("replicas of {} have to move", list_names(&pending)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
-        // The storage never releases what it cannot move, such as an empty pool on a dead machine. In that case the
-        // guard decides.
+        // The storage never releases what it cannot move, such as an empty pool on a dead machine. In that case only
+        // [`Self::allow`] decides.
         let can_release = stranded.is_empty() && self.availability(machine) != Availability::Down;
         match (to_move, in_use.filter(|_| can_release)) {
             (Some(to_move), Some(in_use)) => Some(format!("{to_move}; {in_use}")),

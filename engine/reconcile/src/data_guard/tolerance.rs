@@ -54,7 +54,7 @@ impl DataGuard<'_> {
     pub fn tolerance(&self) -> Option<DataTolerance> {
         let volumes = self.data.volumes.iter().enumerate();
         let replicated = volumes.filter(|(_, it)| it.system != VolumeSystem::Local && !it.unused);
-        let counted: Vec<_> = replicated
+        let margins: Vec<_> = replicated
             .map(|(index, volume)| {
                 let good = self
                     .count_replicas(index, None, VolumeReplicaState::Good)
@@ -72,8 +72,8 @@ impl DataGuard<'_> {
                 volume.claims.is_empty(),
             )
         };
-        let (writable, good, weakest) = *counted.iter().min_by_key(rank)?;
-        let fewest = counted.iter().map(|(_, good, _)| *good).min()?;
+        let (writable, good, weakest) = *margins.iter().min_by_key(rank)?;
+        let fewest = margins.iter().map(|(_, good, _)| *good).min()?;
         self.data.unread.is_none().then(|| DataTolerance {
             writable,
             durable: fewest as i32 - 1,

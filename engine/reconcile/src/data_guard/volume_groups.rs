@@ -6,7 +6,7 @@ use quorate_model::call::{VolumeGroupView, VolumeView, names_volume};
 use quorate_model::resource::ResourceId;
 
 impl<'a> DataGuard<'a> {
-    /// The groups that have to move before a machine is removed, because the manifest does not discard their data.
+    /// The groups of local volumes that must move before a machine is removed: those that `mayLose` does not cover.
     #[must_use]
     pub fn groups_to_move(
         &self,
@@ -28,7 +28,7 @@ impl<'a> DataGuard<'a> {
             .collect()
     }
 
-    /// Records that the step with this resource ID has moved its volume group.
+    /// Records that a group of local volumes has moved. `group` is the resource ID of the step that moved it.
     pub fn record_move(&mut self, group: ResourceId) {
         self.moved_groups.insert(group);
     }

@@ -1,8 +1,8 @@
 //! Finds the last run whose manifest was accepted, that is, whose plan was allowed to start. Standbys use it.
 //!
-//! A command records its run only after a user has approved the plan. A service records its run first, and all its
-//! plans may then stay awaiting approval. So a service's manifest is accepted only after a plan has started, or after
-//! the cluster has matched the manifest.
+//! A one-off command records its run only after a user has approved the plan. The service (`quorate run`) records its
+//! run first, and none of its plans may ever be approved. So the service's manifest is accepted only after a plan has
+//! started, or after the cluster has matched the manifest.
 
 use crate::journal::JournalEntry;
 
@@ -20,7 +20,7 @@ pub struct RecordedRun {
 pub enum Acceptance {
     /// A user has approved the plan, or the cluster has matched the manifest.
     Accepted,
-    /// The manifest is accepted once a plan has started. The run is a service that has not converged.
+    /// The manifest is accepted once a plan has started. This applies to `quorate run` until it has converged.
     OncePlanStarts,
     /// The approved plan was stale, or the run is a standby, which has no manifest of its own.
     Never,

@@ -1,6 +1,6 @@
 //! Add-ons that fail or do not become ready: when the engine gives up on them, and when it tries again.
 //!
-//! This is not in the journal, so a new process tries every add-on at once.
+//! The attempts are not in the journal, so a new process tries every add-on immediately.
 
 use super::Mode;
 use crate::exec::PlanSummary;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// How long later plans continue to wait for an add-on that sets no timeout.
 const READY_TIMEOUT: Span = Span::from_secs(600);
 
-/// A service retries a failed add-on after this time. A command never retries it.
+/// `quorate run` retries a failed add-on after this time. Other commands never retry it.
 const RETRY_AFTER: Span = Span::from_secs(300);
 
 /// The add-ons whose last step did not succeed.
@@ -74,8 +74,9 @@ impl AddonAttempts {
     /// The add-ons that the next plan blocks, unless their specs have changed.
     pub(super) fn failed(&self, now: Time, mode: Mode) -> BTreeMap<ResourceId, AddonFailure> {
         let failed = self.0.iter().filter_map(|(id, attempt)| {
-            let (at, reason) = attempt.given_up.as_ref()?;
-            let is_due = matches!(mode, Mode::Keep { .. }) && now.since(*at) >= RETRY_AFTER;
+            let (given_up_at, reason) = attempt.given_up.as_ref()?;
+            let is_due =
+                matches!(mode, Mode::Keep { .. }) && now.since(*given_up_at) >= RETRY_AFTER;
             let failure = AddonFailure {
                 fingerprint: attempt.fingerprint,
                 reason: reason.clone(),

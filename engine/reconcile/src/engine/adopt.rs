@@ -39,8 +39,8 @@ impl Engine {
         // If the mesh has no address left, the next plan reports it.
         if let Ok(desired) = successor.desired(observed, &mut out) {
             successor.update_peers(&desired, observed, true, &mut out);
-            let leaving = surplus_peers(&desired, observed);
-            out.extend(leaving.map(|peer| Effect::Record(JournalEntry::PeerUpdated { peer })));
+            let surplus = surplus_peers(&desired, observed);
+            out.extend(surplus.map(|peer| Effect::Record(JournalEntry::PeerUpdated { peer })));
         }
         let recorded = out.into_iter().filter_map(|effect| match effect {
             Effect::Record(entry) => Some(entry),
@@ -61,15 +61,15 @@ fn surplus_peers<'a>(
         .kubernetes
         .as_ref()
         .filter(|it| it.cni.name == CniName::Bridge);
-    let leaving = observed
+    let surplus = observed
         .listed()
         .filter(|(_, it)| desired.get(&it.id).is_none());
-    leaving.filter_map(move |(provider, machine)| {
+    surplus.filter_map(move |(provider, machine)| {
         let report = observed.machines.get(&machine.id)?.as_ref().ok()?;
         let (address, region) = (report.mesh_address?, machine.fields.get("region"));
         let mut kinds = report.installed.iter();
         let is_node = kinds.any(|(kind, _)| matches!(kind, Kind::ControlPlane | Kind::Worker));
-        let pods = bridge.filter(|_| is_node);
+        let node_bridge = bridge.filter(|_| is_node);
         Some(MeshPeer {
             machine: machine.id.clone(),
             key: report.mesh_key?,
@@ -80,7 +80,7 @@ fn surplus_peers<'a>(
             dial_out: machine.address.is_none() && machine.private.is_some(),
             public: machine.address,
             private: region.and(machine.private),
-            pods: pods.map(|it| pod_subnet(spec.mesh.cidr, it.pod_cidr, address)),
+            pods: node_bridge.map(|it| pod_subnet(spec.mesh.cidr, it.pod_cidr, address)),
         })
     })
 }
@@ -91,8 +91,8 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
     let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, found)| &found.id).collect();
     let ids = created.iter().map(|id| (*id).clone());
     let mut entries: Vec<_> = ids.map(|id| confirmed(id, Verb::Create)).collect();
-    let serials = observed.machines.values().flatten();
-    let last = serials
+    let reports = observed.machines.values().flatten();
+    let last = reports
         .filter_map(|report| Some(report.serial.as_ref()?.run))
         .max();
     if last.is_some() || key_salt.is_some() {
@@ -104,8 +104,8 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
     let stopped = listed.filter(|found| found.state == MachineState::Stopped);
     let unqueried = stopped.filter(|found| !observed.machines.contains_key(&found.id));
     entries.extend(unqueried.map(|found| confirmed(found.id.child("host"), Verb::Create)));
-    for (machine, host) in &observed.machines {
-        let prepared = match host {
+    for (machine, response) in &observed.machines {
+        let prepared = match response {
             Ok(_) => observed.installed(machine, Kind::Host).is_some(),
             // A created machine that is merely unreachable counts as prepared, so that it is not prepared again.
             Err(_) => created.contains(machine),
@@ -113,7 +113,7 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
         if prepared {
             entries.push(confirmed(machine.child("host"), Verb::Create));
         }
-        let address = host.as_ref().ok().and_then(|view| view.mesh_address);
+        let address = response.as_ref().ok().and_then(|view| view.mesh_address);
         entries.extend(address.map(|address| JournalEntry::Allocated {
             machine: machine.clone(),
             address,
@@ -128,12 +128,12 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
         }
     }
     // If a machine has joined the cluster, the cluster was initialised.
-    let joined = |machine: &&ResourceId| {
+    let has_joined = |machine: &&ResourceId| {
         let kinds = [Kind::EtcdMember, Kind::ControlPlane, Kind::Worker];
         let mut installed = kinds.iter().map(|kind| observed.installed(machine, *kind));
         installed.any(|fingerprint| fingerprint.is_some())
     };
-    let initialised = observed.machines.keys().find(joined);
-    entries.extend(initialised.map(|machine| confirmed(machine.child("etcd"), Verb::Init)));
+    let member = observed.machines.keys().find(has_joined);
+    entries.extend(member.map(|machine| confirmed(machine.child("etcd"), Verb::Init)));
     entries
 }

@@ -12,7 +12,8 @@ use quorate_model::observation::Observation;
 pub(super) struct PlanCandidate {
     pub(super) desired: Option<Desired>,
     pub(super) plan: Plan,
-    pub(super) guard: QuorumRules,
+    pub(super) quorum: QuorumRules,
+    /// The immutable settings that the manifest would change.
     pub(super) refused: Vec<FixedSetting>,
     pub(super) scaling: ScalingStatus,
 }
@@ -21,7 +22,12 @@ impl PlanCandidate {
     /// Runs the plan check. A plan that destroys the cluster breaks the check's rules on purpose, so it is not checked.
     pub(super) fn problems(&self, observed: &Observation) -> Vec<Problem> {
         match self.desired {
-            Some(_) => check(&self.plan, observed, self.guard.version, &self.guard.policy),
+            Some(_) => check(
+                &self.plan,
+                observed,
+                self.quorum.version,
+                &self.quorum.policy,
+            ),
             None => Vec::new(),
         }
     }

@@ -31,9 +31,9 @@ impl Engine {
     ) -> Result<(PlanCandidate, Removals), MeshFull> {
         let mut engine = self.clone();
         engine.task.mode = mode;
-        let planned = engine.make_plan(now, observed, &mut Vec::new())?;
-        let removals = engine.removals(&planned, observed);
-        Ok((planned, removals))
+        let candidate = engine.make_plan(now, observed, &mut Vec::new())?;
+        let removals = engine.removals(&candidate, observed);
+        Ok((candidate, removals))
     }
 
     /// Makes a plan for a complete observation, checks it, and starts executing it.
@@ -50,11 +50,11 @@ impl Engine {
             self.observation = Some(observed);
             return;
         }
-        let planned = match self.make_plan(now, &mut observed, out) {
-            Ok(planned) => planned,
+        let candidate = match self.make_plan(now, &mut observed, out) {
+            Ok(candidate) => candidate,
             Err(full) => return self.fail_round("resolve the mesh", &full.to_string(), now, out),
         };
-        let plan = &planned.plan;
+        let plan = &candidate.plan;
         let blocked = plan
             .blocked
             .iter()
@@ -65,9 +65,9 @@ impl Engine {
         }));
         if plan.is_empty() {
             self.observation = Some(observed);
-            return self.handle_empty_plan(now, &planned.plan, out);
+            return self.handle_empty_plan(now, &candidate.plan, out);
         }
-        let problems: Vec<_> = planned.problems(&observed);
+        let problems: Vec<_> = candidate.problems(&observed);
         let addresses = self.machine_addresses(&observed);
         self.count_surge_nodes(plan, &observed);
         self.observation = Some(observed);
@@ -77,11 +77,11 @@ impl Engine {
             out.push(Effect::Notify(Notice::Refused { problems: texts }));
             return self.fail_round("check the plan", &text, now, out);
         }
-        self.start_execution(now, planned, addresses, out);
+        self.start_execution(now, candidate, addresses, out);
     }
 
-    /// Whether to observe once more before trusting the providers' lists. The other modes do not need this, because
-    /// they run further rounds anyway.
+    /// Whether to observe once more before trusting the providers' lists. `Apply` and `Keep` do not need this, because
+    /// they observe again after each plan anyway.
     fn lists_may_lag(&self, observed: &Observation) -> bool {
         let is_missing = match self.task.mode {
             Mode::Destroy => self.has_unlisted_resources(observed),
@@ -98,10 +98,10 @@ impl Engine {
             .listed()
             .map(|(_, resource)| &resource.id)
             .collect();
-        let complete = observed.providers.values().all(Result::is_ok);
+        let all_responded = observed.providers.values().all(Result::is_ok);
         // Providers do not list what is installed on machines.
         let mut created = self.journal.created.iter().filter(|id| id.at_provider());
-        complete && created.any(|id| !listed.contains(id))
+        all_responded && created.any(|id| !listed.contains(id))
     }
 
     /// Adds what only the journal knows to the observation, and makes a plan.
@@ -117,7 +117,7 @@ impl Engine {
             return Ok(PlanCandidate {
                 desired: None,
                 plan: destroy(observed, &self.static_machines()),
-                guard: self.task.limits.guard,
+                quorum: self.task.limits.guard,
                 refused: Vec::new(),
                 scaling: ScalingStatus::default(),
             });
@@ -139,7 +139,7 @@ impl Engine {
             .add_to(&mut plan, (&desired, observed), now, self.task.mode);
         Ok(PlanCandidate {
             plan,
-            guard: QuorumRules {
+            quorum: QuorumRules {
                 version: etcd_version(&self.task.manifest),
                 policy: quorum_policy(&desired, observed, force),
             },
@@ -192,13 +192,13 @@ impl Engine {
 
     /// Static hosts on which Quorate may have installed something.
     pub(super) fn static_machines(&self) -> BTreeSet<ResourceId> {
-        let named = static_hosts(&self.task.manifest).map(|(id, _, _)| id);
+        let declared = static_hosts(&self.task.manifest).map(|(id, _, _)| id);
         let prepared = self
             .journal
             .prepared
             .difference(&self.journal.created)
             .cloned();
-        named.chain(prepared).collect()
+        declared.chain(prepared).collect()
     }
 
     /// Resolves the manifest for the machines that exist, and records new mesh addresses.
@@ -239,19 +239,19 @@ impl Engine {
     fn start_execution(
         &mut self,
         now: Time,
-        planned: PlanCandidate,
+        candidate: PlanCandidate,
         addresses: BTreeMap<ResourceId, MachineAddresses>,
         out: &mut Vec<Effect>,
     ) {
         let limits = RunLimits {
-            guard: planned.guard,
+            guard: candidate.quorum,
             ..self.task.limits.clone()
         };
         let denied = self
             .denials
-            .plan_started(now, &planned.plan, self.task.mode);
+            .plan_started(now, &candidate.plan, self.task.mode);
         let mut executor = Executor::new(ExecutorSetup {
-            plan: Arc::new(planned.plan),
+            plan: Arc::new(candidate.plan),
             limits,
             addresses,
             seed: self.task.seed,

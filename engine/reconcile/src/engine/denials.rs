@@ -1,6 +1,6 @@
-//! Calls that a policy of the account has denied, and that later plans do not repeat for a while.
+//! Calls that a policy of the cloud account has denied, and that later plans do not repeat for a while.
 //!
-//! This is not in the journal, so a new process tries every call at once.
+//! Denials are not in the journal, so a new process tries every call immediately.
 
 use super::Mode;
 use crate::exec::PlanSummary;
@@ -10,19 +10,18 @@ use quorate_model::call::{ApiError, ErrorClass, Verb};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
-/// After this time, a service repeats a denied call, because an administrator may have granted an exemption. A command
-/// never repeats it.
+/// After this time, `quorate run` repeats a denied call, because an administrator may have granted an exemption. Other
+/// commands never repeat it.
 pub(super) const RETRY_AFTER: Span = Span::from_secs(300);
 
 /// A resource, a verb, and the fingerprint of the spec.
 type Request = (ResourceId, Verb, Option<u64>);
 
-/// The recently denied requests.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Denials {
     requests: BTreeMap<Request, (Time, ApiError)>,
-    /// The steps of the current plan that fail without a call, because they match one of these requests.
-    foreseen: BTreeMap<u32, ApiError>,
+    /// The steps of the current plan, by index, that fail without a call because they match a denied request.
+    predicted: BTreeMap<u32, ApiError>,
 }
 
 impl Denials {
@@ -37,7 +36,7 @@ impl Denials {
             self.requests
                 .retain(|_, (at, _)| now.since(*at) < RETRY_AFTER);
         }
-        self.foreseen.clear();
+        self.predicted.clear();
         if self.requests.is_empty() {
             return BTreeMap::new();
         }
@@ -46,14 +45,14 @@ impl Denials {
         let denied_creations: BTreeMap<_, _> = creations
             .filter_map(|step| Some((&step.resource, denial(step)?)))
             .collect();
-        let foreseen = (0_u32..).zip(&plan.steps).filter_map(|(index, step)| {
+        let predicted = (0_u32..).zip(&plan.steps).filter_map(|(index, step)| {
             // A repair does not remove a machine if the creation of its replacement would be denied.
-            let successor = denied_creations.get(&step.resource).copied();
-            let error = denial(step).or(successor.filter(|_| step.removes_machine()))?;
+            let create_error = denied_creations.get(&step.resource).copied();
+            let error = denial(step).or(create_error.filter(|_| step.removes_machine()))?;
             Some((index, error.clone()))
         });
-        self.foreseen = foreseen.collect();
-        self.foreseen.clone()
+        self.predicted = predicted.collect();
+        self.predicted.clone()
     }
 
     /// Records the calls of a plan that were denied.
@@ -68,7 +67,7 @@ impl Denials {
         }
         for (index, step) in (0_u32..).zip(&plan.steps) {
             if let Some(&error) = denied.get(&step.title())
-                && !self.foreseen.contains_key(&index)
+                && !self.predicted.contains_key(&index)
                 // The wait for a deleted machine has the same title as the wait for its replacement.
                 && (step.verb.mutates() || step.desired.is_some())
             {
@@ -80,11 +79,11 @@ impl Denials {
 
 /// A provider can accept a machine and deny it while it starts. That counts as a denied creation.
 fn request(step: &Step) -> Request {
-    let spec = step.desired.as_ref().map(|it| it.spec.fingerprint());
-    let verb = if step.verb == Verb::Await && spec.is_some() {
+    let fingerprint = step.desired.as_ref().map(|it| it.spec.fingerprint());
+    let verb = if step.verb == Verb::Await && fingerprint.is_some() {
         Verb::Create
     } else {
         step.verb
     };
-    (step.resource.clone(), verb, spec)
+    (step.resource.clone(), verb, fingerprint)
 }

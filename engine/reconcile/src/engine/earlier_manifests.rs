@@ -31,14 +31,14 @@ pub fn earlier_states(manifests: &[Arc<Manifest>], observed: &Observation) -> Ve
     let mut states: Vec<_> = manifests.iter().filter_map(resolve).collect();
     states.sort_by_key(|state| {
         let nodes = state.topology.nodes.iter();
-        let fit = nodes.map(|node| {
+        let scores = nodes.map(|node| {
             if history.prepared.contains(&node.id) {
                 1
             } else {
                 -1
             }
         });
-        Reverse(fit.sum::<i64>())
+        Reverse(scores.sum::<i64>())
     });
     states
 }

@@ -1,8 +1,8 @@
 //! The first host firewall of machines that were prepared by a release without host firewalls.
 //!
 //! A port that users depend on must not close without notice. `quorate plan` and `apply` show what a firewall closes,
-//! and install it. Nobody reviews the plans of a service, so a service leaves such machines open unless the manifest
-//! declares a firewall.
+//! and install it. Nobody reviews the plans of `quorate run`, so it leaves such machines without a firewall unless the
+//! manifest declares one.
 
 use super::{Engine, Mode};
 use quorate_model::observation::Observation;

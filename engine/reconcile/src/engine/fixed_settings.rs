@@ -29,7 +29,7 @@ impl Engine {
                 blocked: blocked.collect(),
                 ..Plan::default()
             },
-            guard: self.task.limits.guard,
+            quorum: self.task.limits.guard,
             refused,
             scaling: self.scaling.status().clone(),
         })

@@ -54,7 +54,7 @@ pub enum ForgetRefusal {
 }
 
 /// Returns the journal entry that forgets a machine, unless the observation shows a sign that it is still running.
-/// Without an observation this is not checked. `at_ms` is the time since the Unix epoch.
+/// Without an observation, signs of life are not checked. `at_ms` is the time since the Unix epoch.
 ///
 /// # Errors
 /// The reason why the machine must not be forgotten.

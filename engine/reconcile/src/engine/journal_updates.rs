@@ -78,23 +78,23 @@ impl Engine {
         let Some(view) = observed.cluster() else {
             return;
         };
-        let replaced = |ca| self.journal.next_ca == Some(ca);
+        let is_announced = |ca| self.journal.next_ca == Some(ca);
         if let Some(ca) = view.ca.as_deref().copied()
-            && (self.journal.ca.is_none() || replaced(ca))
+            && (self.journal.ca.is_none() || is_announced(ca))
         {
             self.record(JournalEntry::CaPinned { ca }, out);
         }
         if let Some(ca) = view.next_ca.as_deref().copied()
             && self.journal.next_ca != Some(ca)
-            && self.journal.ca.is_some_and(|known| known != ca)
+            && self.journal.ca.is_some_and(|pinned| pinned != ca)
         {
             self.record(JournalEntry::CaAnnounced { ca }, out);
         }
     }
 
-    /// Records the peers whose key or address has changed, and those that are gone. A peer whose settings differ from
-    /// its spec is recorded only after its update. With `is_adopting` it is recorded now, because without an entry the
-    /// other machines would drop it until then.
+    /// Records the mesh peers whose key or address has changed, and those that are gone. A peer whose settings differ
+    /// from its spec is recorded only after its update. With `is_adopting` it is recorded now, because without an entry
+    /// the other machines would drop it until the update.
     pub(super) fn update_peers(
         &mut self,
         desired: &Desired,
@@ -105,10 +105,10 @@ impl Engine {
         let addresses = self.machine_addresses(observed);
         let hosts = HostAddresses::of(&observed.history);
         for node in &desired.topology.nodes {
-            let Some(Ok(view)) = observed.machines.get(&node.id) else {
+            let Some(Ok(report)) = observed.machines.get(&node.id) else {
                 continue;
             };
-            // The host at this address has a different number in the journal, and keeps that number.
+            // The journal knows the static host at this address under a different machine ID, which the host keeps.
             let existing = node.existing.as_deref();
             if existing.is_some_and(|at| hosts.other_at(&node.id, at).is_some()) {
                 continue;
@@ -119,11 +119,11 @@ impl Engine {
             let interim = || with_api_port(&desired.topology.manifest, &node.provider, &peer.spec);
             let is_current = is_adopting
                 || installed.is_some_and(|it| it == fingerprint || it == interim().fingerprint());
-            let Some(key) = view.mesh_key.filter(|_| is_current) else {
+            let Some(key) = report.mesh_key.filter(|_| is_current) else {
                 continue;
             };
-            let reach = addresses.get(&node.id).copied().unwrap_or_default();
-            let peer = MeshPeer::new(&node.id, &peer.spec, key, reach).expect("a peer's spec");
+            let endpoints = addresses.get(&node.id).copied().unwrap_or_default();
+            let peer = MeshPeer::new(&node.id, &peer.spec, key, endpoints).expect("a peer's spec");
             if self.journal.peers.get(&node.id) != Some(&peer) {
                 self.record(JournalEntry::PeerUpdated { peer }, out);
             }
@@ -132,14 +132,14 @@ impl Engine {
             .listed()
             .map(|(_, resource)| &resource.id)
             .collect();
-        let complete = observed.providers.values().all(Result::is_ok);
+        let all_responded = observed.providers.values().all(Result::is_ok);
         let is_static = |id: &ResourceId| {
             self.journal.prepared.contains(id) && !self.journal.created.contains(id)
         };
         let is_present =
             |id: &ResourceId| desired.get(id).is_some() || listed.contains(id) || is_static(id);
-        let known = self.journal.peers.keys().filter(|_| complete);
-        let gone: Vec<_> = known.filter(|id| !is_present(id)).cloned().collect();
+        let recorded = self.journal.peers.keys().filter(|_| all_responded);
+        let gone: Vec<_> = recorded.filter(|id| !is_present(id)).cloned().collect();
         for machine in gone {
             self.record(JournalEntry::PeerRemoved { machine }, out);
         }

@@ -1,8 +1,8 @@
 //! Looks for signs of life from machines that are unreachable over SSH: WireGuard handshakes that their peers have
 //! seen, and a load balancer's health check.
 //!
-//! Only machines that were already unreachable in the previous observation are checked. No repair is due before that,
-//! and the queries add no delay, because they are sent together with the probes.
+//! Only machines that were already unreachable in the previous observation are checked. No repair is due any earlier,
+//! and the queries add no delay, because they are sent together with the SSH probes.
 
 use super::Engine;
 use super::observe::read_step;
@@ -41,7 +41,7 @@ impl Engine {
         handshakes.chain(health_checks).collect()
     }
 
-    /// Machines that were unreachable, are running according to their provider, and show no life in the cluster.
+    /// Machines that were unreachable, are running according to their provider, and are not healthy in the cluster.
     fn suspects<'a>(&self, observed: &'a Observation) -> Vec<&'a ResourceId> {
         let running = observed.usable_machines();
         let running = running.filter(|it| it.state == MachineState::Running);
@@ -70,14 +70,14 @@ impl Engine {
         queried.map(|peer| peer.machine.clone()).collect()
     }
 
-    /// Extracts the signs of life from the responses to those queries. A query without a response proves nothing.
+    /// Extracts the signs of life from the responses to `life_sign_queries`. A query without a response proves nothing.
     pub(super) fn life_signs(
         &self,
         observed: &Observation,
         responses: &[(&Step, CallResult)],
     ) -> BTreeMap<ResourceId, LifeSign> {
         let mut signs = BTreeMap::new();
-        let mut note = |machine: &ResourceId, sign: LifeSign| {
+        let mut add_sign = |machine: &ResourceId, sign: LifeSign| {
             if signs.get(machine).is_none_or(|known| sign < *known) {
                 signs.insert(machine.clone(), sign);
             }
@@ -86,7 +86,7 @@ impl Engine {
         for (step, response) in responses {
             let queried = step.resource.machine();
             match response {
-                Ok(Reply::Done) => note(&queried, LifeSign::HealthCheck),
+                Ok(Reply::Done) => add_sign(&queried, LifeSign::HealthCheck),
                 Ok(Reply::Handshakes(ages)) => {
                     has_handshakes = true;
                     let ages: BTreeMap<MeshKey, Span> = ages.iter().copied().collect();
@@ -95,14 +95,14 @@ impl Engine {
                         if let Some(age) =
                             ages.get(&peer.key).filter(|age| **age < SESSION_LIFETIME)
                         {
-                            note(&peer.machine, LifeSign::Handshake(*age));
+                            add_sign(&peer.machine, LifeSign::Handshake(*age));
                         }
                     }
                 }
                 Ok(_) => {}
                 Err(error) if step.kind == Kind::LoadBalancer => {
                     let why = format!("its health check did not run: {}", error.detail);
-                    note(&queried, LifeSign::Unknown(why));
+                    add_sign(&queried, LifeSign::Unknown(why));
                 }
                 Err(error) => failure = failure.or(Some(format!("{queried}: {}", error.detail))),
             }
@@ -114,7 +114,7 @@ impl Engine {
             let why = format!("no peer has reported its WireGuard handshakes ({cause})");
             let suspects = self.suspects(observed).into_iter();
             for machine in suspects.filter(|id| self.journal.peers.get(id).is_some()) {
-                note(machine, LifeSign::Unknown(why.clone()));
+                add_sign(machine, LifeSign::Unknown(why.clone()));
             }
         }
         signs

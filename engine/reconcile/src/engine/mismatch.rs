@@ -30,7 +30,7 @@ pub enum StateMismatch {
         /// One of the provider's machines that still responds, if any.
         reachable: Option<ResourceId>,
     },
-    /// A machine was changed in a run that this state has not reached.
+    /// A machine was changed in a run (a numbered plan execution) that this state has not reached.
     #[error(
         "this state is outdated: it ends with run {last_run}, but run {run} has changed {machine}"
     )]
@@ -84,16 +84,16 @@ impl StateMismatch {
     /// What the user can do.
     #[must_use]
     pub fn fix(&self) -> String {
-        let right = "use the credentials that the cluster was created with";
+        let advice = "use the credentials that the cluster was created with";
         match self {
             Self::EmptyProvider {
                 provider,
                 reachable: None,
             } => format!(
-                "{right}; if all resources at this provider are really gone, pass \
+                "{advice}; if all resources at this provider are really gone, pass \
                  `--lost-provider {provider}` to `quorate apply` or `quorate destroy`"
             ),
-            Self::EmptyProvider { .. } => right.to_owned(),
+            Self::EmptyProvider { .. } => advice.to_owned(),
             Self::OldState { .. } | Self::OtherCopy { .. } | Self::OtherAddress { .. } | Self::UnknownMachine { .. } => {
                 "use only the state that has changed the cluster last; if that one is lost, rebuild it \
                  in a new place with `quorate adopt FILE --state DIR`"
@@ -104,7 +104,7 @@ impl StateMismatch {
 }
 
 impl Engine {
-    /// The points in which the last observation contradicts the journal. Empty if safeguards are off.
+    /// The contradictions between the last observation and the journal. Empty if safeguards are off.
     #[must_use]
     pub fn mismatches(&self) -> &[StateMismatch] {
         &self.mismatches
@@ -143,20 +143,22 @@ impl Engine {
     }
 
     /// Providers that list nothing, each with the networks and firewalls that it should have. Those resources outlive
-    /// all machines at the provider, and are the only ones whose IDs name it.
+    /// all machines at the provider, and are the only ones whose IDs contain the provider's name.
     fn empty_providers(&self, observed: &Observation) -> Vec<(String, BTreeSet<ResourceId>)> {
         let lists = observed.providers.iter();
         let empty = lists.filter(|(_, list)| list.as_ref().is_ok_and(Vec::is_empty));
-        let known = empty.map(|(provider, _)| {
+        let expected = empty.map(|(provider, _)| {
             let cluster = &self.task.manifest.metadata.name;
             let prefixes = ["network", "firewall"].map(|it| format!("{cluster}/{it}.{provider}/"));
             let has_prefix =
                 |id: &&ResourceId| prefixes.iter().any(|at| id.as_str().starts_with(at));
-            let certain = self.journal.created.difference(&self.journal.deleting);
-            let known: BTreeSet<_> = certain.filter(has_prefix).cloned().collect();
-            (provider.clone(), known)
+            let undeleted = self.journal.created.difference(&self.journal.deleting);
+            let expected: BTreeSet<_> = undeleted.filter(has_prefix).cloned().collect();
+            (provider.clone(), expected)
         });
-        known.filter(|(_, known)| !known.is_empty()).collect()
+        expected
+            .filter(|(_, expected)| !expected.is_empty())
+            .collect()
     }
 
     /// Finds a machine in a provider's pools that no provider lists, but that responds and was prepared by Quorate.
@@ -164,8 +166,8 @@ impl Engine {
         let pools = &self.task.manifest.spec.node_pools;
         let mut machines = observed.machines.keys();
         let running = machines.find(|id| {
-            let mut here = pools.iter().filter(|pool| pool.provider == provider);
-            here.any(|pool| pool.name == id.pool())
+            let mut own_pools = pools.iter().filter(|pool| pool.provider == provider);
+            own_pools.any(|pool| pool.name == id.pool())
                 && observed.installed(id, Kind::Host).is_some()
                 && observed.listed().all(|(_, listed)| listed.id != **id)
         });
@@ -193,8 +195,8 @@ impl Engine {
         })
     }
 
-    /// This evidence needs no reachable machine. Without it, while SSH is broken, an outdated state would treat the
-    /// machines that it does not know as new and empty.
+    /// Finds a listed machine that the journal does not know. This works without SSH. Otherwise, while SSH is broken,
+    /// an outdated state would treat such machines as new and empty.
     fn unknown_machine(&self, observed: &Observation) -> Option<StateMismatch> {
         let journal = &self.journal;
         let mut unreachable = observed.machines.iter().filter(|(_, it)| it.is_err());
@@ -207,10 +209,10 @@ impl Engine {
         Some(StateMismatch::UnknownMachine { machine })
     }
 
-    /// This evidence needs no serial number, which machines from earlier releases do not have.
+    /// Finds an unrecorded mesh address. This also works on machines from earlier releases, which record no run.
     fn other_address(&self, observed: &Observation) -> Option<StateMismatch> {
         let hosts = HostAddresses::of(&observed.history);
-        // A static host that has been given another host's number is blocked by the plan instead.
+        // A static host that the manifest has moved to another host's machine ID is blocked by the plan instead.
         let is_renumbered = |machine: &ResourceId| {
             static_hosts(&self.task.manifest)
                 .any(|(id, _, host)| id == *machine && hosts.other_at(&id, &host.address).is_some())
@@ -226,7 +228,7 @@ impl Engine {
     }
 }
 
-/// Adds the current run's serial number to the calls that change machines, so that the machines record it.
+/// Adds the serial number that identifies the current run to calls that change machines, so that they record it.
 pub(super) fn add_serial(effects: &mut [Effect], journal: &JournalState) {
     for effect in effects {
         if let Effect::Call { call, .. } = effect

@@ -1,4 +1,4 @@
-//! Makes an observation, as a plan of read-only steps that runs in the same executor, with the same limits and errors.
+//! Makes an observation, as a plan of read-only steps that uses the same executor, limits and errors as other plans.
 //!
 //! The first half queries the providers for their lists and the cluster for its state. The second half queries each
 //! machine for what is installed. An error is part of the observation, and never means that something is absent.
@@ -31,7 +31,7 @@ const RESPONSE_TIMEOUT: Span = Span::from_secs(15);
 /// The number of machines whose pods can be listed within `RESPONSE_TIMEOUT`.
 const SMALL_CLUSTER: usize = 30;
 
-/// The extra time to list the pods of each further machine. A page of 500 pods takes a second or two.
+/// The extra time to list pods, per machine beyond `SMALL_CLUSTER`. A page of 500 pods takes a second or two.
 const TIME_FOR_PODS: Span = Span::from_ms(200);
 
 /// An observation in progress.
@@ -84,8 +84,8 @@ impl Engine {
             let manifest = &self.task.manifest;
             let needs_pods =
                 scaled_pools(manifest).next().is_some() || has_evicting_taints(manifest);
-            let part = if needs_pods { PodsView::TARGET } else { "etcd" };
-            let id = ResourceId::new(format!("{name}/{part}"));
+            let target = if needs_pods { PodsView::TARGET } else { "etcd" };
+            let id = ResourceId::new(format!("{name}/{target}"));
             let extra_machines = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
             steps.push(Step {
                 deadline: RESPONSE_TIMEOUT + TIME_FOR_PODS.times(extra_machines as u64),
@@ -132,18 +132,18 @@ impl Engine {
         let machines = observed
             .listed()
             .filter(|(_, observed)| observed.kind == Kind::Machine);
-        // A public machine that has released its address must not be mistaken for a private one.
+        // A public machine that has released its public address must not be mistaken for a private one.
         let keeps_private = |listed: &ProviderResource| {
             listed.address.is_some()
                 || is_in_private_pool(&self.task.manifest, &listed.id)
                 || self.journal.peers.get(&listed.id).is_some_and(is_private)
         };
-        let reach = |observed: &ProviderResource| MachineAddresses {
+        let pair = |observed: &ProviderResource| MachineAddresses {
             public: observed.address,
             private: observed.private.filter(|_| keeps_private(observed)),
         };
         let mut addresses: BTreeMap<_, _> = machines
-            .map(|(_, observed)| (observed.id.clone(), reach(observed)))
+            .map(|(_, observed)| (observed.id.clone(), pair(observed)))
             .collect();
         // Static hosts that are no longer in the manifest.
         for peer in self.journal.peers.values() {
@@ -156,11 +156,11 @@ impl Engine {
         }
         for (id, _, host) in static_hosts(&self.task.manifest) {
             let address = host.address.parse().ok();
-            let reach = MachineAddresses {
+            let pair = MachineAddresses {
                 public: address,
                 private: address,
             };
-            addresses.insert(id, reach);
+            addresses.insert(id, pair);
         }
         addresses
     }
@@ -201,8 +201,8 @@ impl Engine {
         // The address that a stopped machine has released may belong to someone else by now.
         let listed = observed.listed().map(|(_, listed)| listed);
         let stopped = listed.filter(|it| it.state == MachineState::Stopped && it.address.is_none());
-        let unreachable: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
-        machines.retain(|machine| !unreachable.contains(machine));
+        let released: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
+        machines.retain(|machine| !released.contains(machine));
         machines.sort_unstable();
         machines.dedup();
         let mut steps: Vec<_> = machines.into_iter().map(probe).collect();

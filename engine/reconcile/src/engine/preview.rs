@@ -1,7 +1,7 @@
 //! Makes the plan for an observation without executing it. The observation may also be a saved one, or describe a
 //! cluster that exists only in a manifest.
 //!
-//! This module decides nothing itself: it has an engine with that observation make the plan.
+//! This module decides nothing itself: it gives the observation to an engine, which makes the plan.
 
 use super::{Engine, Mode, Removals, ScalingStatus, Task};
 use crate::check::Problem;
@@ -47,14 +47,14 @@ impl Engine {
     /// If the engine has not made an observation yet; see [`Mode::Observe`].
     pub fn preview(&self, mode: Mode) -> Result<Preview, MeshFull> {
         let mut observed = self.observation.clone().expect("the engine has observed");
-        let (planned, removals) = self.plan_dry_run(Time::ZERO, mode, &mut observed)?;
+        let (candidate, removals) = self.plan_dry_run(Time::ZERO, mode, &mut observed)?;
         Ok(Preview {
-            problems: planned.problems(&observed),
-            desired: planned.desired,
-            plan: planned.plan,
-            refused: planned.refused,
+            problems: candidate.problems(&observed),
+            desired: candidate.desired,
+            plan: candidate.plan,
+            refused: candidate.refused,
             removals,
-            scaling: planned.scaling,
+            scaling: candidate.scaling,
         })
     }
 }

@@ -46,7 +46,7 @@ impl Removals {
         })
     }
 
-    /// What the user of a service can do about unconfirmed removals.
+    /// What the user of `quorate run` can do about unconfirmed removals.
     #[must_use]
     pub fn fix_in_manifest(&self) -> String {
         let code = self.code;
@@ -56,31 +56,31 @@ impl Removals {
 
 /// Lists the first few resources, and how many more there are.
 pub(super) fn list_resources(resources: &BTreeSet<ResourceId>) -> String {
-    let first = resources.iter().take(NAMED_MAX).map(ResourceId::as_str);
-    let first = first.collect::<Vec<_>>().join(", ");
+    let names = resources.iter().take(NAMED_MAX).map(ResourceId::as_str);
+    let names = names.collect::<Vec<_>>().join(", ");
     match resources.len().saturating_sub(NAMED_MAX) {
-        0 => first,
-        more => format!("{first} and {more} more"),
+        0 => names,
+        more => format!("{names} and {more} more"),
     }
 }
 
 impl Engine {
     /// The removals of a plan that this engine has just made.
-    pub(super) fn removals(&self, planned: &PlanCandidate, observed: &Observation) -> Removals {
-        let (plan, desired) = (&planned.plan, planned.desired.as_ref());
+    pub(super) fn removals(&self, candidate: &PlanCandidate, observed: &Observation) -> Removals {
+        let (plan, desired) = (&candidate.plan, candidate.desired.as_ref());
         let removed = match desired {
-            _ if !planned.refused.is_empty() => BTreeSet::new(),
+            _ if !candidate.refused.is_empty() => BTreeSet::new(),
             Some(desired) => self.resources_to_remove(desired, plan, observed),
             None => {
                 let removing = plan.steps.iter().filter(|step| step.removes_machine());
                 removing.map(|step| step.resource.machine()).collect()
             }
         };
-        let is_complete = observed.unreachable_providers().next().is_none();
+        let all_responded = observed.unreachable_providers().next().is_none();
         let mut allowed = self.journal.allowed_removals.clone();
         allowed.retain(|id| {
             let is_desired = desired.is_some_and(|desired| desired.get(id).is_some());
-            !is_desired && (removed.contains(id) || !is_complete)
+            !is_desired && (removed.contains(id) || !all_responded)
         });
         let new = &removed - &allowed;
         let protection = self.protection();
@@ -102,8 +102,8 @@ impl Engine {
     /// The combined protection of the journal and the manifest.
     pub(super) fn protection(&self) -> Protection {
         let has_machines = |pool: &str| self.journal.prepared.iter().any(|id| id.pool() == pool);
-        let remembered = &self.journal.protection;
-        remembered.after(&self.task.manifest, has_machines)
+        let recorded = &self.journal.protection;
+        recorded.after(&self.task.manifest, has_machines)
     }
 
     /// Machines and DNS records that exist but are not desired, even if this plan still blocks their removal, and the
@@ -171,9 +171,9 @@ impl Engine {
         pools.retain(|name, machines| {
             let pool = spec.node_pools.iter().find(|pool| pool.name == *name);
             pool.is_none_or(|pool| {
-                let most = pool.node_range().1;
-                let most = most + u64::from(surge.unwrap_or(0)) * u64::from(most > 0);
-                unreachable.contains(pool.provider.as_str()) && machines.len() as u64 > most
+                let limit = pool.node_range().1;
+                let limit = limit + u64::from(surge.unwrap_or(0)) * u64::from(limit > 0);
+                unreachable.contains(pool.provider.as_str()) && machines.len() as u64 > limit
             })
         });
         pools.into_values().flatten().collect()
@@ -181,15 +181,15 @@ impl Engine {
 
     /// Records how many surge nodes a plan adds, so that the same number may be removed again.
     pub(super) fn count_surge_nodes(&mut self, plan: &Plan, observed: &Observation) {
-        for (pool, most) in surge(&self.task.manifest, &TopologyInputs::default(), observed) {
+        for (pool, max_surge) in surge(&self.task.manifest, &TopologyInputs::default(), observed) {
             let added = plan.steps.iter().filter(|step| {
                 (step.verb, step.kind) == (Verb::Create, Kind::Machine)
                     && step.resource.pool() == pool
                     && !self.journal.prepared.contains(&step.resource)
             });
-            let added = most.min(added.count() as u32);
-            let known = self.surge_counts.entry(pool).or_default();
-            *known = added.max(*known);
+            let added = max_surge.min(added.count() as u32);
+            let count = self.surge_counts.entry(pool).or_default();
+            *count = added.max(*count);
         }
     }
 }

@@ -6,7 +6,7 @@ use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Forgets the failures of machines that were removed, and of nodes that are ready with a fresh certificate. No plan
-/// renews those again, so a later outage of such a node would otherwise postpone the renewals of all other nodes.
+/// renews those certificates again, so a later outage of such a node would otherwise postpone all other renewals.
 pub(super) fn forget_resolved(
     failed: &mut BTreeMap<ResourceId, u32>,
     prepared: &BTreeSet<ResourceId>,

@@ -1,4 +1,4 @@
-//! Resolves the desired resources given the existing machines. This is the rule by which machines keep their numbers.
+//! Resolves the desired resources given the existing machines, and decides which machines keep their number in a pool.
 //!
 //! Used by the engine and by commands that only show a plan.
 
@@ -84,13 +84,13 @@ fn gone_machines(observed: &Observation) -> BTreeSet<ResourceId> {
     gone.cloned().collect()
 }
 
-/// Listed machines that are running or can be started. The remains of other machines may have lost their labels.
+/// Listed machines that are running or can be started. What remains of a failed machine may have lost its labels.
 fn runnable_machines(observed: &Observation) -> impl Iterator<Item = &ProviderResource> {
     let listed = observed.listed().map(|(_, listed)| listed);
     listed.filter(|listed| listed.kind == Kind::Machine && listed.state != MachineState::Error)
 }
 
-/// Machines whose spec or provider is not the desired one. A stopped one must not take its replacement's place.
+/// Machines whose spec or provider is not the desired one. Stopped ones count, so that no replacement has their ID.
 fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceId> {
     let differs = |machine: &&ProviderResource| {
         let expected = desired.with_fingerprint(&machine.id);

@@ -19,7 +19,7 @@ impl Engine {
             panic!("a plan was under way")
         };
         self.next_call = executor.next_call();
-        let plan = executor.plan().fingerprint();
+        let fingerprint = executor.plan().fingerprint();
         let summary = executor.finished().expect("it has ended");
         let (complete, cancelled) = (summary.is_complete(), summary.cancelled);
         self.undone = summary.failed.clone();
@@ -50,7 +50,7 @@ impl Engine {
         }
         if !complete {
             self.last_plan = None;
-            // Further rounds would be denied, too, unless the autoscaler orders other machines instead.
+            // Further rounds would be denied by policy, too, unless the autoscaler orders other machines instead.
             if self.undone.iter().all(|(_, error)| is_denial(error))
                 && self.scaling.ordered().is_empty()
             {
@@ -58,9 +58,9 @@ impl Engine {
             }
             return self.next_round(now, out);
         }
-        let same_plan = self.last_plan.filter(|(last, _)| *last == plan);
+        let same_plan = self.last_plan.filter(|(last, _)| *last == fingerprint);
         let times = same_plan.map_or(1, |(_, times)| times + 1);
-        self.last_plan = Some((plan, times));
+        self.last_plan = Some((fingerprint, times));
         if times > ROUNDS_MAX {
             let why = format!(
                 "every step succeeded {times} times, and the observation still shows no change"
@@ -88,7 +88,7 @@ impl Engine {
             let mut previews = cluster.flat_map(|it| it.addons.previews.values());
             let is_refused = previews.any(|it| it.refusal.is_some());
             if is_refused || !self.addons.failed(now, self.task.mode).is_empty() {
-                // Further rounds of a command would not retry these add-ons.
+                // Further rounds of `apply` would not retry these add-ons.
                 self.failed_rounds = ROUNDS_MAX;
             }
         }
@@ -110,7 +110,7 @@ impl Engine {
     }
 
     /// Reports the blocked resources as undone. If a policy denies a provider's list, the provider is reported in place
-    /// of all resources that are blocked for that reason, and a command does not query it again.
+    /// of all resources that are blocked for that reason, and only `quorate run` queries it again.
     fn report_blocked_resources(&mut self, plan: &Plan) {
         let observed = self.observation.iter();
         let errors = observed.flat_map(Observation::unreachable_providers);
@@ -133,8 +133,8 @@ impl Engine {
     }
 
     /// Ends this round with one problem that concerns the whole plan.
-    pub(super) fn fail_round(&mut self, what: &str, why: &str, now: Time, out: &mut Vec<Effect>) {
-        self.undone = vec![(what.to_owned(), ApiError::new(ErrorClass::Invalid, why))];
+    pub(super) fn fail_round(&mut self, action: &str, why: &str, now: Time, out: &mut Vec<Effect>) {
+        self.undone = vec![(action.to_owned(), ApiError::new(ErrorClass::Invalid, why))];
         self.next_round(now, out);
     }
 

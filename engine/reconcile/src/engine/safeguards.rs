@@ -1,5 +1,5 @@
 //! Stops a round from changing anything when a user may have made a mistake: the state is not the cluster's, the plan
-//! is not the approved one, the manifest pauses the service, or the plan has removals.
+//! is not the approved one, the manifest pauses the service (`quorate run`), or the plan has removals.
 //!
 //! The whole plan waits, not only its removals, so that reverting the change costs nothing.
 
@@ -28,11 +28,11 @@ impl Engine {
             return false;
         }
         let dry_run = self.plan_dry_run(now, self.task.mode, &mut observed.clone());
-        // The real plan reports the error.
-        let Ok((planned, removals)) = dry_run else {
+        // If the dry run fails, the real planning fails too, and reports the error.
+        let Ok((candidate, removals)) = dry_run else {
             return true;
         };
-        let found = planned.plan.fingerprint();
+        let found = candidate.plan.fingerprint();
         if let Some(shown) = self.task.approved.filter(|shown| *shown != found) {
             // The plan also differs while a provider is unreachable, even if nothing has changed.
             let unreachable = observed.providers.values().any(Result::is_err);
@@ -45,7 +45,7 @@ impl Engine {
         }
         let is_approved = self.task.approved.take().is_some();
         self.record_vanished(observed, out);
-        !self.awaits_approval(now, &planned.plan, removals, is_approved, out)
+        !self.awaits_approval(now, &candidate.plan, removals, is_approved, out)
     }
 
     /// Ends the round if machines were changed from a different state.
@@ -81,8 +81,8 @@ impl Engine {
         let wait = wait
             .or_else(|| self.wait_if_unconfirmed(&removals))
             .or_else(|| {
-                let known = announced.filter(|(known, _)| removals.new.is_subset(known));
-                self.wait_for_notice(now, &removals, known.map_or(now, |(_, since)| since))
+                let earlier = announced.filter(|(earlier, _)| removals.new.is_subset(earlier));
+                self.wait_for_notice(now, &removals, earlier.map_or(now, |(_, since)| since))
             });
         let mut resources = removals.allowed;
         if wait.is_none() {
@@ -112,14 +112,14 @@ impl Engine {
     }
 
     fn wait_if_unconfirmed(&self, removals: &Removals) -> Option<(WaitReason, String)> {
-        let (what, code) = (removals.unconfirmed()?, removals.code);
+        let (summary, code) = (removals.unconfirmed()?, removals.code);
         let why = if self.is_service() {
             format!(
-                "{what}: nothing is changed or repaired until you {}",
+                "{summary}: nothing is changed or repaired until you {}",
                 removals.fix_in_manifest()
             )
         } else {
-            format!("{what}: confirm it in a terminal, or with `--confirm {code:016x}`")
+            format!("{summary}: confirm it in a terminal, or with `--confirm {code:016x}`")
         };
         Some((WaitReason::Confirmation, why))
     }
@@ -131,9 +131,9 @@ impl Engine {
         removals: &Removals,
         since: Time,
     ) -> Option<(WaitReason, String)> {
-        let left = self.task.safeguards.as_ref()?.notice - now.since(since);
+        let remaining = self.task.safeguards.as_ref()?.notice - now.since(since);
         let is_exempt = !self.is_service() || removals.is_confirmed || removals.new.is_empty();
-        if is_exempt || left == Span::ZERO {
+        if is_exempt || remaining == Span::ZERO {
             return None;
         }
         self.announced_removals = Some((removals.new.clone(), since));
@@ -143,20 +143,20 @@ impl Engine {
             list_resources(&removals.new),
             removals.code
         );
-        Some((WaitReason::Notice(left), why))
+        Some((WaitReason::Notice(remaining), why))
     }
 
-    /// Ends the round without executing the plan: a service observes again later, and a command exits.
+    /// Ends the round without executing the plan: `quorate run` observes again later, and other commands exit.
     fn defer_plan(&mut self, now: Time, cause: WaitReason, why: String, out: &mut Vec<Effect>) {
         let Mode::Keep { interval } = self.task.mode else {
             let undone = ("the plan".to_owned(), ApiError::new(ErrorClass::Busy, why));
             return self.finish(EngineExit::Incomplete(vec![undone]), out);
         };
         out.push(Effect::Notify(Notice::AwaitingApproval { cause, why }));
-        let rest = match cause {
+        let delay = match cause {
             WaitReason::Notice(left) => interval.min(left),
             WaitReason::OtherState | WaitReason::Pause | WaitReason::Confirmation => interval,
         };
-        self.rest(now + rest, out);
+        self.rest(now + delay, out);
     }
 }

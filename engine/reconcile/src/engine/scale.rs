@@ -47,7 +47,7 @@ pub struct ScalingStatus {
     pub kept: Vec<KeptNode>,
 }
 
-/// The autoscaler's state, above all the sizes of autoscaled pools.
+/// The autoscaler's state, mainly the sizes of autoscaled pools.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Scaling {
     sizes: BTreeMap<String, u32>,
@@ -62,7 +62,7 @@ pub(super) struct Scaling {
 }
 
 impl Scaling {
-    /// Forgets what depends on the manifest.
+    /// Forgets the node shapes, and has the next observation restore the pool sizes. Both depend on the manifest.
     pub(super) fn manifest_changed(&mut self) {
         self.restored = false;
         self.shapes = Shapes::default();
@@ -138,20 +138,20 @@ impl Scaling {
     ) -> Vec<Notice> {
         let topology = &*desired.topology;
         let is_scaled = scaled_pools(&topology.manifest).next().is_some();
-        let seen = observed.cluster().filter(|_| is_scaled);
-        let Some((cluster, pods)) = seen.and_then(|it| Some((it, it.pods.as_deref()?))) else {
+        let view = observed.cluster().filter(|_| is_scaled);
+        let Some((cluster, pods)) = view.and_then(|it| Some((it, it.pods.as_deref()?))) else {
             self.idle = IdleNodes::default();
             return Vec::new();
         };
         self.shapes.learn(now, topology, pods);
-        let has_spare = |pool: &NodePool| {
+        let can_shrink = |pool: &NodePool| {
             (self.sizes.get(&pool.name).zip(pool.autoscale))
                 .is_some_and(|(size, it)| *size > it.min)
         };
-        let spare = scaled_pools(&topology.manifest).filter(|(_, pool)| has_spare(pool));
-        let spare: BTreeSet<usize> = spare.map(|(index, _)| index).collect();
+        let shrinkable = scaled_pools(&topology.manifest).filter(|(_, pool)| can_shrink(pool));
+        let shrinkable: BTreeSet<usize> = shrinkable.map(|(index, _)| index).collect();
         let tainted = observed.new_taints(desired);
-        let candidates = shrink::candidates(cluster, topology, &spare);
+        let candidates = shrink::candidates(cluster, topology, &shrinkable);
         if pods.pending.is_empty() && candidates.is_empty() && tainted.is_empty() {
             (self.idle, self.status) = Default::default();
             return Vec::new();
@@ -194,11 +194,11 @@ impl Scaling {
                 self.orders.place(now, site, &pool.provider);
             }
         }
-        let is_known = |pods: &WaitingPods| {
-            let mut known = self.status.waiting.iter();
-            known.any(|it| (&it.workload, &it.why) == (&pods.workload, &pods.why))
+        let was_waiting = |pods: &WaitingPods| {
+            let mut previous = self.status.waiting.iter();
+            previous.any(|it| (&it.workload, &it.why) == (&pods.workload, &pods.why))
         };
-        let newly_waiting = growth.waiting.iter().filter(|pods| !is_known(pods));
+        let newly_waiting = growth.waiting.iter().filter(|pods| !was_waiting(pods));
         notices.extend(newly_waiting.map(|pods| Notice::NotScaled {
             why: pods.to_string(),
         }));
@@ -219,7 +219,7 @@ impl Scaling {
     /// count. If the upgrade had not created them yet, a pool may come out too small, and grows
     /// again later.
     fn restore_sizes(&mut self, observed: &Observation, manifest: &Manifest) {
-        let extra = surge(manifest, &TopologyInputs::default(), observed);
+        let surge_count = surge(manifest, &TopologyInputs::default(), observed);
         let size_of = |pool: &NodePool| {
             let listed = observed.listed().map(|(_, listed)| listed);
             let listed = listed.filter(|it| it.kind == Kind::Machine);
@@ -233,8 +233,8 @@ impl Scaling {
             let machines: BTreeSet<_> = (machines.chain(self.orders.machines()))
                 .filter(|id| id.pool() == pool.name && !self.retired.contains_key(id))
                 .collect();
-            let extra = extra.get(&pool.name).copied().unwrap_or(0);
-            let size = (machines.len() as u32).saturating_sub(extra);
+            let surge_count = surge_count.get(&pool.name).copied().unwrap_or(0);
+            let size = (machines.len() as u32).saturating_sub(surge_count);
             let bounds = pool.autoscale?;
             Some((pool.name.clone(), size.clamp(bounds.min, bounds.max)))
         };

@@ -1,4 +1,4 @@
-//! Debounces a manifest file: a service loads a changed file only after it has stopped changing, because the first
+//! Debounces a manifest file: `quorate run` loads a changed file only after it has stopped changing, because the first
 //! lines of a manifest are often a valid manifest too.
 //!
 //! This module knows neither where the file is nor what it means.
@@ -25,9 +25,9 @@ impl SettlingFile {
 
     /// Records a read, with `None` for a failed one. Returns true once for each change, when the file should be loaded.
     pub fn is_settled(&mut self, now: Time, content: Option<Vec<u8>>) -> bool {
-        let before = self.last.take();
+        let previous = self.last.take();
         let Some(content) = content else { return false };
-        let same = before.filter(|(last, _)| *last == content);
+        let same = previous.filter(|(last, _)| *last == content);
         let since = same.map_or(now, |(_, since)| since);
         self.last = Some((content.clone(), since));
         if now.since(since) < Self::QUIET_PERIOD || self.loaded.as_ref() == Some(&content) {

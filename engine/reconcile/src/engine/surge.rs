@@ -23,20 +23,20 @@ pub(super) fn surge(
     let max_surge = kubernetes.upgrade.max_surge;
     let extra = |pool: &NodePool| {
         let prefix = format!("{}/{}/", manifest.metadata.name, pool.name);
-        let of_pool = |id: &ResourceId| id.as_str().starts_with(&prefix);
+        let in_pool = |id: &ResourceId| id.as_str().starts_with(&prefix);
         let view = observed.cluster();
         match view.filter(|view| upgrade_refusal(view, &kubernetes.version).is_none()) {
             Some(view) => {
-                let mut nodes = view.nodes.iter().filter(|node| of_pool(&node.machine));
-                let old = nodes.any(|node| {
+                let mut nodes = view.nodes.iter().filter(|node| in_pool(&node.machine));
+                let outdated = nodes.any(|node| {
                     !node.version.is_empty() && !same_version(&node.version, &kubernetes.version)
                 });
-                if old { max_surge } else { 0 }
+                if outdated { max_surge } else { 0 }
             }
             // The upgrade is refused, or the cluster is unreachable. Keep the existing surge nodes, and add none.
             None => {
-                let kept = inputs.existing.difference(&inputs.retired);
-                let count = kept.filter(|id| of_pool(id)).count() as u32;
+                let remaining = inputs.existing.difference(&inputs.retired);
+                let count = remaining.filter(|id| in_pool(id)).count() as u32;
                 count.saturating_sub(inputs.size_of(pool)).min(max_surge)
             }
         }

@@ -15,7 +15,7 @@ use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A service notices no failure while a plan runs. The batch size and the deadline keep that time short.
+/// `quorate run` notices no failure while a plan runs. This batch size and `DEADLINE` keep a plan for tags short.
 const SERVICE_BATCH_SIZE: usize = 10;
 const DEADLINE: Span = Span::from_secs(120);
 
@@ -106,7 +106,7 @@ fn outdated_resources<'a>(
         let Some((keys, (resource, fingerprint))) = found else {
             continue;
         };
-        // The update of a firewall would also make the change that the planner has blocked.
+        // Updating the tags of a blocked firewall would also make the change that the planner has blocked.
         let is_blocked =
             listed.kind != Kind::Machine && plan.blocked.iter().any(|it| it.resource == listed.id);
         let is_current = resource.provider == provider && listed.fingerprint == fingerprint;

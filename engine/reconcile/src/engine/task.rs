@@ -18,7 +18,7 @@ pub struct Task {
     /// How long a prepared machine may stay unreachable before it is replaced. After half of this time it is
     /// restarted.
     pub repair_timeout: Span,
-    /// Limits and retries. The engine sets the quorum rules in them itself, except for `force`.
+    /// Limits and retries. The engine overwrites their quorum rules for each plan, except for `force`.
     pub limits: RunLimits,
     /// The seed for the jitter of retries.
     pub seed: Seed,
@@ -35,7 +35,7 @@ pub struct Task {
 /// Guards against human error, and the confirmations with which a user overrides them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Safeguards {
-    /// The notice period: how long a service announces the removal of machines before it starts.
+    /// The notice period: how long `quorate run` announces the removal of machines before it removes them.
     pub notice: Span,
     /// The code of a plan that a user has confirmed; see [`super::Removals::code`].
     pub confirmed: Option<u64>,

@@ -1,6 +1,6 @@
 //! Tracks prepared machines that are unreachable: since when, and whether they were started or restarted.
 //!
-//! This is not in the journal. After a crash the repair timeout starts again, so a machine is restarted once more
+//! This state is not in the journal. After a crash the repair timeout starts again, so a machine is restarted once more
 //! before it is replaced.
 
 use super::Task;
@@ -46,8 +46,8 @@ impl Unreachability {
 }
 
 impl UnreachableMachines {
-    /// Records which prepared machines are unreachable in an observation. Any other sign of life restarts the repair
-    /// timeout, and so does a sign that could not be read.
+    /// Records which prepared machines are unreachable over SSH in an observation. Any other sign of life restarts the
+    /// repair timeout, and so does a failed query for such a sign.
     pub(super) fn observe(
         &mut self,
         now: Time,
@@ -66,9 +66,9 @@ impl UnreachableMachines {
             if std::mem::replace(&mut unreachability.was_alive, is_alive) || is_alive {
                 (unreachability.since, unreachability.restarted) = (now, false);
             } else if let Some(LifeSign::Handshake(age)) = sign {
-                let at = Time(now.0.saturating_sub(age.0));
+                let handshake_at = Time(now.0.saturating_sub(age.0));
                 (unreachability.since, unreachability.restarted) =
-                    (unreachability.since.max(at), false);
+                    (unreachability.since.max(handshake_at), false);
             }
         }
     }
@@ -86,7 +86,7 @@ impl UnreachableMachines {
         summary: &PlanSummary,
         task: &Task,
     ) {
-        let boot = task.limits.boot;
+        let boot_time = task.limits.boot;
         for step in &plan.steps {
             let Some(unreachability) = self.0.get_mut(&step.resource) else {
                 continue;
@@ -103,14 +103,15 @@ impl UnreachableMachines {
                 }
                 (Verb::Start, None) => {
                     *unreachability = Unreachability::new(now);
-                    unreachability.boots_until = now + boot;
+                    unreachability.boots_until = now + boot_time;
                 }
                 (Verb::Restart, None) => {
                     // Some vendors ask the OS to shut down first, and reset the machine only minutes later.
-                    unreachability.boots_until = now + boot.max(Span(task.repair_timeout.0 / 2));
+                    unreachability.boots_until =
+                        now + boot_time.max(Span(task.repair_timeout.0 / 2));
                     unreachability.restarted = true;
                 }
-                // An account that has only the permissions of an earlier release still gets its machines replaced.
+                // An account with an earlier release's permissions cannot restart machines, but still replaces them.
                 (
                     Verb::Restart,
                     Some(ErrorClass::Auth | ErrorClass::Policy | ErrorClass::Invalid),

@@ -27,9 +27,9 @@ impl Engine {
         let desired = preview.desired.as_ref()?.resources();
         let desired = desired.filter(|r| r.provider == provider && r.spec.kind().at_provider());
         let desired: Vec<_> = desired.cloned().collect();
-        let known = |resource: &Arc<Resource>| self.journal.created.contains(&resource.id);
+        let created = |resource: &Arc<Resource>| self.journal.created.contains(&resource.id);
         let unreachable = error.class == ErrorClass::Unknown;
-        let misconfigured = !unreachable && !desired.is_empty() && !desired.iter().any(known);
+        let misconfigured = !unreachable && !desired.is_empty() && !desired.iter().any(created);
         misconfigured.then_some((error, desired))
     }
 }

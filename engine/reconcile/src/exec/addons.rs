@@ -1,15 +1,15 @@
-//! Waiting for an add-on. Nothing is repaired or scaled while a plan runs, and the add-on's pods may be waiting for
-//! exactly that. So a step waits only briefly, and leaves the rest to the next plan.
+//! Waiting for an add-on. Nothing is repaired or scaled while a plan runs, and the add-on's pods may need a repair or a
+//! scale-up. So a step waits only briefly, and the next plan continues the wait.
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
 
-/// How long one plan of a command waits for an add-on.
+/// How long one plan of `quorate apply` waits for an add-on.
 const COMMAND_WAIT: Span = Span::from_secs(60);
 
-/// How long one plan of a service waits for an add-on.
+/// How long one plan of `quorate run` waits for an add-on.
 const SERVICE_WAIT: Span = Span::from_secs(15);
 
 impl Executor {

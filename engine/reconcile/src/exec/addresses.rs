@@ -25,10 +25,10 @@ impl AddressBook {
             return;
         }
         // A public machine may have no public address while it is not running.
-        let known = self.get(&resource.id);
+        let previous = self.get(&resource.id);
         let keeps_private = addresses.public.is_some()
             || resource.state == MachineState::Running
-            || (known.public.is_none() && known.private.is_some());
+            || (previous.public.is_none() && previous.private.is_some());
         let private = addresses.private.filter(|_| keeps_private);
         let addresses = MachineAddresses {
             private,

@@ -23,8 +23,8 @@ impl Executor {
         if change.is_some_and(|change| change.is_applied(&view.members)) {
             return self.confirm_done(step, context);
         }
-        // The unhealthy member has recovered, and the quorum may need it after the next loss. A new plan lets its
-        // replacement join first.
+        // The unhealthy member that this step removes has recovered, and the quorum may need it after the next loss. A
+        // new plan lets its replacement join first.
         let lowers_tolerance = change.is_some_and(|change| change.lowers_tolerance(&view.members));
         if lowers_tolerance && plan.removes_unhealthy_voter(step as usize) {
             return self.postpone(step, context);
@@ -61,9 +61,9 @@ impl Executor {
             Err(refusal) => {
                 // A new member counts as connected only after five seconds, so check again soon.
                 let started = self.steps[step as usize].started_at.unwrap_or(context.now);
-                let span = self.early_poll_delay(context.now.since(started));
+                let delay = self.early_poll_delay(context.now.since(started));
                 let error = ApiError::new(ErrorClass::Refused, refusal.to_string());
-                self.wait_after_error(step, StepRequest::ReadCluster, span, error, context);
+                self.wait_after_error(step, StepRequest::ReadCluster, delay, error, context);
                 false
             }
         }
@@ -120,8 +120,8 @@ impl Executor {
         self.fail(step, error, context);
     }
 
-    /// Finishes a step whose desired state is already reached. If an earlier call without a response achieved that, its
-    /// success is recorded in the journal.
+    /// Finishes a step whose desired state is already reached. If an earlier call reached it but got no response, the
+    /// call's success is recorded in the journal.
     fn confirm_done(&mut self, step: u32, context: &mut EventContext<'_>) {
         let planned = self.planned(step);
         if context.journal.in_flight.get(&planned.resource) == Some(&planned.verb) {

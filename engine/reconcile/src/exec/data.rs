@@ -23,7 +23,7 @@ const MAX_REPAIR_DELAY: Span = Span::from_secs(60);
 /// while, so two steps that are each allowed could together take down all replicas.
 #[derive(Debug, Clone, Default)]
 pub(super) struct DisruptedMachines {
-    /// For each machine, when it was back in service or its replacement of the same name had joined, if that happened.
+    /// For each machine, when it returned to service or its replacement of the same name joined. `None` until then.
     back_at: BTreeMap<ResourceId, Option<Time>>,
 }
 
@@ -47,12 +47,12 @@ impl DisruptedMachines {
 
 impl Executor {
     /// Lets waits for data end early while a node or an etcd member is broken: nothing is repaired while a plan runs,
-    /// and the data may be waiting for exactly that. Only for an engine that runs as a service.
+    /// and the data may not move until the repair is done. Only for an engine that runs as a service.
     pub fn yield_to_repairs(&mut self) {
         self.yields_to_repairs = true;
     }
 
-    /// Whether a volume move lets the engine plan again, so that a long copy delays no repair. The adapter sets
+    /// Whether a volume move is postponed to the next plan, so that a long copy delays no repair. The adapter sets
     /// `retry_after` while the nodes copy by themselves and no pod is stopped.
     pub(super) fn copy_yields(&self, step: u32, error: &ApiError, now: Time) -> bool {
         let started = self.steps[step as usize].started_at.unwrap_or(now);
@@ -62,8 +62,8 @@ impl Executor {
             && now.since(started) >= MAX_REPAIR_DELAY
     }
 
-    /// Whether a step reads the cluster and consults the data guard before its call. Nothing has to be known about a
-    /// machine that `mayLose` lists.
+    /// Whether a step reads the cluster and consults the data guard before its call. A step on a machine that `mayLose`
+    /// lists does not.
     pub(super) fn needs_data_guard(&self, step: &Step) -> bool {
         step.data.is_some()
             && !DataGuard::may_lose_all(&step.resource.machine(), &self.plan.permissions)
@@ -164,7 +164,7 @@ impl Executor {
         }
     }
 
-    /// Waits, and reports the reason whenever it or the amount of remaining data has changed.
+    /// Waits, and reports the reason whenever the reason or the amount of remaining data has changed.
     fn wait_for_data(
         &mut self,
         step: u32,
@@ -196,7 +196,7 @@ impl Executor {
         if self.yields_to_repairs && is_broken && waited >= MAX_REPAIR_DELAY {
             return self.postpone(step, context);
         }
-        let span = Span(waited.0 / 4).clamp(Span::from_secs(2), MAX_POLL_INTERVAL);
-        self.wait(step, request, span, context);
+        let delay = Span(waited.0 / 4).clamp(Span::from_secs(2), MAX_POLL_INTERVAL);
+        self.wait(step, request, delay, context);
     }
 }

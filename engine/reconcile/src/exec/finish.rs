@@ -49,8 +49,8 @@ impl Executor {
     fn release(&mut self, steps: Vec<u32>, context: &mut EventContext<'_>) {
         for next in steps {
             match self.stage(next) {
-                StepStage::Blocked(missing) => {
-                    self.set_stage(next, StepStage::Blocked(missing - 1));
+                StepStage::Blocked(pending) => {
+                    self.set_stage(next, StepStage::Blocked(pending - 1));
                     self.start_if_ready(next, context);
                 }
                 StepStage::Skipped => {}
@@ -108,7 +108,7 @@ impl Executor {
         self.skip_dependants(step, context);
     }
 
-    /// Skips the dependants of a step that has finished without success, and releases its followers.
+    /// Skips the steps that need an unsuccessful step to succeed, and releases those that only need it to finish.
     fn skip_dependants(&mut self, step: u32, context: &mut EventContext<'_>) {
         if std::mem::replace(&mut self.steps[step as usize].released, true) {
             return;
@@ -190,18 +190,18 @@ impl Executor {
     }
 
     /// Removes the step from every queue, and moves it to its final stage.
-    fn finish_step(&mut self, step: u32, end: StepStage) {
-        assert!(end.is_final(), "{end:?} is an end");
+    fn finish_step(&mut self, step: u32, stage: StepStage) {
+        assert!(stage.is_final(), "{stage:?} is an end");
         let position = self.queue_position(step);
         match self.stage(step) {
             StepStage::Queued(request) => {
                 let adapter = self.adapter_index(step, request);
-                let waited = self.adapters[adapter].waiting.remove(&position);
-                assert!(waited, "a queued step is in its adapter's queue");
+                let removed = self.adapters[adapter].waiting.remove(&position);
+                assert!(removed, "a queued step is in its adapter's queue");
             }
             StepStage::AwaitingSlot => {
-                let waited = self.slot_queue.remove(&position);
-                assert!(waited, "a step that awaits its turn is in that queue");
+                let removed = self.slot_queue.remove(&position);
+                assert!(removed, "a step that awaits its turn is in that queue");
             }
             StepStage::Blocked(_)
             | StepStage::InFlight(_)
@@ -210,7 +210,7 @@ impl Executor {
             | StepStage::Failed
             | StepStage::Skipped => {}
         }
-        self.set_stage(step, end);
+        self.set_stage(step, stage);
         self.release_slot(step);
         let state = &self.steps[step as usize];
         self.timers

@@ -15,11 +15,11 @@ impl Executor {
     /// Returns the permanent failure of the network whose firewall this step creates, or vice versa. The plan creates
     /// both at the same time, and at some vendors one waits for the other.
     pub(super) fn failure_in_region(&self, step: u32) -> Option<ApiError> {
-        let waiting = self.planned(step);
-        let region = network_region(waiting).filter(|_| waiting.verb == Verb::Create)?;
+        let planned = self.planned(step);
+        let region = network_region(planned).filter(|_| planned.verb == Verb::Create)?;
         let steps = self.plan.steps.iter();
         let titles: Vec<_> = steps
-            .filter(|it| it.adapter == waiting.adapter && network_region(it) == Some(region))
+            .filter(|it| it.adapter == planned.adapter && network_region(it) == Some(region))
             .map(Step::title)
             .collect();
         let mut failed = self.summary.failed.iter();

@@ -40,8 +40,8 @@ impl Executor {
         }
     }
 
-    /// Only one step at a time reads the cluster, consults the guard and changes the membership, because two changes
-    /// that are each allowed could together break the quorum.
+    /// Gives the free membership slot to the next step in its queue. Only one step at a time consults the guard and
+    /// changes etcd's membership, because two changes that are each allowed could together break the quorum.
     fn grant_slot(&mut self, context: &mut EventContext<'_>) {
         if self.slot_holder.is_none()
             && let Some((_, step)) = self.slot_queue.pop_first()
@@ -58,14 +58,14 @@ impl Executor {
         let plan = Arc::clone(&self.plan);
         let planned = &plan.steps[step as usize];
         if self.is_guarded(planned) && request == Act {
-            let allowed = self.steps[step as usize].allowed_at;
+            let allowed_at = self.steps[step as usize].allowed_at;
             let ttl = if planned.change.is_some() {
                 QUORUM_DECISION_TTL
             } else {
                 DATA_DECISION_TTL
             };
             let ttl = ttl + self.adapters[adapter].limit.refill.times(2);
-            if context.now.since(allowed) > ttl {
+            if context.now.since(allowed_at) > ttl {
                 self.adapters[adapter].finish_call();
                 self.queue(step, ReadCluster, context);
                 return;
@@ -142,8 +142,8 @@ impl Executor {
         let peers = if request == Act && step.kind == Kind::Links {
             context.journal.peers.clone()
         } else if target.is_kubelet_certificate() || target.ca_rotation_step().is_some() {
-            let own = context.journal.peers.get(&target.machine());
-            own.cloned().into_iter().collect()
+            let peer = context.journal.peers.get(&target.machine());
+            peer.cloned().into_iter().collect()
         } else if let Some(planned) = self.plan.volume_move(&target) {
             let candidates = planned.candidates.iter();
             candidates
@@ -187,8 +187,8 @@ impl Executor {
         let index = match request {
             ReadCluster => self.cluster_adapter,
             CheckMachine => {
-                let creating = self.expect_creating_step(self.planned(step));
-                self.steps[creating as usize].adapter
+                let creator = self.expect_creating_step(self.planned(step));
+                self.steps[creator as usize].adapter
             }
             Act | Confirm(_) | Elapse => self.steps[step as usize].adapter,
         };
@@ -196,8 +196,8 @@ impl Executor {
     }
 
     fn expect_creating_step(&self, step: &Step) -> u32 {
-        let creating = self.creating_step(step);
-        creating.expect("only a machine that this plan creates is checked")
+        let creator = self.creating_step(step);
+        creator.expect("only a machine that this plan creates is checked")
     }
 
     pub(super) fn adapter_of(&self, step: u32) -> &AdapterQueue {

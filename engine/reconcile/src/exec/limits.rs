@@ -1,4 +1,4 @@
-//! Limits of a run: rates, retries and timeouts.
+//! Limits of a run (one execution of a plan): rates, retries and timeouts.
 //!
 //! This module does not know the limits that a provider publishes. The provider's adapter supplies them.
 
@@ -101,19 +101,19 @@ impl RunLimits {
     /// The limits of an adapter.
     #[must_use]
     pub fn adapter(&self, adapter: &AdapterId) -> AdapterLimits {
-        let kind = match adapter {
+        let default = match adapter {
             AdapterId::Provider(_) => self.provider,
             AdapterId::Machines => self.machines,
             AdapterId::Cluster => self.cluster,
         };
-        self.adapters.get(adapter).copied().unwrap_or(kind)
+        self.adapters.get(adapter).copied().unwrap_or(default)
     }
 
     /// The longest time that any provider takes to list a new resource.
     #[must_use]
     pub fn longest_settle(&self) -> Span {
-        let own = self.adapters.values().map(|it| it.settle);
-        own.fold(self.provider.settle, Span::max)
+        let overrides = self.adapters.values().map(|it| it.settle);
+        overrides.fold(self.provider.settle, Span::max)
     }
 
     /// The timeout of a call.

@@ -1,4 +1,4 @@
-//! Maintains the mesh while a plan runs: when a peer joins or leaves, the links of all other machines are updated.
+//! Maintains the mesh while a plan runs: when a peer joins or leaves, the links (tunnels) of all others are updated.
 //!
 //! A machine gets its links to the known peers as soon as it has its own key, and again whenever more peers are known.
 //! So no machine waits for one that is slow or lost. `quorate_model::mesh` decides which tunnels the peers need.
@@ -103,8 +103,8 @@ impl Executor {
     /// Repeats a step if it configured links from an older state of the mesh.
     pub(super) fn refresh_step(&mut self, step: u32, context: &mut EventContext<'_>) {
         if self.has_configured_links(step, context) {
-            let table = context.journal.peers.fingerprint();
-            self.repeat_outdated(step, table, context);
+            let mesh = context.journal.peers.fingerprint();
+            self.repeat_outdated(step, mesh, context);
         }
     }
 
@@ -118,9 +118,9 @@ impl Executor {
             && !self.links_a_removed_machine(step, context)
     }
 
-    fn repeat_outdated(&mut self, step: u32, table: u64, context: &mut EventContext<'_>) {
+    fn repeat_outdated(&mut self, step: u32, mesh: u64, context: &mut EventContext<'_>) {
         let state = &mut self.steps[step as usize];
-        if state.sent_mesh == Some(table) {
+        if state.sent_mesh == Some(mesh) {
             return;
         }
         self.done_link_steps.remove(&step);

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 /// as failed.
 const OFF_BEFORE_FIRST_START: Span = Span::from_secs(30);
 
-/// The same grace period after a stopped machine is started, which DigitalOcean and Azure may show only minutes later.
+/// The grace period after a stopped machine is started. DigitalOcean and Azure may show the start only minutes later.
 const OFF_AFTER_START: Span = Span::from_secs(300);
 
 enum WaitProgress {
@@ -60,7 +60,7 @@ impl Executor {
             (Confirm(uncertainty), Err(error)) if error.class == ErrorClass::NotFound => {
                 self.resource_missing(step, uncertainty, context);
             }
-            // An account setting terminated the earlier machine. The user may have corrected the setting since.
+            // An account setting terminated the machine that the earlier call created. The setting may be fixed by now.
             (Confirm(ResponseLost), Err(error))
                 if error.class == ErrorClass::Policy
                     && self.planned(step).kind == Kind::Machine =>
@@ -108,8 +108,8 @@ impl Executor {
             return self.check_data_wait(step, view, context);
         }
         let started = self.steps[step as usize].started_at.unwrap_or(context.now);
-        let mut before = planned.after.iter();
-        let grace_period = if before.any(|before| self.planned(*before).verb == Verb::Start) {
+        let mut deps = planned.after.iter();
+        let grace_period = if deps.any(|deps| self.planned(*deps).verb == Verb::Start) {
             OFF_AFTER_START
         } else {
             OFF_BEFORE_FIRST_START
@@ -220,8 +220,8 @@ impl Executor {
             }
             ErrorClass::Capacity => {
                 let max = self.limits.capacity_backoff;
-                let span = self.random_delay(step, Span(max.0 / 2), max);
-                self.wait_after_error(step, next_request, span, error, context);
+                let delay = self.random_delay(step, Span(max.0 / 2), max);
+                self.wait_after_error(step, next_request, delay, error, context);
             }
             ErrorClass::Exists
             | ErrorClass::NotFound
@@ -269,7 +269,7 @@ impl Executor {
 }
 
 /// Evaluates the wait condition of a read-only step against this reply.
-fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
+fn wait_progress(step: &Step, reply: &Reply, is_overdue: bool) -> WaitProgress {
     match (step.until, reply) {
         (None, _) | (Some(WaitCondition::Absent | WaitCondition::Off), Reply::Absent) => {
             WaitProgress::Reached
@@ -287,7 +287,7 @@ fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
         (Some(WaitCondition::Absent), Reply::Exists(_))
         | (Some(WaitCondition::Running), Reply::Absent) => WaitProgress::Pending,
         (Some(WaitCondition::Running), Reply::Exists(resource)) => {
-            start_progress(step, resource, should_run)
+            start_progress(step, resource, is_overdue)
         }
         (Some(WaitCondition::Elapsed(_) | WaitCondition::MeshChanged), _) => {
             panic!("this wait makes no call")
@@ -296,11 +296,11 @@ fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
     }
 }
 
-fn start_progress(step: &Step, resource: &ProviderResource, should_run: bool) -> WaitProgress {
+fn start_progress(step: &Step, resource: &ProviderResource, is_overdue: bool) -> WaitProgress {
     let id = &resource.provider_id;
     match resource.state {
         MachineState::Running if has_address(step, resource) => WaitProgress::Reached,
-        MachineState::Stopped if should_run => {
+        MachineState::Stopped if is_overdue => {
             let detail = format!("{id} is powered off, although it was created or started");
             WaitProgress::Failed(ApiError::new(ErrorClass::Retryable, detail))
         }

@@ -35,8 +35,8 @@ impl Executor {
         if let Some(error) = self.count_failure(step, error, context) {
             let doubled = self.limits.backoff_base.times(1 << failures.min(32));
             let max = doubled.min(self.limits.backoff_cap);
-            let span = self.random_delay(step, Span::ZERO, max);
-            self.wait_after_error(step, request, span, error, context);
+            let delay = self.random_delay(step, Span::ZERO, max);
+            self.wait_after_error(step, request, delay, error, context);
         }
     }
 
@@ -75,7 +75,7 @@ impl Executor {
         &mut self,
         step: u32,
         request: StepRequest,
-        span: Span,
+        delay: Span,
         error: ApiError,
         context: &mut EventContext<'_>,
     ) {
@@ -83,19 +83,19 @@ impl Executor {
             let detail = format!("postponed to the next plan: {}", error.detail);
             return self.fail(step, ApiError::new(error.class, detail), context);
         }
-        let span = span.max(error.retry_after.unwrap_or_default());
+        let delay = delay.max(error.retry_after.unwrap_or_default());
         let state = &mut self.steps[step as usize];
-        let same = |last: &ApiError| last.class == error.class && last.detail == error.detail;
-        if !state.last_error.as_ref().is_some_and(same) && !self.cancelled {
+        let is_same = |last: &ApiError| last.class == error.class && last.detail == error.detail;
+        if !state.last_error.as_ref().is_some_and(is_same) && !self.cancelled {
             context.notify(Notice::Retrying {
                 step: self.plan.steps[step as usize].title(),
                 index: step,
                 error: error.clone(),
-                after: span,
+                after: delay,
             });
         }
         state.last_error = Some(error);
-        self.wait(step, request, span, context);
+        self.wait(step, request, delay, context);
     }
 
     /// Stores what a step is waiting for, and reports it if it has changed.
@@ -141,14 +141,14 @@ impl Executor {
     pub(super) fn booting_for(&self, step: u32, now: Time) -> Option<Span> {
         let planned = self.planned(step);
         let prepares = (planned.verb, planned.kind) == (Verb::Create, Kind::Host);
-        let since = now.since(self.steps[step as usize].started_at.unwrap_or(now));
-        (prepares && since < self.limits.boot).then_some(since)
+        let elapsed = now.since(self.steps[step as usize].started_at.unwrap_or(now));
+        (prepares && elapsed < self.limits.boot).then_some(elapsed)
     }
 
     /// A quarter of the time waited so far, up to the normal poll interval, so that an early success is noticed early.
-    pub(super) fn early_poll_delay(&self, since: Span) -> Span {
+    pub(super) fn early_poll_delay(&self, waited: Span) -> Span {
         let max = self.limits.poll;
-        Span(since.0 / 4).max(Span::from_secs(1)).min(max)
+        Span(waited.0 / 4).max(Span::from_secs(1)).min(max)
     }
 
     /// Retries a call to a booting machine. Containers start in a second, and cloud machines in a minute. Once the
@@ -158,18 +158,18 @@ impl Executor {
         &mut self,
         step: u32,
         request: StepRequest,
-        since: Span,
+        waited: Span,
         error: ApiError,
         context: &mut EventContext<'_>,
     ) {
-        let span = self.early_poll_delay(since);
+        let delay = self.early_poll_delay(waited);
         let created_here = self.creating_step(self.planned(step)).is_some();
-        let next = if created_here && span == self.limits.poll {
+        let next = if created_here && delay == self.limits.poll {
             StepRequest::CheckMachine
         } else {
             request
         };
-        self.wait_after_error(step, next, span, error, context);
+        self.wait_after_error(step, next, delay, error, context);
     }
 
     /// Handles the provider's response about an unreachable machine. The step fails only if the machine is off or gone.
@@ -188,18 +188,18 @@ impl Executor {
             Ok(Reply::Absent) => Some("disappeared"),
             Ok(_) | Err(_) => None,
         };
-        let Some(how) = lost else {
+        let Some(verb) = lost else {
             return self.queue(step, StepRequest::Act, context);
         };
         let last = self.steps[step as usize].last_error.take();
         let last = last.map_or_else(String::new, |last| format!(": {}", last.detail));
-        let detail = format!("the machine {how} before it finished booting{last}");
+        let detail = format!("the machine {verb} before it finished booting{last}");
         self.fail(step, ApiError::new(ErrorClass::Retryable, detail), context);
     }
 
     /// The step of this plan that creates the machine which `step` prepares.
     pub(super) fn creating_step(&self, step: &Step) -> Option<u32> {
-        let machine = |before: &&u32| self.planned(**before).kind == Kind::Machine;
-        step.after.iter().find(machine).copied()
+        let is_machine = |dep: &&u32| self.planned(**dep).kind == Kind::Machine;
+        step.after.iter().find(is_machine).copied()
     }
 }

@@ -88,8 +88,8 @@ impl Executor {
     /// Resets the deadline of a step that has already started, so that it counts from now.
     pub(super) fn restart_clock(&mut self, step: u32, now: Time) {
         let deadline = now + self.planned(step).deadline;
-        let before = std::mem::replace(&mut self.steps[step as usize].deadline, deadline);
-        self.timers.remove(&(before, step, StepTimer::Deadline));
+        let old = std::mem::replace(&mut self.steps[step as usize].deadline, deadline);
+        self.timers.remove(&(old, step, StepTimer::Deadline));
         self.timers.insert((deadline, step, StepTimer::Deadline));
     }
 
@@ -115,7 +115,7 @@ impl Executor {
         &mut self,
         step: u32,
         request: StepRequest,
-        span: Span,
+        delay: Span,
         context: &mut EventContext<'_>,
     ) {
         if request == StepRequest::ReadCluster {
@@ -126,12 +126,11 @@ impl Executor {
             return;
         }
         self.set_stage(step, StepStage::Waiting(request));
-        let resumes = context.now + span;
+        let resumes = context.now + delay;
         self.steps[step as usize].resumes_at = resumes;
         self.timers.insert((resumes, step, StepTimer::Resume));
     }
 
-    /// Handles every timer that is due.
     pub(super) fn fire_timers(&mut self, context: &mut EventContext<'_>) {
         while let Some((due, step, timer)) = self.timers.first().copied() {
             if due > context.now {
@@ -146,7 +145,7 @@ impl Executor {
                         self.queue(step, request, context);
                     }
                 },
-                // The call's deadline is no later than this one, so its response arrives at once.
+                // The call's deadline is no later than the step's, so its response arrives at once.
                 (StepTimer::Deadline, StepStage::InFlight(_)) => {}
                 (StepTimer::Deadline, _) => self.expire(step, context),
                 (StepTimer::Resume, stage) => {
@@ -165,7 +164,6 @@ impl Executor {
         self.slot_queue.insert(self.queue_position(step));
     }
 
-    /// Releases the membership slot if this step holds it.
     pub(super) fn release_slot(&mut self, step: u32) {
         if self.slot_holder == Some(step) {
             self.slot_holder = None;

@@ -73,8 +73,8 @@ impl StepStage {
             Blocked(missing) => next == Blocked(missing - 1) || next == Skipped,
             AwaitingSlot => matches!(next, Queued(ReadCluster) | Failed | Skipped),
             Queued(request) => {
-                let outdated = request == Act && next == Queued(ReadCluster);
-                next == InFlight(request) || outdated || matches!(next, Done | Failed | Skipped)
+                let rechecks = request == Act && next == Queued(ReadCluster);
+                next == InFlight(request) || rechecks || matches!(next, Done | Failed | Skipped)
             }
             InFlight(Act) => matches!(next, Waiting(_) | Done | Failed | Skipped),
             InFlight(ReadCluster) => match next {
@@ -130,16 +130,16 @@ pub(super) struct StepState {
     pub(super) allowed_at: Time,
     /// For a step that configures links, the fingerprint of the mesh that its last call carried.
     pub(super) sent_mesh: Option<u64>,
-    /// Whether the steps that waited for this step have been released.
+    /// Whether the `dependants` and `followers` have already been unblocked or skipped.
     pub(super) released: bool,
     /// The random stream for retry delays, created on first use.
     pub(super) jitter: Option<SeededRng>,
 }
 
 impl StepState {
-    pub(super) fn new(missing: u32, adapter: u32) -> Self {
+    pub(super) fn new(dep_count: u32, adapter: u32) -> Self {
         Self {
-            stage: StepStage::Blocked(missing),
+            stage: StepStage::Blocked(dep_count),
             dependants: Vec::new(),
             followers: Vec::new(),
             remaining: Span::ZERO,

@@ -20,17 +20,17 @@ impl Protection {
     /// `has_machines`.
     #[must_use]
     pub fn after(&self, manifest: &Manifest, has_machines: impl Fn(&str) -> bool) -> Self {
-        let named = &manifest.spec.node_pools;
+        let listed = &manifest.spec.node_pools;
         let mut pools = self.pools.clone();
         pools.retain(|name, protected| {
-            // A pool's opt-out ends when its field is removed, because that can only protect more.
-            if named.iter().any(|pool| pool.name == *name) {
+            // `protect: false` is forgotten once the pool omits the field, because that can only protect more.
+            if listed.iter().any(|pool| pool.name == *name) {
                 *protected
             } else {
                 has_machines(name)
             }
         });
-        let declared = named.iter();
+        let declared = listed.iter();
         pools.extend(declared.filter_map(|pool| Some((pool.name.clone(), pool.protect?))));
         Self {
             cluster: manifest.spec.protect.unwrap_or(self.cluster),
@@ -41,7 +41,7 @@ impl Protection {
     /// Whether a resource is protected. A resource without a pool follows the cluster's setting.
     #[must_use]
     pub fn covers(&self, resource: &ResourceId) -> bool {
-        let own = self.pools.get(resource.pool());
-        own.copied().unwrap_or(self.cluster)
+        let setting = self.pools.get(resource.pool());
+        setting.copied().unwrap_or(self.cluster)
     }
 }

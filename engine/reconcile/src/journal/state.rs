@@ -17,7 +17,7 @@ pub struct JournalState {
     pub uid: Option<u64>,
     /// Whether the cluster was destroyed, and no run has started since.
     pub destroyed: bool,
-    /// The number of runs started.
+    /// The number of runs (plan executions) started.
     pub runs: u32,
     /// The fingerprint of each run's plan. Adopted runs have none.
     pub plans: BTreeMap<u32, u64>,
@@ -36,7 +36,7 @@ pub struct JournalState {
     pub attempted: BTreeSet<ResourceId>,
     /// Mutating calls whose result is not known.
     pub in_flight: BTreeMap<ResourceId, Verb>,
-    /// Machines that were prepared after their creation.
+    /// Machines that were prepared after their creation: their `host` resource was created.
     pub prepared: BTreeSet<ResourceId>,
     /// The machine on which `kubeadm init` was last started.
     pub first_control_plane: Option<ResourceId>,
@@ -113,8 +113,8 @@ impl JournalState {
     }
 
     fn try_apply(&mut self, entry: &JournalEntry) -> EntryCheck {
-        let identity = matches!(entry, JournalEntry::Initialised { .. });
-        ensure(identity || self.uid.is_some(), || {
+        let is_init = matches!(entry, JournalEntry::Initialised { .. });
+        ensure(is_init || self.uid.is_some(), || {
             "a journal begins with the cluster's identity".to_owned()
         })?;
         match entry {
@@ -129,8 +129,8 @@ impl JournalState {
             }
             JournalEntry::PeerUpdated { peer } => self.update_peer(peer)?,
             JournalEntry::PeerRemoved { machine } => {
-                let known = self.peers.remove(machine);
-                ensure(known.is_some(), || {
+                let removed = self.peers.remove(machine);
+                ensure(removed.is_some(), || {
                     format!("only a known peer is removed: {machine}")
                 })?;
             }
@@ -138,7 +138,7 @@ impl JournalState {
             JournalEntry::Destroyed => self.reset_after_destroy(),
             JournalEntry::CaPinned { ca } => self.pin_ca(*ca)?,
             JournalEntry::CaAnnounced { ca } => {
-                ensure(self.ca.is_some_and(|known| known != *ca), || {
+                ensure(self.ca.is_some_and(|removed| removed != *ca), || {
                     "new certificate authorities replace known ones".to_owned()
                 })?;
                 self.next_ca = Some(*ca);
@@ -197,8 +197,8 @@ impl JournalState {
     }
 
     fn allocate_address(&mut self, machine: &ResourceId, address: Ipv4Addr) -> EntryCheck {
-        let known = self.addresses.insert(machine.clone(), address);
-        ensure(known.is_none_or(|before| before == address), || {
+        let previous = self.addresses.insert(machine.clone(), address);
+        ensure(previous.is_none_or(|before| before == address), || {
             format!("a machine keeps its mesh address: {machine}")
         })
     }
@@ -213,11 +213,15 @@ impl JournalState {
     }
 
     fn pin_ca(&mut self, ca: ClusterCa) -> EntryCheck {
-        let known = self.ca.replace(ca);
+        let previous = self.ca.replace(ca);
         let announced = self.next_ca.take_if(|next| *next == ca).is_some();
-        ensure(announced || known.is_none_or(|before| before == ca), || {
-            "a cluster keeps its certificate authorities until it has announced others".to_owned()
-        })
+        ensure(
+            announced || previous.is_none_or(|before| before == ca),
+            || {
+                "a cluster keeps its certificate authorities until it has announced others"
+                    .to_owned()
+            },
+        )
     }
 
     /// Machines that have joined as control plane nodes and have not been removed since.

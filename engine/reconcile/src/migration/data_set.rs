@@ -1,4 +1,4 @@
-//! Runs the commands of one data set and interprets their output. Output that is not understood is an error.
+//! Runs the commands of one data set (a migrated database), and parses their output. Unknown output is an error.
 
 use super::world::MigrationError::Failed;
 use super::world::{DataCommand, MigrationResult, MigrationWorld, caught};
@@ -66,12 +66,12 @@ impl<'a> DataSetCommands<'a> {
         command: DataCommand,
         side: ClusterSide,
     ) -> MigrationResult<String> {
-        let limit = if command.is_read_only() {
+        let timeout = if command.is_read_only() {
             self.settings.catch_up_timeout.0.max(MIN_READ_TIMEOUT)
         } else {
             self.settings.command_timeout.0
         };
-        caught(self.world.run(self.set, command, side, limit))?.or_else(|why| {
+        caught(self.world.run(self.set, command, side, timeout))?.or_else(|why| {
             self.unsettled |= !command.is_read_only();
             self.fail(&format!(
                 "`{}` failed for the {} cluster: {why}",
@@ -138,7 +138,7 @@ impl<'a> DataSetCommands<'a> {
         })
     }
 
-    /// Waits for equal positions. The source is read last, so a write between the two reads makes them differ.
+    /// Waits for equal replication positions. The source is read last, so a write between the reads makes them differ.
     pub(super) fn require_equal(&mut self, to: ClusterSide) -> MigrationResult<()> {
         self.poll_until(|it| {
             let (target, source) = (it.position(to)?, it.position(to.other())?);
@@ -180,11 +180,11 @@ impl<'a> DataSetCommands<'a> {
         &mut self,
         watch: impl Fn(&mut Self) -> MigrationResult<()>,
     ) -> MigrationResult<()> {
-        let (name, limit) = (&self.set.name, self.settings.command_timeout.0);
+        let (name, timeout) = (&self.set.name, self.settings.command_timeout.0);
         self.world.announce(&format!(
-            "{name}: waiting {limit}, because an earlier command can still take effect"
+            "{name}: waiting {timeout}, because an earlier command can still take effect"
         ));
-        let deadline = self.world.now() + limit;
+        let deadline = self.world.now() + timeout;
         loop {
             self.world.sleep(Span::from_secs(1));
             let is_over = self.world.now() >= deadline;
@@ -206,9 +206,9 @@ fn parse_writable(text: &str) -> Option<bool> {
 }
 
 fn parse_position(text: &str) -> Option<u128> {
-    let half = |text: &str| u32::from_str_radix(text, 16).ok().map(u128::from);
+    let hex = |text: &str| u32::from_str_radix(text, 16).ok().map(u128::from);
     match text.split_once('/') {
-        Some((high, low)) => Some((half(high)? << 32) | half(low)?),
+        Some((high, low)) => Some((hex(high)? << 32) | hex(low)?),
         None => text.parse().ok(),
     }
 }

@@ -14,7 +14,7 @@ pub struct MigrationRecord {
     pub share: TrafficShare,
     /// The phases of all switchovers, oldest first.
     pub journal: Vec<SwitchoverEntry>,
-    /// The goal of the last shift, until that shift succeeds.
+    /// The goal of the last shift (change of the traffic share), until that shift succeeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shift: Option<ShiftGoal>,
 }
@@ -22,7 +22,7 @@ pub struct MigrationRecord {
 /// The share, above 0, that a shift should reach.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShiftGoal {
-    /// The epoch of the shift. A share with a later epoch supersedes the goal.
+    /// The epoch, a number that grows with each shift or rollback. A share with a later epoch supersedes the goal.
     pub epoch: u64,
     /// The final share.
     pub percent: u8,

@@ -1,4 +1,5 @@
-//! Changes the new cluster's traffic share in steps, watches its health, and drains the side that has no share.
+//! Changes the new cluster's traffic share in steps, watches its health, and drains the side that has no share. Each
+//! shift or rollback has an epoch, normally its start time in milliseconds. The share with the highest epoch wins.
 
 use super::switchover::switch_all;
 use super::world::MigrationError::{Failed, Interrupted};
@@ -25,16 +26,16 @@ pub(super) fn shift(
         .map(|it| it.share)
         .max()
         .unwrap_or_default();
-    let newest = current.max(world.recorded_share()).epoch;
+    let last_epoch = current.max(world.recorded_share()).epoch;
     let (started, now) = (
         started.since(Time::ZERO).as_ms(),
         world.now().since(Time::ZERO).as_ms(),
     );
-    let is_superseded = newest > started && newest <= now;
+    let is_superseded = last_epoch > started && last_epoch <= now;
     let epoch = if is_superseded {
         started
     } else {
-        started.max(newest + 1)
+        started.max(last_epoch + 1)
     };
     let mut share = current.continued(epoch, current.percent);
     let lowers = percent < current.percent;
@@ -83,13 +84,13 @@ pub(super) fn roll_back(
     world.record_share(recorded.continued(epoch, 0))?;
     world.announce("sending all new connections to the old cluster");
     let acks = call(world, BalancerCall::TakeBack(epoch))?;
-    let unhealthy = if responding(&acks).any(|it| it.share.step > 0) {
+    let remedy = if responding(&acks).any(|it| it.share.step > 0) {
         "the new cluster gets its connections until it recovers: repair it, and shift to 0 again"
     } else {
         "its share is 100%: repair it, or shift to the new cluster"
     };
     let responses = drain(world, settings, New, &|responses| {
-        require_healthy(responses, Old).map_err(|it| it.with_note(unhealthy))
+        require_healthy(responses, Old).map_err(|it| it.with_note(remedy))
     })?;
     let advice = "it may keep its former share: shift to 0 again when it is reachable";
     if let Some(epoch) = responding(&acks).map(|it| it.share.epoch + 1).max()
@@ -126,7 +127,7 @@ fn abort_shift(
             Ok(()) => {
                 "all traffic is back at the old cluster, and no data was switched back".to_owned()
             }
-            Err(rest) => format!("the share was taken back, but {rest}"),
+            Err(error) => format!("the share was taken back, but {error}"),
         },
     };
     Err(Failed(why).with_note(&outcome))
@@ -174,12 +175,12 @@ fn drain(
 ) -> MigrationResult<BalancerResponses> {
     let (name, limit) = (side.name(), settings.drain_timeout.0);
     let deadline = world.now() + limit;
-    let (mut is_first, mut closings) = (true, 0);
+    let (mut is_first, mut close_calls) = (true, 0);
     loop {
         let responses = call(world, BalancerCall::Read)?;
         check(&responses)?;
         let left = connections(&responses, side);
-        if left == 0 || closings == 3 {
+        if left == 0 || close_calls == 3 {
             return Ok(responses);
         }
         world.check_stop()?;
@@ -188,7 +189,7 @@ fn drain(
                 "closing the connections to the {name} cluster ({left} left)"
             ));
             world.call(BalancerCall::Close(side))?;
-            closings += 1;
+            close_calls += 1;
             continue;
         }
         if std::mem::take(&mut is_first) {
@@ -234,8 +235,8 @@ fn require_current(world: &mut dyn MigrationWorld, share: TrafficShare) -> Migra
     require_newest(share, world.recorded_share())
 }
 
-fn require_newest(own: TrafficShare, other: TrafficShare) -> MigrationResult<()> {
-    if other.epoch > own.epoch {
+fn require_newest(share: TrafficShare, other: TrafficShare) -> MigrationResult<()> {
+    if other.epoch > share.epoch {
         let percent = other.percent;
         return Err(Interrupted(format!(
             "another command has set the share to {percent}%, so this shift has stopped"

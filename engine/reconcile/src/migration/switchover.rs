@@ -1,4 +1,4 @@
-//! The state machine that makes the other side of a data set writable.
+//! The state machine that makes the other side (the old or the new cluster) of a data set writable.
 //!
 //! ```text
 //! checks ─▶ Stopping ─▶ Comparing ─▶ Promoting ─▶ Following ─▶ Done
@@ -130,7 +130,7 @@ fn recheck(
         data.require_writable(to, true)?;
     } else if caught(data.is_writable(to))? != Ok(true) {
         source.map_err(Failed)?;
-        // The positions were equal earlier, and a partly promoted target may not report one.
+        // The positions were equal earlier, and a partly promoted target may not report its position.
         if let (Ok(target), Ok(source)) = (
             caught(data.position(to))?,
             caught(data.position(to.other()))?,
@@ -229,16 +229,16 @@ fn execute(
 }
 
 /// Makes the source writable again, unless somebody else has promoted the target. An unreachable target prevents this
-/// only after an interruption, because an operator may then have promoted it to resume writes.
+/// only in a resumed switchover, because a user may have promoted the target in the meantime to resume writes.
 fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<()> {
-    let target = caught(data.is_writable(from.other()))?;
-    if target == Ok(true) {
+    let to_writable = caught(data.is_writable(from.other()))?;
+    if to_writable == Ok(true) {
         data.world.announce(
             "writes are not resumed there, because the other cluster has become writable",
         );
         return data.require_writable(from, false);
     }
-    if let Err(why) = target
+    if let Err(why) = to_writable
         && data.is_resumed
         && caught(data.is_writable(from))? != Ok(true)
     {

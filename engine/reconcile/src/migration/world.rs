@@ -21,9 +21,9 @@ pub enum MigrationError {
 
 impl MigrationError {
     /// Adds consequences or advice to a failure.
-    pub(super) fn with_note(self, more: &str) -> Self {
+    pub(super) fn with_note(self, note: &str) -> Self {
         match self {
-            Self::Failed(why) => Self::Failed(format!("{why}; {more}")),
+            Self::Failed(why) => Self::Failed(format!("{why}; {note}")),
             other => other,
         }
     }
@@ -113,7 +113,7 @@ pub trait MigrationWorld {
     fn check_stop(&mut self) -> MigrationResult<()>;
     /// Reports progress.
     fn announce(&mut self, text: &str);
-    /// The entries of this and all earlier processes.
+    /// The switchover entries of this and all earlier processes.
     fn journal(&self) -> &[SwitchoverEntry];
     /// Makes an entry durable.
     fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()>;

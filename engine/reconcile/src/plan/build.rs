@@ -125,7 +125,7 @@ struct PlanBuilder<'a> {
     conditions: BTreeMap<ResourceId, MachineCondition>,
     /// The new machine for each old one that this plan replaces.
     successors: BTreeMap<ResourceId, ResourceId>,
-    /// Static hosts that the manifest now lists under a different number.
+    /// Static hosts that the manifest now lists under a different machine ID.
     renumbered: BTreeSet<&'a ResourceId>,
     /// Machines that are no longer desired, but whose etcd members must stay for now, each with the reason.
     needed_members: BTreeMap<&'a ResourceId, &'static str>,
@@ -185,7 +185,7 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Finds the old machines that have to stay. Their replacements are not created, which can force more to stay.
+    /// Finds the old machines that must stay. Their replacements are not created, which can keep further machines.
     fn find_needed_machines(&mut self) {
         loop {
             self.find_needed_members();
@@ -200,8 +200,8 @@ impl<'a> PlanBuilder<'a> {
 
     fn finish(self) -> Plan {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
-        let before = (!members.is_empty()).then(|| FailureTolerance::of(members));
-        let mut plan = self.draft.finish(before);
+        let tolerance = (!members.is_empty()).then(|| FailureTolerance::of(members));
+        let mut plan = self.draft.finish(tolerance);
         plan.volume_moves = self.moves.moves;
         plan.kept = addons::left_in_cluster(self.desired, self.observed);
         plan.lost_volumes = lost_volumes(self.observed);
@@ -235,7 +235,6 @@ impl<'a> PlanBuilder<'a> {
             .unwrap_or_else(|| panic!("{id} is not in the desired graph"))
     }
 
-    /// Returns a desired resource together with the fingerprint of its spec.
     fn with_fingerprint(&self, id: &ResourceId) -> (&'a Arc<Resource>, u64) {
         self.desired
             .with_fingerprint(id)
@@ -259,13 +258,13 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Makes a step depend on the steps that create the resource's dependencies.
-    fn after_needs(&mut self, step: StepRef, id: &ResourceId) {
-        for need in self.desired.dependencies(id) {
-            self.after_creation(step, need);
+    fn after_deps(&mut self, step: StepRef, id: &ResourceId) {
+        for dependency in self.desired.dependencies(id) {
+            self.after_creation(step, dependency);
         }
     }
 
-    /// The step that creates a resource. Unlike `creating_step`, this ignores updates.
+    /// The step that creates a resource. Unlike `PlanDraft::creating_step`, this ignores updates.
     fn create_step(&self, id: &ResourceId) -> Option<StepRef> {
         let step = self.draft.creating_step(id);
         step.filter(|step| self.draft.get(*step).verb == Verb::Create)

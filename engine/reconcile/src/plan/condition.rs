@@ -198,11 +198,11 @@ fn address_conflict_message(
     host: &Node,
     other: &ResourceId,
 ) -> String {
-    // If two hosts share an address, in the manifest or in the state, this is not a case of renumbering. Such hosts
-    // cannot work, because the address is also their mesh endpoint.
-    let listed = desired.topology.node(other);
+    // If two hosts share an address, in the manifest or in the state, then no host has merely changed its ID. Such
+    // hosts cannot work, because the address is also their mesh endpoint.
+    let declared = desired.topology.node(other);
     let recorded = |id: &ResourceId| observed.history.peers.get(id).and_then(|peer| peer.public);
-    if listed.is_some_and(|it| it.existing == host.existing)
+    if declared.is_some_and(|it| it.existing == host.existing)
         || recorded(&host.id) == recorded(other)
     {
         return format!(

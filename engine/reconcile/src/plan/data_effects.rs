@@ -31,8 +31,8 @@ pub(super) fn predict(
             continue;
         }
         let machine = step.resource.machine();
-        if let Some(ended) = step.until.and_then(WaitCondition::completed_disruption) {
-            data_guard.disrupt(&machine, ended);
+        if let Some(completed) = step.until.and_then(WaitCondition::completed_disruption) {
+            data_guard.disrupt(&machine, completed);
         }
         // A node may get a volume at any time.
         let may_have_data = index.node(&machine).is_some()

@@ -78,8 +78,8 @@ fn remove_at_provider(
     }
 }
 
-/// Two providers may list a resource of the same name, if its pool moved between them. They are
-/// deleted one after the other, because the journal allows one change of a resource at a time.
+/// Two providers may list a resource of the same name, if its pool moved between them. The two resources are deleted
+/// one after the other, because the journal allows only one change at a time per resource ID.
 fn after_other_provider(
     draft: &mut PlanDraft,
     last_steps: &mut BTreeMap<ResourceId, StepRef>,

@@ -19,7 +19,7 @@ const KEYS: [&str; 5] = ["role", "provider", "key", "port", "of"];
 /// unchanged. The plan's own fingerprint is not affected.
 pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observation) {
     for step in &mut plan.steps {
-        let Some(Deviation::Differs(named)) = &step.deviation else {
+        let Some(Deviation::Differs(details)) = &step.deviation else {
             continue;
         };
         let old = earlier.iter().find_map(|it| old_spec(step, it, observed));
@@ -38,11 +38,11 @@ pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observa
         let Some(changes) = specs.and_then(|(old, new)| describe_changes(old, &new.spec)) else {
             continue;
         };
-        let all = match named {
-            Some(named) => format!("{named}, {changes}"),
+        let combined = match details {
+            Some(details) => format!("{details}, {changes}"),
             None => changes,
         };
-        step.set_deviation(Deviation::Differs(Some(all)));
+        step.set_deviation(Deviation::Differs(Some(combined)));
     }
 }
 
@@ -149,7 +149,7 @@ impl Fields {
                 }
             }
             Value::Array(items) => items.iter().for_each(|item| self.add_item(path, item)),
-            one => drop(self.0.insert(path.to_owned(), Field::Scalar(text(one)))),
+            scalar => drop(self.0.insert(path.to_owned(), Field::Scalar(text(scalar)))),
         }
     }
 

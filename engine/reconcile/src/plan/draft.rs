@@ -1,6 +1,6 @@
 //! The draft of a plan: a graph of steps, which is sorted topologically when it is finished.
 //!
-//! Does not know why a rule adds a step.
+//! This module does not know why a planner rule adds a step.
 
 use super::adapters::{adapter_of, member_change};
 use super::durations::{deadline, expected_duration, reversibility};
@@ -36,7 +36,6 @@ pub(super) enum StepEdge {
     Settled,
 }
 
-/// A step of the draft.
 pub(super) type StepRef = NodeIndex;
 
 /// What a step achieves, so that other steps can wait for it.
@@ -54,7 +53,6 @@ pub(super) enum Milestone {
     Gone(ResourceId),
 }
 
-/// The steps and edges so far.
 #[derive(Default)]
 pub(super) struct PlanDraft {
     graph: DiGraph<Step, StepEdge>,
@@ -66,7 +64,7 @@ pub(super) struct PlanDraft {
     /// The last membership change, which the next one must wait for.
     last_member_change: Option<StepRef>,
     pub(super) blocked: Vec<BlockedResource>,
-    pub(super) closed: Vec<BlockedResource>,
+    pub(super) stricter: Vec<BlockedResource>,
     postponed: Vec<BlockedResource>,
 }
 
@@ -266,8 +264,8 @@ impl PlanDraft {
     /// Replaces a long list of `steps` with one barrier step that waits for all of them; a short list is unchanged.
     /// Otherwise thousands of steps that each wait for thousands of others would need millions of edges.
     pub(super) fn gather(&mut self, steps: &mut Vec<StepRef>, edge_kind: StepEdge, why: &str) {
-        let many = steps.len() > GATHER_THRESHOLD;
-        let Some(last) = steps.last().copied().filter(|_| many) else {
+        let is_long = steps.len() > GATHER_THRESHOLD;
+        let Some(last) = steps.last().copied().filter(|_| is_long) else {
             return;
         };
         let last = self.get(last);
@@ -310,8 +308,8 @@ impl PlanDraft {
     pub(super) fn insert_before(&mut self, step: StepRef, new: StepRef) {
         let edges = self.graph.edges_directed(step, Direction::Incoming);
         let edges: Vec<_> = edges.map(|it| (it.source(), *it.weight())).collect();
-        for (earlier, how) in edges {
-            self.edge(new, earlier, how);
+        for (earlier, weight) in edges {
+            self.edge(new, earlier, weight);
         }
         self.after(step, new);
     }
@@ -344,7 +342,6 @@ impl PlanDraft {
         self.step_reaching(&Milestone::Present(id.clone()))
     }
 
-    /// The step that reaches a milestone, if this plan has one.
     pub(super) fn step_reaching(&self, milestone: &Milestone) -> Option<StepRef> {
         self.milestones.get(milestone).copied()
     }
@@ -371,18 +368,17 @@ impl PlanDraft {
 
     /// Returns all steps that join a node to the cluster.
     pub(super) fn joins(&self) -> Vec<StepRef> {
-        let join = |index: &StepRef| {
+        let is_join = |index: &StepRef| {
             let step = &self.graph[*index];
             step.verb == Verb::Create && matches!(step.kind, Kind::Worker | Kind::ControlPlane)
         };
-        self.graph.node_indices().filter(join).collect()
+        self.graph.node_indices().filter(is_join).collect()
     }
 
     pub(super) fn get(&self, step: StepRef) -> &Step {
         &self.graph[step]
     }
 
-    /// Records that the changes to a resource are blocked, and why.
     pub(super) fn block(&mut self, resource: &ResourceId, reason: impl Into<BlockReason>) {
         let BlockReason { cause, message } = reason.into();
         self.blocked.push(BlockedResource {
@@ -394,11 +390,11 @@ impl PlanDraft {
 
     /// Records that a firewall was made stricter outside Quorate, and how.
     pub(super) fn record_stricter_firewall(&mut self, firewall: &ResourceId, difference: String) {
-        self.closed
+        self.stricter
             .push(BlockedResource::new(firewall.clone(), difference));
     }
 
-    /// Records that maintenance is postponed, and why.
+    /// Records that a change is left to a later plan, and why. This does not prevent convergence.
     pub(super) fn postpone(&mut self, resource: ResourceId, reason: impl Into<String>) {
         self.postponed
             .push(BlockedResource::new(resource, reason.into()));
@@ -411,13 +407,13 @@ impl PlanDraft {
     /// If the dependencies of the steps form a cycle.
     pub(super) fn finish(self, tolerance: Option<FailureTolerance>) -> Plan {
         let graph = self.graph;
-        let mut waits_for: Vec<usize> = graph
+        let mut in_degree: Vec<usize> = graph
             .node_indices()
             .map(|n| graph.edges_directed(n, Direction::Incoming).count())
             .collect();
         let mut ready: BTreeSet<StepRef> = graph
             .node_indices()
-            .filter(|n| waits_for[n.index()] == 0)
+            .filter(|n| in_degree[n.index()] == 0)
             .collect();
         let mut order = Vec::with_capacity(graph.node_count());
         let mut positions = vec![0u32; graph.node_count()];
@@ -425,7 +421,7 @@ impl PlanDraft {
             positions[next.index()] = order.len() as u32;
             order.push(next);
             for edge in graph.edges(next) {
-                let left = &mut waits_for[edge.target().index()];
+                let left = &mut in_degree[edge.target().index()];
                 *left -= 1;
                 if *left == 0 {
                     ready.insert(edge.target());
@@ -440,7 +436,7 @@ impl PlanDraft {
         Plan {
             steps: ordered_steps(graph, &order, &positions),
             blocked: self.blocked,
-            closed: self.closed,
+            closed: self.stricter,
             postponed: self.postponed,
             tolerance,
             ..Plan::default()
@@ -457,12 +453,12 @@ fn ordered_steps(
     let (nodes, edges) = graph.into_nodes_edges();
     let mut steps: Vec<Option<Step>> = nodes.into_iter().map(|node| Some(node.weight)).collect();
     for edge in &edges {
-        let before = positions[edge.source().index()];
+        let position = positions[edge.source().index()];
         let step = steps[edge.target().index()].as_mut();
         let step = step.expect("no step is taken yet");
         match edge.weight {
-            StepEdge::After => step.after.push(before),
-            StepEdge::Settled => step.settled.push(before),
+            StepEdge::After => step.after.push(position),
+            StepEdge::Settled => step.settled.push(position),
         }
     }
     let placed = order.iter().map(|index| {

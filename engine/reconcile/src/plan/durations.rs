@@ -56,7 +56,7 @@ pub fn copy_duration(bytes: u64) -> Span {
 pub fn deadline(verb: Verb, kind: Kind) -> Span {
     let minutes = match (verb, kind) {
         (Verb::List | Verb::Read | Verb::Probe, _) => 1,
-        // Starting the machine has to wait for these steps.
+        // A powered-off machine is started only after these steps have finished.
         (Verb::Evict | Verb::Detach, _) => 1,
         // Later plans continue to wait for the add-on.
         (_, Kind::Addon) => 3,
@@ -99,8 +99,8 @@ pub fn reversibility(verb: Verb, kind: Kind) -> Reversibility {
 pub fn critical_path(steps: &[Step]) -> Span {
     let mut ends: Vec<Span> = Vec::with_capacity(steps.len());
     for step in steps {
-        let before = step.after.iter().chain(&step.settled);
-        let start = before
+        let deps = step.after.iter().chain(&step.settled);
+        let start = deps
             .map(|index| ends[*index as usize])
             .max()
             .unwrap_or_default();

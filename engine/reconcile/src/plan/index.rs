@@ -11,11 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The resources that one provider lists, or its error.
 type ProviderList<'a> = Result<BTreeMap<&'a ResourceId, &'a ProviderResource>, &'a ApiError>;
 
-/// An observation with fast lookups.
 pub(super) struct ObservationIndex<'a> {
     providers: BTreeMap<&'a str, ProviderList<'a>>,
     nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
-    working: BTreeSet<&'a ResourceId>,
+    healthy: BTreeSet<&'a ResourceId>,
     pub(super) hosts: HostAddresses<'a>,
 }
 
@@ -43,7 +42,7 @@ impl<'a> ObservationIndex<'a> {
                 .rev()
                 .map(|node| (&node.machine, node))
                 .collect(),
-            working: observed.healthy_machines(),
+            healthy: observed.healthy_machines(),
             hosts: HostAddresses::of(&observed.history),
         }
     }
@@ -72,7 +71,7 @@ impl<'a> ObservationIndex<'a> {
 
     /// Whether the cluster reports a ready node or a healthy etcd member on the machine.
     pub(super) fn is_healthy(&self, machine: &ResourceId) -> bool {
-        self.working.contains(machine)
+        self.healthy.contains(machine)
     }
 }
 

@@ -1,10 +1,10 @@
-//! Interim firewall specs for while clients move: the desired rules, plus the ports that clients still use.
+//! Firewall specs that apply while clients move: the desired rules, plus the ports that clients still use.
 
 use quorate_manifest::manifest::{Manifest, Protocol, Role};
 use quorate_model::graph::API_PORT;
 use quorate_model::resource::{HostFirewall, OpenPort, ResourceSpec, RolePorts};
 
-/// Returns a provider's firewall or a control plane node's peer with the API port open, as without a load balancer.
+/// Opens the API port in the spec of a provider's firewall or a control plane's peer, as if no load balancer existed.
 pub(crate) fn with_api_port(
     manifest: &Manifest,
     provider: &str,
@@ -58,11 +58,11 @@ pub(super) fn open_role_ports(
         roles.push(RolePorts { role, pools, ports });
         roles.sort_by_key(|it| it.role != Role::ControlPlane);
     }
-    for part in roles.iter_mut().filter(|it| it.role == role) {
-        if part.pools.iter().all(|it| it != pool) {
-            part.pools.push(pool.to_owned());
+    for rules in roles.iter_mut().filter(|it| it.role == role) {
+        if rules.pools.iter().all(|it| it != pool) {
+            rules.pools.push(pool.to_owned());
         }
-        ports.iter().for_each(|it| add_port(&mut part.ports, it));
+        ports.iter().for_each(|it| add_port(&mut rules.ports, it));
     }
 }
 

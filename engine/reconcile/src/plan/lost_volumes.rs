@@ -19,15 +19,15 @@ pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
     let volumes = &cluster.data.volumes;
     // A volume whose node is not known has an entry for each node that it may be on.
     for entries in volumes.chunk_by(|a, b| a.name == b.name) {
-        let ([volume], [copy]) = (entries, &entries[0].replicas[..]) else {
+        let ([volume], [replica]) = (entries, &entries[0].replicas[..]) else {
             continue;
         };
         if volume.system != VolumeSystem::Local || volume.claims.is_empty() {
             continue;
         }
-        let is_gone = is_gone(observed, cluster, &copy.machine);
+        let is_gone = is_gone(observed, cluster, &replica.machine);
         if is_gone || cluster.data.stranded.contains(&volume.name) {
-            let claims = lost.entry((&copy.machine, is_gone)).or_default();
+            let claims = lost.entry((&replica.machine, is_gone)).or_default();
             claims.extend(volume.claims.iter().map(String::as_str));
         }
     }
@@ -80,7 +80,7 @@ fn is_gone(observed: &Observation, cluster: &ClusterView, machine: &ResourceId) 
     }
 }
 
-/// Nodes that Quorate does not manage have the number 0; nothing is known about their machines.
+/// Nodes that Quorate does not manage have IDs that end in `/0`; nothing is known about their machines.
 fn is_managed(machine: &ResourceId) -> bool {
     !machine.as_str().ends_with("/0")
 }

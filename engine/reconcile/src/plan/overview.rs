@@ -113,8 +113,8 @@ impl PlanOverview {
             let named: Vec<_> = groups.iter().map(MachineGroup::text).collect();
             (!named.is_empty()).then(|| format!("{verb} {count}: {}.", named.join(", ")))
         };
-        let about = |names: &BTreeSet<String>, before: &str, after: &str| {
-            (!names.is_empty()).then(|| format!("{before}{}{after}.", list_names(names)))
+        let sentence = |names: &BTreeSet<String>, prefix: &str, suffix: &str| {
+            (!names.is_empty()).then(|| format!("{prefix}{}{suffix}.", list_names(names)))
         };
         let has_machines = !(self.created.is_empty() && self.deleted.is_empty());
         let data = [
@@ -132,31 +132,31 @@ impl PlanOverview {
             machines("Creates", &self.created),
             machines("Deletes", &self.deleted),
             (!has_machines).then(|| "No machines are created or deleted.".to_owned()),
-            about(
+            sentence(
                 &self.reset,
                 "Removes the cluster from the existing hosts ",
                 "",
             ),
-            about(
+            sentence(
                 &self.tainted,
                 "Drains ",
                 " of the pods that do not tolerate a new NoExecute taint",
             ),
-            about(&self.lost, "The data of ", " will be lost"),
-            about(
+            sentence(&self.lost, "The data of ", " will be lost"),
+            sentence(
                 &self.interrupted,
                 "Writes are temporarily interrupted for ",
                 "",
             ),
-            about(&self.evacuated, "Volume replicas move away from ", ""),
-            about(
+            sentence(&self.evacuated, "Volume replicas move away from ", ""),
+            sentence(
                 &self.retired,
                 "The database replicas on ",
                 " are replaced one at a time, and meanwhile each database has one replica fewer",
             ),
             (!has_data && !self.deleted.is_empty())
                 .then(|| "All data on their disks is deleted with them.".to_owned()),
-            about(&self.irreversible, &irreversible, ""),
+            sentence(&self.irreversible, &irreversible, ""),
             self.irreversible
                 .is_empty()
                 .then(|| "No step is irreversible.".to_owned()),

@@ -57,7 +57,6 @@ impl BlockReason {
         Self { cause, message }
     }
 
-    /// Changes the message, and keeps the cause.
     pub(super) fn map_message(self, change: impl FnOnce(String) -> String) -> Self {
         Self {
             cause: self.cause,

@@ -23,8 +23,8 @@ pub struct Plan {
     /// Firewalls that were made stricter at their provider and are left that way, with the difference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub closed: Vec<BlockedResource>,
-    /// Resources whose maintenance is postponed, with the reason: the window is closed, or another machine goes first.
-    /// They do not count as differing from the desired state.
+    /// Resources whose changes are postponed, with the reason, such as a closed maintenance window or another machine
+    /// that goes first. They do not count as differing from the desired state.
     #[serde(rename = "later", default, skip_serializing_if = "Vec::is_empty")]
     pub postponed: Vec<BlockedResource>,
     /// Add-ons and their objects that were removed from the manifest but are kept in the cluster.
@@ -215,7 +215,7 @@ impl Step {
     fn add_to_fingerprint(&self, hash: u64) -> u64 {
         let desired = self.desired.as_ref();
         let spec = desired.map_or(0, |desired| desired.spec.fingerprint());
-        let own = mix(self.resource.stable_hash() ^ (self.verb as u64)) ^ spec;
+        let identity = mix(self.resource.stable_hash() ^ (self.verb as u64)) ^ spec;
         // Each list's length is hashed too, so that moving a step to the other list changes the hash.
         let mix_dependencies = |hash: u64, list: &[u32]| {
             let length = mix(hash ^ list.len() as u64);
@@ -223,7 +223,7 @@ impl Step {
                 .fold(length, |hash, step| mix(hash ^ u64::from(*step)))
         };
         let hash = mix_dependencies(
-            mix_dependencies(mix(hash ^ own), &self.after),
+            mix_dependencies(mix(hash ^ identity), &self.after),
             &self.settled,
         );
         let lost = self.data.iter().flat_map(|data| &data.lost);

@@ -55,7 +55,7 @@ fn pod_losses(plan: &Plan, cluster: &ClusterView) -> impl Iterator<Item = String
 /// Warns if the plan drains the last worker. If the manifest has another worker, the drain waits for it instead.
 fn last_worker(plan: &Plan, desired: &Desired, cluster: &ClusterView) -> Option<String> {
     let mut workers = desired.topology.with_role(Role::Worker);
-    let (only, None) = (workers.next(), workers.next()) else {
+    let (sole, None) = (workers.next(), workers.next()) else {
         return None;
     };
     let has_pods = |step: &&Step| {
@@ -64,7 +64,7 @@ fn last_worker(plan: &Plan, desired: &Desired, cluster: &ClusterView) -> Option<
     };
     let drains = plan.steps.iter().filter(|step| step.verb == Verb::Drain);
     let mut drains = drains.filter(has_pods);
-    match only {
+    match sole {
         Some(node) => drains.any(|it| it.resource.machine() == node.id).then(|| {
             format!(
                 "{} is the only worker node, so its pods are down while it is drained. To keep them running, add a \

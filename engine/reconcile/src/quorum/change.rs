@@ -86,25 +86,25 @@ impl FailureTolerance {
     /// The failure tolerance of a membership once a change is made.
     #[must_use]
     pub fn after(change: &MemberChange, members: &[MemberView]) -> Self {
-        let now = Self::of(members);
+        let current = Self::of(members);
         let Some(member) = change.member(members) else {
-            return now;
+            return current;
         };
         let healthy = u32::from(member.healthy);
         match change {
             MemberChange::Promote(_) if member.learner => Self {
-                voters: now.voters + 1,
-                healthy: now.healthy + healthy,
+                voters: current.voters + 1,
+                healthy: current.healthy + healthy,
             },
             MemberChange::Remove(_) if !member.learner => Self {
-                voters: now.voters - 1,
-                healthy: now.healthy - healthy,
+                voters: current.voters - 1,
+                healthy: current.healthy - healthy,
             },
             MemberChange::Promote(_)
             | MemberChange::Remove(_)
             | MemberChange::AddLearner(_)
             | MemberChange::MoveLeader(_)
-            | MemberChange::Restart(_) => now,
+            | MemberChange::Restart(_) => current,
         }
     }
 
@@ -120,8 +120,8 @@ impl fmt::Display for FailureTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { voters, healthy } = self;
         match self.spare_voters() {
-            t if t < 0 => write!(f, "{healthy}/{voters}, no quorum"),
-            t => write!(f, "{healthy}/{voters}, tolerates {t}"),
+            spare if spare < 0 => write!(f, "{healthy}/{voters}, no quorum"),
+            spare => write!(f, "{healthy}/{voters}, tolerates {spare}"),
         }
     }
 }

@@ -131,10 +131,10 @@ pub enum MembershipRefusal {
         machine: ResourceId,
         /// Voters.
         voters: u32,
-        /// Healthy voters after the change.
+        /// Healthy voters.
         healthy: u32,
     },
-    /// The removal would leave more than one voter fewer than the manifest declares; a replacement needs only one.
+    /// The removal would leave two or more voters fewer than the manifest declares. A replacement leaves one fewer.
     #[error(
         "removing {machine} leaves {voters_after} of the {declared} voters that the manifest \
          declares: add a member first, or ask for a scale-down"

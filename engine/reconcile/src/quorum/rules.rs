@@ -100,10 +100,10 @@ pub fn etcd_rules_allow(
             Some(_) => may_promote(members, voters),
         },
         MemberChange::MoveLeader(id) => {
-            let successor = |m: &MemberConnection<'_>| {
+            let can_lead = |m: &MemberConnection<'_>| {
                 !m.learner && m.link == ConnectionState::Settled && m.machine != id
             };
-            if count(members, successor) == 0 {
+            if count(members, can_lead) == 0 {
                 return Err(MembershipRefusal::NoSuccessor {
                     machine: id.clone(),
                     voters,
@@ -179,8 +179,9 @@ fn may_remove(
         });
     }
     let needed = quorum(voters_after);
-    let rest = |m: &MemberConnection<'_>| !m.learner && m.started && m.machine != member.machine;
-    let started = count(members, rest);
+    let is_other =
+        |m: &MemberConnection<'_>| !m.learner && m.started && m.machine != member.machine;
+    let started = count(members, is_other);
     if started < needed {
         return Err(MembershipRefusal::TooFewStarted {
             voters_after,

@@ -34,12 +34,15 @@ pub(super) fn validate(
     settings: &RegionSettings,
     found: &mut Vec<Finding>,
 ) {
-    let forms = id_formats(kind);
-    let mut require = |path: &Path, id: &str, form: &str| {
-        if !matches_format(id, form, region) {
+    let formats = id_formats(kind);
+    let mut check_id = |path: &Path, id: &str, pattern: &str| {
+        if !matches_format(id, pattern, region) {
             let message = format!("`{id}` is not a valid ID in {region}");
             let finding = Finding::error("resource-id-malformed", path, message);
-            found.push(finding.fix(format!("write it as `{}`", form.replace("REGION", region))));
+            found.push(finding.fix(format!(
+                "write it as `{}`",
+                pattern.replace("REGION", region)
+            )));
         }
     };
     let lists = [
@@ -48,11 +51,11 @@ pub(super) fn validate(
     ];
     for (field, ids) in lists {
         for (path, id) in with_paths(path.field(field), ids) {
-            require(&path, id, forms.subnet);
+            check_id(&path, id, formats.subnet);
         }
     }
     if let Some(key) = &settings.disk_encryption_key {
-        require(&path.field("diskEncryptionKey"), key, forms.key);
+        check_id(&path.field("diskEncryptionKey"), key, formats.key);
     }
     for (field, ids) in lists {
         if kind != ProviderKind::Aws && ids.len() > 1 {
@@ -70,12 +73,12 @@ pub(super) fn validate(
 }
 
 /// IDs become parts of request paths, so they may contain only characters that are valid in names.
-fn matches_format(id: &str, form: &str, region: &str) -> bool {
-    if let Some(prefix) = form.strip_suffix("ID").filter(|it| it.ends_with('-')) {
+fn matches_format(id: &str, pattern: &str, region: &str) -> bool {
+    if let Some(prefix) = pattern.strip_suffix("ID").filter(|it| it.ends_with('-')) {
         let digits = id.strip_prefix(prefix).unwrap_or_default();
         return !digits.is_empty() && digits.bytes().all(|it| it.is_ascii_hexdigit());
     }
-    let separator = if form.contains('/') { '/' } else { ':' };
+    let separator = if pattern.contains('/') { '/' } else { ':' };
     let is_name = |text: &str| {
         let is_allowed = |c: char| c.is_alphanumeric() || "-_.():/".contains(c);
         !text.trim_matches('.').is_empty() && text.chars().all(is_allowed)
@@ -87,11 +90,14 @@ fn matches_format(id: &str, form: &str, region: &str) -> bool {
             is_name(part)
         } else {
             // Azure's own tools are inconsistent in the case of these segments.
-            part == expected || (form.starts_with('/') && part.eq_ignore_ascii_case(expected))
+            part == expected || (pattern.starts_with('/') && part.eq_ignore_ascii_case(expected))
         }
     };
-    id.split(separator).count() == form.split(separator).count()
-        && id.split(separator).zip(form.split(separator)).all(matches)
+    id.split(separator).count() == pattern.split(separator).count()
+        && id
+            .split(separator)
+            .zip(pattern.split(separator))
+            .all(matches)
 }
 
 #[cfg(test)]

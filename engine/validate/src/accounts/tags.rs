@@ -52,7 +52,7 @@ fn is_reserved(kind: ProviderKind, key: &str) -> bool {
         || (kind == ProviderKind::Aws && key == "Name")
 }
 
-/// Returns the vendor's rule, if the tag breaks it.
+/// Returns the vendor's syntax rule as text if the tag violates it.
 fn syntax_problem(kind: ProviderKind, key: &str, value: &str) -> Option<&'static str> {
     let fits = |max_key: usize, max_value: usize| {
         (1..=max_key).contains(&key.chars().count())

@@ -8,7 +8,7 @@ use quorate_manifest::manifest::{CniName, Kubernetes};
 pub(super) const POD_PREFIX: u8 = 24;
 /// The controller manager allocates at most 2^16 ranges.
 const MAX_SUBNET_BITS: u8 = 16;
-/// The kubelet's default.
+/// The kubelet's default `maxPods`.
 const MAX_PODS: u64 = 110;
 /// The network, gateway and broadcast addresses.
 const RESERVED: u64 = 3;
@@ -19,7 +19,7 @@ fn prefix_argument(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
     arguments.rfind(|(name, _)| ["node-cidr-mask-size", "node-cidr-mask-size-ipv4"].contains(name))
 }
 
-/// The prefix length of each node's range. Only Flannel takes it from the controller manager.
+/// The prefix length of each node's pod CIDR. Only Flannel uses the controller manager's setting.
 pub(super) fn node_prefix(kubernetes: &Kubernetes) -> u8 {
     let given = prefix_argument(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
     let given = given.and_then(|(_, value)| value.parse().ok());
@@ -31,16 +31,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     };
     let path = view.spec_path("kubernetes");
-    let arguments = path.field("controllerManager").field("extraArgs");
+    let args_path = path.field("controllerManager").field("extraArgs");
     let pod_cidr = kubernetes.pod_cidr;
-    let possible = pod_cidr.prefix_len()..=(pod_cidr.prefix_len() + MAX_SUBNET_BITS).min(32);
+    let allowed = pod_cidr.prefix_len()..=(pod_cidr.prefix_len() + MAX_SUBNET_BITS).min(32);
     if let Some((name, value)) = prefix_argument(kubernetes)
-        && !value.parse().is_ok_and(|prefix| possible.contains(&prefix))
+        && !value.parse().is_ok_and(|prefix| allowed.contains(&prefix))
     {
         let message = format!("{pod_cidr} cannot be divided by `{name}: {value}`");
-        let (min, max) = possible.into_inner();
+        let (min, max) = allowed.into_inner();
         return found.push(
-            Finding::error("node-range-impossible", &arguments, message)
+            Finding::error("node-range-impossible", &args_path, message)
                 .why("the controller manager does not start with this value")
                 .fix(format!("write a number from {min} to {max}; 24 is usual")),
         );
@@ -51,10 +51,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     let prefix = node_prefix(kubernetes);
     let capacity = (1u64 << (32 - prefix)).saturating_sub(RESERVED);
-    let given = kubernetes.kubelet.get("maxPods").and_then(|it| it.as_u64());
-    let pods = given.unwrap_or(MAX_PODS);
+    let configured = kubernetes.kubelet.get("maxPods").and_then(|it| it.as_u64());
+    let pods = configured.unwrap_or(MAX_PODS);
     if pods > capacity {
-        let path = given.map_or(arguments, |_| path.field("kubelet").field("maxPods"));
+        let path = configured.map_or(args_path, |_| path.field("kubelet").field("maxPods"));
         let message = format!(
             "a node accepts {pods} pods, but its /{prefix} has addresses for only {capacity}"
         );

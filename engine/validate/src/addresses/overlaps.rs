@@ -7,14 +7,16 @@ use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::Finding;
 use std::net::Ipv4Addr;
 
-/// Finds a free range inside 10.0.0.0/8 of about the same size as `like`.
-pub(super) fn free_range(like: Ipv4Net, taken: &[AddressRange]) -> Option<Ipv4Net> {
-    let prefix = match like.prefix_len() {
+/// Finds a free range inside 10.0.0.0/8 of about the same size as `original`.
+pub(super) fn free_range(original: Ipv4Net, taken: &[AddressRange]) -> Option<Ipv4Net> {
+    let prefix = match original.prefix_len() {
         exact @ SERVICE_PREFIX_MIN..=16 => exact,
         _ => 16,
     };
-    let home = Ipv4Net::new_assert(Ipv4Addr::new(10, 0, 0, 0), 8);
-    let mut nets = home.subnets(prefix).expect("the prefix is longer than 8");
+    let private = Ipv4Net::new_assert(Ipv4Addr::new(10, 0, 0, 0), 8);
+    let mut nets = private
+        .subnets(prefix)
+        .expect("the prefix is longer than 8");
     nets.find(|net| !taken.iter().any(|range| nets_overlap(*net, range.net)))
 }
 
@@ -25,7 +27,7 @@ pub(super) fn nets_overlap(a: Ipv4Net, b: Ipv4Net) -> bool {
 pub(super) fn check_overlap(
     a: &AddressRange,
     b: &AddressRange,
-    all: &[AddressRange],
+    ranges: &[AddressRange],
     found: &mut Vec<Finding>,
 ) {
     if !nets_overlap(a.net, b.net) {
@@ -48,7 +50,7 @@ pub(super) fn check_overlap(
         found.push(
             Finding::error("cidr-overlap", &b.path, message)
                 .why("a node would not know which of the two an address belongs to")
-                .fix(match free_range(b.net, all) {
+                .fix(match free_range(b.net, ranges) {
                     Some(net) => {
                         format!("move one of them, {} for example to `{net}`", b.description)
                     }

@@ -52,8 +52,8 @@ pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     let (net, per_node) = (kubernetes.pod_cidr, node_prefix(kubernetes));
     let runs_pods = |roles: &[Role]| roles.iter().any(|role| *role != Role::LoadBalancer);
-    let members = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
-    let max_nodes: u64 = members.map(|p| p.node_range().1).sum();
+    let pools = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
+    let max_nodes: u64 = pools.map(|p| p.node_range().1).sum();
     let capacity = match per_node.checked_sub(net.prefix_len()) {
         Some(bits) => 1u64 << bits,
         None => 0,
@@ -83,13 +83,13 @@ pub(super) fn check_bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = kubernetes.filter(|k| k.cni.name == CniName::Bridge) else {
         return;
     };
-    let (pods, mesh) = (
+    let (pod_prefix, mesh_prefix) = (
         kubernetes.pod_cidr.prefix_len(),
         view.spec.mesh.cidr.prefix_len(),
     );
     // The mesh may have only as many host bits as there are bits between the pod prefix and /24.
-    let subnet_bits = POD_PREFIX.saturating_sub(pods);
-    if 32 - mesh <= subnet_bits {
+    let subnet_bits = POD_PREFIX.saturating_sub(pod_prefix);
+    if 32 - mesh_prefix <= subnet_bits {
         return;
     }
     let message = format!(
@@ -152,7 +152,7 @@ pub(super) fn check_provider_network(
     let regions = max_machines(view.manifest, &provider.name);
     let demands = regions.values().map(|machines| RegionDemand {
         machines: *machines,
-        kept: None,
+        existing: None,
     });
     let demands: Vec<_> = demands.collect();
     let fits = |prefix: &u8| {
@@ -170,7 +170,7 @@ pub(super) fn check_provider_network(
         "{net} has no room for a network in each region: {}",
         regions.collect::<Vec<_>>().join(", ")
     );
-    let enough = (PRIVATE_PREFIX_MIN..net.prefix_len()).rev().find(fits);
+    let needed_prefix = (PRIVATE_PREFIX_MIN..net.prefix_len()).rev().find(fits);
     found.push(
         Finding::error(
             "provider-network-too-small",
@@ -178,7 +178,7 @@ pub(super) fn check_provider_network(
             message,
         )
         .why("each region gets one network: a /24 for up to 251 nodes, a larger one for more")
-        .fix(match enough {
+        .fix(match needed_prefix {
             Some(prefix) => format!("use a prefix of /{prefix} or shorter"),
             None => "make the node pools smaller".to_owned(),
         }),

@@ -11,16 +11,16 @@ use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
-        let mut regions = BTreeMap::<&str, (u64, u64)>::new();
+        let mut size_ranges = BTreeMap::<&str, (u64, u64)>::new();
         let pools = view.spec.node_pools.iter();
         for pool in pools.filter(|pool| pool.provider == provider.name) {
-            let region = regions
+            let region = size_ranges
                 .entry(pool.region.as_deref().unwrap_or(""))
                 .or_default();
             let (min, max) = pool.node_range();
             *region = (region.0 + min, region.1 + max);
         }
-        check_machine_limit(&path, provider, &regions, found);
+        check_machine_limit(&path, provider, &size_ranges, found);
         check_reserved_ranges(view, &path, provider, found);
     }
     check_digitalocean_accounts(view, found);
@@ -30,13 +30,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn check_machine_limit(
     path: &Path,
     provider: &Provider,
-    regions: &BTreeMap<&str, (u64, u64)>,
+    size_ranges: &BTreeMap<&str, (u64, u64)>,
     found: &mut Vec<Finding>,
 ) {
     let Some(limit) = catalog::machines_per_network(provider.kind) else {
         return;
     };
-    for (region, (min, max)) in regions {
+    for (region, (min, max)) in size_ranges {
         let finding = if *min > limit {
             let message = format!(
                 "`{}` has {min} machines in {region}, but the limit for one network is {limit}",
@@ -68,14 +68,14 @@ fn check_reserved_ranges(
     provider: &Provider,
     found: &mut Vec<Finding>,
 ) {
-    let whole = provider.network_cidr.unwrap_or(PROVIDER_NETWORK);
+    let cidr = provider.network_cidr.unwrap_or(PROVIDER_NETWORK);
     let reserved = catalog::reserved_ranges(provider.kind);
     let regions = max_machines(view.manifest, &provider.name);
     let demands = regions.values().map(|machines| RegionDemand {
         machines: *machines,
-        kept: None,
+        existing: None,
     });
-    let ranges = region_ranges(whole, &demands.collect::<Vec<_>>(), &[]);
+    let ranges = region_ranges(cidr, &demands.collect::<Vec<_>>(), &[]);
     for (region, net) in regions.into_keys().zip(ranges) {
         // `provider-network-too-small` reports a region whose network does not fit.
         let Some(net) = net else { continue };
@@ -99,13 +99,13 @@ fn check_reserved_ranges(
 
 /// DigitalOcean refuses networks that overlap within an account, whatever their regions.
 fn check_digitalocean_accounts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let all = with_paths(view.spec_path("providers"), &view.spec.providers);
-    let all = all.filter(|(_, provider)| provider.kind == ProviderKind::Digitalocean);
-    let all: Vec<_> = all.collect();
+    let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
+    let providers = providers.filter(|(_, provider)| provider.kind == ProviderKind::Digitalocean);
+    let providers: Vec<_> = providers.collect();
     let net = |provider: &Provider| provider.network_cidr.unwrap_or(PROVIDER_NETWORK);
-    for (index, (path, b)) in all.iter().enumerate() {
-        let same = |a: &Provider| a.credentials == b.credentials && nets_overlap(net(a), net(b));
-        let Some((_, a)) = all[..index].iter().find(|(_, a)| same(a)) else {
+    for (index, (path, b)) in providers.iter().enumerate() {
+        let clashes = |a: &Provider| a.credentials == b.credentials && nets_overlap(net(a), net(b));
+        let Some((_, a)) = providers[..index].iter().find(|(_, a)| clashes(a)) else {
             continue;
         };
         let message = format!(

@@ -27,10 +27,10 @@ pub(super) fn validate(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Fin
 
 /// Reports arguments that a dedicated field also sets, and anonymous authentication that is turned off.
 fn check_arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
-    let taken = server.arguments_of_fields();
+    let set_by_fields = server.arguments_of_fields();
     for (at, (name, value)) in server.extra_args.pairs().into_iter().enumerate() {
-        let argument = argument_path(&server.extra_args, at, name, path);
-        if taken.contains(&name) {
+        let arg_path = argument_path(&server.extra_args, at, name, path);
+        if set_by_fields.contains(&name) {
             let field = match name.split('-').next() {
                 Some("audit") => "audit",
                 Some("encryption") => "encryption",
@@ -39,7 +39,7 @@ fn check_arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
             };
             let message = format!("`{name}` is set twice: here and by `{field}`");
             found.push(
-                Finding::error("argument-twice", &argument, message)
+                Finding::error("argument-twice", &arg_path, message)
                     .why("the API server would get only one of them")
                     .fix(format!(
                         "remove it, or remove `{field}` and set all its arguments here"
@@ -50,7 +50,7 @@ fn check_arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
             found.push(
                 Finding::error(
                     "anonymous-auth-off",
-                    &argument,
+                    &arg_path,
                     "health checks of the API server would fail without anonymous authentication",
                 )
                 .why(

@@ -49,7 +49,7 @@ const MANAGED: [(&str, &str, &str); 9] = [
     ),
 ];
 
-/// kubeadm's default, which every cluster is initialised with.
+/// kubeadm's default DNS domain, which every cluster uses.
 const DNS_DOMAIN: &str = "cluster.local";
 
 /// Kubelets must configure pods with the cluster's DNS domain.
@@ -94,22 +94,22 @@ pub(super) fn validate(
                     .fix(format!("write `{bare}`")),
             );
         }
-        if let Some(instead) = removed::replacement_advice(minor, component, bare) {
+        if let Some(advice) = removed::replacement_advice(minor, component, bare) {
             let message = format!("Kubernetes has removed the argument `{bare}`");
             found.push(
                 Finding::error("argument-removed", &path, message)
                     .why("the component does not start with this argument")
-                    .fix(instead),
+                    .fix(advice),
             );
         }
-        let mut owned = MANAGED.iter();
-        let owner = owned.find(|(of, argument, _)| (*of, *argument) == (component, bare));
-        if let Some((_, _, instead)) = owner {
+        let mut managed = MANAGED.iter();
+        let entry = managed.find(|(target, argument, _)| (*target, *argument) == (component, bare));
+        if let Some((_, _, advice)) = entry {
             let message = format!("`{bare}` is managed by Quorate and cannot be overridden");
             found.push(
                 Finding::error("argument-owned", &path, message)
                     .why("other parts of the cluster rely on its value")
-                    .fix(format!("remove it: {instead}")),
+                    .fix(format!("remove it: {advice}")),
             );
         }
     }

@@ -1,6 +1,6 @@
 //! Well-known arguments that Kubernetes has removed. A component does not start with any of them.
 
-/// The components of this minor version reject all these arguments. Older versions were not tested.
+/// The components of Kubernetes 1.34 reject all the arguments below. Older versions were not tested.
 const REFUSED_SINCE: u32 = 34;
 
 const BIND: &str = "write `bind-address`";

@@ -26,8 +26,8 @@ fn check_backup(settings: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
         );
     }
     let is_public_key = |key: &String| {
-        let simple = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-        key.len() == AGE_KEY_LENGTH && key.starts_with("age1") && key.bytes().all(simple)
+        let is_key_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+        key.len() == AGE_KEY_LENGTH && key.starts_with("age1") && key.bytes().all(is_key_byte)
     };
     if settings.recipients.is_empty() || !settings.recipients.iter().all(is_public_key) {
         found.push(
@@ -54,9 +54,9 @@ fn check_backup(settings: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
 }
 
 fn check_snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Finding>) {
-    let every = schedule.every.0;
-    if every > Span::ZERO && every < SNAPSHOT_INTERVAL_MIN {
-        let message = format!("a snapshot every {every} is too often");
+    let interval = schedule.every.0;
+    if interval > Span::ZERO && interval < SNAPSHOT_INTERVAL_MIN {
+        let message = format!("a snapshot every {interval} is too often");
         found.push(
             Finding::error("etcd-snapshots-often", &path.field("every"), message)
                 .why("each snapshot reads the whole database and is copied from the node")

@@ -4,7 +4,7 @@ use crate::view::ManifestView;
 use quorate_manifest::manifest::{Domain, NodePool};
 use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of, pool_network};
 
-/// One pool's public machines in a zone, or those behind NAT. Only counted, because a manifest may declare billions.
+/// A pool's machines in one zone, either public or behind NAT. Only counted, because a manifest may declare billions.
 pub(super) struct MachineGroup<'a> {
     pub(super) pool: &'a NodePool,
     pub(super) network: String,
@@ -12,7 +12,7 @@ pub(super) struct MachineGroup<'a> {
     count: u64,
 }
 
-/// The public machines that always exist, and the machines behind NAT that can exist.
+/// The public machines at each pool's minimum size, and the machines behind NAT at its maximum size.
 pub(super) struct MeshMachines<'a> {
     pub(super) groups: Vec<MachineGroup<'a>>,
     /// The domains whose loss the cluster must survive, smallest first. Their nodes are indices into `groups`.
@@ -24,11 +24,11 @@ impl<'a> MeshMachines<'a> {
         let (mut groups, mut locations) = (Vec::new(), Vec::new());
         for (at, pool) in view.spec.node_pools.iter().enumerate() {
             let (min, max) = pool.node_range();
-            let hosts = pool.hosts.iter().filter(|it| it.behind_nat).count() as u64;
+            let nat_hosts = pool.hosts.iter().filter(|it| it.behind_nat).count() as u64;
             let sizes = if pool.is_private() {
                 [(true, 0), (false, max)]
             } else {
-                [(true, min.saturating_sub(hosts)), (false, hosts)]
+                [(true, min.saturating_sub(nat_hosts)), (false, nat_hosts)]
             };
             for (is_public, size) in sizes {
                 let zones = view.nodes_by_zone(pool, size).into_iter();
@@ -62,8 +62,8 @@ impl<'a> MeshMachines<'a> {
         self.groups.iter().filter(|it| !it.is_public)
     }
 
-    /// Finds the smallest domain that contains all needed groups while groups behind NAT outside it still depend on
-    /// them. Returns a phrase such as `one machine` or `the provider aws`.
+    /// Finds the smallest domain that contains every `is_needed` group, and for which `has_dependents` is true of the
+    /// groups behind NAT outside it. Returns a phrase such as `one machine` or `the provider aws`.
     pub(super) fn single_point_of_failure(
         &self,
         is_needed: impl Fn(&MachineGroup<'a>) -> bool,
@@ -74,9 +74,9 @@ impl<'a> MeshMachines<'a> {
             let groups = self.groups.iter().enumerate();
             let survivors = groups.filter(|(at, _)| !domain.nodes.contains(at));
             let mut survivors: Vec<_> = survivors.map(|(_, group)| group).collect();
-            let has_all = !survivors.iter().any(|it| is_needed(it));
+            let loses_all = !survivors.iter().any(|it| is_needed(it));
             survivors.retain(|it| !it.is_public);
-            has_all && has_dependents(&survivors)
+            loses_all && has_dependents(&survivors)
         })?;
         Some(match domain.kind {
             DomainKind::Node => "one machine".to_owned(),

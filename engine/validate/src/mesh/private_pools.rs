@@ -15,7 +15,7 @@ pub(super) fn validate(
     check_jump_nodes(view, machines, found);
 }
 
-/// DNS records point only to load balancers, so these rules also keep private machines out of DNS.
+/// Reports private load balancers and API servers. DNS points only to load balancers, so it gets no private address.
 fn check_entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         if pool.is_private() && pool.roles.contains(&Role::LoadBalancer) {

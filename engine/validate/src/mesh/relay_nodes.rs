@@ -1,4 +1,4 @@
-//! Validates that machines behind different NATs have relay nodes, through which alone they can reach each other.
+//! Validates that machines behind different NATs have relay nodes, without which they cannot reach each other.
 
 use super::machines::{MachineGroup, MeshMachines};
 use crate::view::{ManifestView, error_or_warning, join_with_and};
@@ -26,14 +26,14 @@ pub(super) fn validate(
         );
         return;
     }
-    let has_agents = view.spec.failover.is_some_and(|it| it.relays);
+    let can_fail_over = view.spec.failover.is_some_and(|it| it.relays);
     let is_spare = |it: &MachineGroup<'_>| it.is_public && it.pool.relay_node != Some(false);
-    let has_spares = has_agents && machines.groups.iter().any(is_spare);
+    let has_spares = can_fail_over && machines.groups.iter().any(is_spare);
     if !has_spares {
-        found.extend(without_failover(view, machines));
+        found.extend(fixed_relay_finding(view, machines));
     }
     let is_relay = |it: &MachineGroup<'_>| it.is_public && (!has_spares || is_spare(it));
-    let need_relay = |left: &[&MachineGroup<'_>]| networks_of(left.iter().copied()).len() > 1;
+    let need_relay = |groups: &[&MachineGroup<'_>]| networks_of(groups.iter().copied()).len() > 1;
     if let Some(domain) = machines.single_point_of_failure(is_relay, need_relay) {
         // Earlier releases accepted such manifests with existing hosts.
         let has_private_pool = view.spec.node_pools.iter().any(NodePool::is_private);
@@ -48,7 +48,7 @@ pub(super) fn validate(
 }
 
 /// Reports the etcd members, or else the workers, that the loss of one relay node would partition.
-fn without_failover(view: ManifestView<'_>, machines: &MeshMachines<'_>) -> Option<Finding> {
+fn fixed_relay_finding(view: ManifestView<'_>, machines: &MeshMachines<'_>) -> Option<Finding> {
     let separated = |role| {
         let groups = machines.behind_nat();
         let networks = networks_of(groups.filter(|it| it.pool.roles.contains(&role)));

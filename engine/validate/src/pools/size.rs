@@ -5,9 +5,9 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, Role};
 
 pub(super) fn check_size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
-    let hosts = !pool.hosts.is_empty();
-    let sources = [pool.count.is_some(), pool.autoscale.is_some(), hosts];
-    match sources.into_iter().filter(|way| *way).count() {
+    let has_hosts = !pool.hosts.is_empty();
+    let sources = [pool.count.is_some(), pool.autoscale.is_some(), has_hosts];
+    match sources.into_iter().filter(|is_set| *is_set).count() {
         0 => found.push(
             Finding::error(
                 "pool-size-missing",
@@ -49,15 +49,15 @@ pub(super) fn check_size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>)
             let message = format!("min {} is more than max {}", bounds.min, bounds.max);
             found.push(Finding::error("autoscale-inverted", &path, message).fix("swap the two"));
         }
-        let fixed = pool.roles.iter().find(|role| **role != Role::Worker);
-        if let Some(role) = fixed {
-            let what = match role {
+        let non_worker = pool.roles.iter().find(|role| **role != Role::Worker);
+        if let Some(role) = non_worker {
+            let problem = match role {
                 Role::ControlPlane => "control plane pools cannot be autoscaled",
                 Role::LoadBalancer => "load balancer pools cannot be autoscaled",
                 Role::Worker => unreachable!("workers may be scaled"),
             };
             found.push(
-                Finding::error("autoscale-not-of-workers", &path, what)
+                Finding::error("autoscale-not-of-workers", &path, problem)
                     .why(
                         "an etcd membership change needs a quorum, and clients notice new \
                          addresses only after the TTL expires",

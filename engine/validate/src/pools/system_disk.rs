@@ -35,7 +35,7 @@ pub(super) fn problem(view: ManifestView<'_>, path: &Path, pool: &NodePool) -> O
         return None;
     }
     let why = "Quorate cannot choose the size of the system disk at this provider";
-    let mut unknown = None;
+    let mut unknown_type = None;
     for name in pool.machine_type.iter().chain(&pool.machine_types) {
         match kind.included_disk(name) {
             Some(included) if included.0 < size.0 => {
@@ -50,12 +50,12 @@ pub(super) fn problem(view: ManifestView<'_>, path: &Path, pool: &NodePool) -> O
                 return Some(finding);
             }
             Some(_) => {}
-            None => unknown = unknown.or(Some(name)),
+            None => unknown_type = unknown_type.or(Some(name)),
         }
     }
     let message = format!(
         "`systemDisk` has no effect, and the disk size of `{}` is unknown",
-        unknown?
+        unknown_type?
     );
     let finding = Finding::warning("system-disk-fixed", &path, message);
     Some(finding.why(why).fix("remove `systemDisk`"))

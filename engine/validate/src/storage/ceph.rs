@@ -15,12 +15,12 @@ pub(super) fn validate(view: ManifestView<'_>, storage: &Storage, found: &mut Ve
 }
 
 fn check_disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
-    let domains = view.domain_count(view.storage_pools(), storage.spread);
+    let with_disks = view.domain_count(view.storage_pools(), storage.spread);
     let with_pods = view.domain_count(view.pools_taking_pods(), storage.spread);
-    if domains < with_pods.min(storage.replicas.into()) {
+    if with_disks < with_pods.min(storage.replicas.into()) {
         let message = format!(
             "{} replicas need the same number of {}s with worker nodes that have an empty disk, \
-             but the cluster has {domains}",
+             but the cluster has {with_disks}",
             storage.replicas,
             domain_name(storage.spread)
         );
@@ -36,7 +36,7 @@ fn check_disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Findin
     }
 }
 
-/// Too few workers are only a warning if autoscaling can add the missing ones.
+/// Whether there are enough workers for the monitors. If not, adds an error, or a warning if autoscaling can add them.
 fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) -> bool {
     let ranges = view.pools_taking_pods().map(|pool| pool.node_range());
     let (min, max) = ranges.fold((0, 0), |sum, pool| (sum.0 + pool.0, sum.1 + pool.1));
@@ -62,18 +62,18 @@ fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) ->
     false
 }
 
-/// With three monitors in two domains, one domain has the majority. `workloads` reports workers in a single domain.
+/// Reports workers in exactly two domains, of which one has most monitors. `workloads` reports a single domain.
 fn check_monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let survive = view.spec.resilience.survive;
     let domains = survive
         .into_iter()
         .chain([storage.spread, Domain::Provider]);
-    let mut places = domains.map(|it| (it, view.nodes_by_domain(view.pools_taking_pods(), it)));
-    let Some((domain, places)) = places.find(|(_, places)| places.len() == 2) else {
+    let mut groups = domains.map(|it| (it, view.nodes_by_domain(view.pools_taking_pods(), it)));
+    let Some((domain, groups)) = groups.find(|(_, groups)| groups.len() == 2) else {
         return;
     };
     let what = domain_name(domain);
-    let names = join_with_and(places.keys().map(|name| name.trim_end_matches('/')));
+    let names = join_with_and(groups.keys().map(|name| name.trim_end_matches('/')));
     let message = format!(
         "Ceph's {CEPH_MONITORS} monitors are in two {what}s, {names}: the loss of one of them \
          leaves no quorum"

@@ -8,16 +8,16 @@ use quorate_model::scheduling::spread_key;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     check_databases(view, found);
-    let plain = || {
+    let non_databases = || {
         let all = with_paths(view.spec_path("workloads"), &view.spec.workloads);
         all.filter(|(_, it)| it.is_stateful() && !it.is_database())
     };
-    if let Some((path, workload)) = plain().find(|it| view.spec.has_local_volumes(it.1)) {
+    if let Some((path, workload)) = non_databases().find(|it| view.spec.has_local_volumes(it.1)) {
         found.push(unreplicated_data(view, &path, workload));
     }
     let is_single = |it: &Storage| it.replicas == 1;
     if let Some(rpo) = view.spec.resilience.rpo
-        && plain().any(|it| view.spec.storage_of(it.1).is_some_and(is_single))
+        && non_databases().any(|it| view.spec.storage_of(it.1).is_some_and(is_single))
     {
         let path = view.spec_path("storage").field("replicas");
         let message = format!("a single replica of the data cannot meet an RPO of {rpo}");
@@ -39,12 +39,12 @@ fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -
         let message = format!("`{name}` has data, and there is no replicated storage");
         (view.spec_path("storage"), message)
     };
-    let store = match (&view.spec.storage, &workload.object) {
+    let storage_fix = match (&view.spec.storage, &workload.object) {
         (None, _) => "add `storage: { engine: longhorn, replicas: 3, spread: provider }`",
         (Some(_), None) => "remove `data.local`",
         (Some(_), Some(_)) => "give its claims the default StorageClass",
     };
-    let replicate = if workload.is_object(CLOUDNATIVE_PG) {
+    let database_fix = if workload.is_object(CLOUDNATIVE_PG) {
         "set `instances` to 2 or more in its object"
     } else if workload.replicas == 1 {
         "give it more replicas and `data.replication` if it is a database that replicates its own data"
@@ -54,7 +54,7 @@ fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -
     let is_error = view.must_survive(Domain::Node);
     error_or_warning(is_error, "data-without-storage", &path, message)
         .why("its data would be on one node only, and lost with that node")
-        .fix(format!("{store}, or {replicate}"))
+        .fix(format!("{storage_fix}, or {database_fix}"))
 }
 
 /// If each volume has one replica, a database's data is spread only as widely as its pods.
@@ -91,7 +91,7 @@ fn check_databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// Whether a hard scheduling constraint forces the pods into at least two failure domains of this kind.
 fn is_kept_apart(view: ManifestView<'_>, workload: &Workload, domain: Domain) -> bool {
     let separates = |spread: Spread| {
-        // `spreads` reports a spread over a single domain.
+        // A spread with only one domain counts here, because the module `spreads` already reports it.
         let has_domains = spread.across == domain
             || view.domain_count(view.pools_taking_pods(), spread.across) > 1;
         spread.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule

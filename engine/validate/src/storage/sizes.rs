@@ -19,7 +19,7 @@ const LOCAL_FIX: &str = "give worker nodes a larger `systemDisk`, or a machine t
      disk; `localStorage` does not use `disks`";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let found_before = found.len();
+    let count_before = found.len();
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let Some(DataSet { size, .. }) = workload.data else {
             continue;
@@ -32,9 +32,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Some(storage) => longhorn_volume(view, &path, workload, storage, size),
         });
     }
-    if found.len() == found_before {
+    if found.len() == count_before {
         let mut systems = view.spec.storage.iter().map(Some).chain([None]);
-        found.extend(systems.find_map(|storage| all_volumes(view, storage)));
+        found.extend(systems.find_map(|storage| total_size_finding(view, storage)));
     }
 }
 
@@ -99,13 +99,18 @@ fn longhorn_volume(
     size: Bytes,
 ) -> Option<Finding> {
     let (spread, replicas) = replica_layout(view, Some(storage));
-    let domains = |space: fn(DiskCapacity) -> Option<u64>| {
+    let count_fitting = |space: fn(DiskCapacity) -> Option<u64>| {
         let fits =
             |pool: &&NodePool| space(view.spec.volume_capacity(pool)).is_none_or(|n| n >= size.0);
         view.domain_count(view.storage_pools().filter(fits), spread)
     };
-    let (name, fitting) = (&workload.name, domains(DiskCapacity::bytes));
-    let is_error = lacks_domains(view, storage, workload, domains(DiskCapacity::at_most));
+    let (name, fitting) = (&workload.name, count_fitting(DiskCapacity::bytes));
+    let is_error = lacks_domains(
+        view,
+        storage,
+        workload,
+        count_fitting(DiskCapacity::at_most),
+    );
     let message = format!(
         "a volume of `{name}` needs {size}, but only {fitting} of its {replicas} replicas can be \
          placed in a {} with a disk that large",
@@ -128,12 +133,12 @@ fn spread_onto_small_disks(
     let fits = |pool: &&NodePool| fits_locally(view, pool, size);
     view.pools_taking_pods().find(|it| !fits(it))?;
     let pools = eligible_pools(view, workload);
-    let all = view.domain_count(pools.iter().copied(), spread.across);
+    let total = view.domain_count(pools.iter().copied(), spread.across);
     let fitting = view.domain_count(pools.iter().copied().filter(fits), spread.across);
-    let most = fitting.saturating_mul(spread.max_skew.into());
-    (fitting < all && u64::from(workload.replicas) > most).then(|| {
+    let max_pods = fitting.saturating_mul(spread.max_skew.into());
+    (fitting < total && u64::from(workload.replicas) > max_pods).then(|| {
         let message = format!(
-            "each pod of `{}` has a volume of {size}, but only {fitting} of the {all} {}s over which \
+            "each pod of `{}` has a volume of {size}, but only {fitting} of the {total} {}s over which \
              they are spread can store one",
             workload.name,
             domain_name(spread.across)
@@ -164,11 +169,11 @@ fn eligible_pools<'a>(view: ManifestView<'a>, workload: &Workload) -> Vec<&'a No
 }
 
 /// Adds up the volumes of `storage`, or the local volumes if it is `None`.
-fn all_volumes(view: ManifestView<'_>, storage: Option<&Storage>) -> Option<Finding> {
+fn total_size_finding(view: ManifestView<'_>, storage: Option<&Storage>) -> Option<Finding> {
     let workloads = view.spec.workloads.iter();
     let workloads = workloads.filter(|it| view.spec.storage_of(it) == storage);
     let sizes = workloads.filter_map(|it| Some(it.data?.size.0.saturating_mul(it.replicas.into())));
-    let data = sizes.fold(0, u64::saturating_add);
+    let total_bytes = sizes.fold(0, u64::saturating_add);
     let (spread, replicas) = replica_layout(view, storage);
     let mut nodes = Vec::new();
     let mut domains = BTreeMap::<String, u64>::new();
@@ -176,29 +181,29 @@ fn all_volumes(view: ManifestView<'_>, storage: Option<&Storage>) -> Option<Find
         let capacity = storage.map_or(view.spec.local_capacity(pool), |_| {
             view.spec.volume_capacity(pool)
         });
-        let each = capacity.bytes().unwrap_or(data);
+        let per_node = capacity.bytes().unwrap_or(total_bytes);
         if spread == Domain::Node {
-            nodes.push((each, pool.node_range().0));
+            nodes.push((per_node, pool.node_range().0));
             continue;
         }
         for (domain, count) in view.nodes_by_domain([pool].into_iter(), spread) {
             let capacity = domains.entry(domain).or_default();
-            *capacity = capacity.saturating_add(each.saturating_mul(count));
+            *capacity = capacity.saturating_add(per_node.saturating_mul(count));
         }
     }
     let domains = domains.into_values().map(|capacity| (capacity, 1));
-    if replicas_fit(data, replicas, domains.chain(nodes)) {
+    if replicas_fit(total_bytes, replicas, domains.chain(nodes)) {
         return None;
     }
     let message = match replicas {
         1 => format!(
             "the volumes need {} in total, which exceeds the disk capacity of the worker nodes",
-            Bytes(data)
+            Bytes(total_bytes)
         ),
         _ => format!(
             "the volumes need {} in total, and the disks of the worker nodes cannot store \
              {replicas} replicas of that, spread by {}",
-            Bytes(data),
+            Bytes(total_bytes),
             domain_name(spread)
         ),
     };

@@ -8,18 +8,18 @@ use quorate_manifest::text::count_text;
 
 pub(super) fn check_taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let workers = || view.pools_with_role(Role::Worker);
-    let all = view.domain_count(workers(), storage.spread);
-    let domains = view.domain_count(view.pools_taking_pods(), storage.spread);
-    if domains >= all.min(storage.replicas.into()) {
+    let worker_domains = view.domain_count(workers(), storage.spread);
+    let untainted = view.domain_count(view.pools_taking_pods(), storage.spread);
+    if untainted >= worker_domains.min(storage.replicas.into()) {
         return;
     }
     let mut workloads = view.spec.workloads.iter();
-    let is_error = workloads.any(|workload| lacks_domains(view, storage, workload, domains));
+    let is_error = workloads.any(|workload| lacks_domains(view, storage, workload, untainted));
     let tainted = pool_names(workers().filter(|pool| !pool.takes_pods()));
     let what = domain_name(storage.spread);
     let message = format!(
         "the worker nodes of {tainted} have a taint, which leaves {} for {} replicas",
-        count_text(domains as usize, what),
+        count_text(untainted as usize, what),
         storage.replicas
     );
     let path = view.spec_path("storage").field("replicas");
@@ -44,7 +44,7 @@ pub(super) fn check_spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }));
 }
 
-/// Any claim can get a local volume, whether the manifest lists its workload or not.
+/// Warns of `localStorage` with spot pools: any claim can get a local volume, even one that the manifest omits.
 fn local_storage_on_spot(view: ManifestView<'_>) -> Option<Finding> {
     view.spec.kubernetes.as_ref()?.local_storage.as_ref()?;
     let is_exposed = |pool: &NodePool| pool.spot && pool.takes_pods() && pool.node_range().1 > 0;
@@ -62,17 +62,17 @@ fn replicas_on_spot(view: ManifestView<'_>) -> Option<Finding> {
     let stored = view.spec.storage.iter().map(|it| (it.replicas, it.spread));
     let workloads = view.spec.workloads.iter();
     let local = workloads.filter(|it| view.spec.has_local_volumes(it));
-    let mut all = stored.chain(local.filter_map(local_replicas).min());
-    all.find_map(|(replicas, spread)| all_on_spot(view, replicas, spread))
+    let mut layouts = stored.chain(local.filter_map(local_replicas).min());
+    layouts.find_map(|(replicas, spread)| all_on_spot(view, replicas, spread))
 }
 
 fn all_on_spot(view: ManifestView<'_>, replicas: u32, spread: Domain) -> Option<Finding> {
     let workloads = || view.spec.workloads.iter();
     let spot = || view.storage_pools().filter(|pool| pool.spot);
     let max_size = |pool: &NodePool| pool.node_range().1;
-    let domains = view.domain_count_with(spot(), spread, max_size);
-    let all = view.domain_count_with(view.storage_pools(), spread, max_size);
-    if domains == 0 || domains < all.min(replicas.into()) {
+    let spot_domains = view.domain_count_with(spot(), spread, max_size);
+    let all_domains = view.domain_count_with(view.storage_pools(), spread, max_size);
+    if spot_domains == 0 || spot_domains < all_domains.min(replicas.into()) {
         return None;
     }
     let only_spot = view.storage_pools().all(|it| it.spot || max_size(it) == 0);

@@ -1,4 +1,4 @@
-//! The explanation of a run's verdict.
+//! The explanation of a run's verdict, and its comparison with the failure table (the planning report's prediction).
 
 use quorate_manifest::manifest::UnknownInput;
 use quorate_world::obstacle::ObstacleKind;
@@ -21,7 +21,7 @@ pub struct RunDiagnosis {
     /// A sentence for each workload that the verdict does not cover.
     #[serde(rename = "not_judged", skip_serializing_if = "Vec::is_empty")]
     pub not_evaluated: Vec<String>,
-    /// Those workloads, and all other input that Quorate does not understand.
+    /// The workloads in `not_evaluated`, and all other input that Quorate does not understand.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<UnknownInput>,
     /// Assumptions that the verdict relies on, and that the input does not confirm.
@@ -36,7 +36,7 @@ pub struct RunDiagnosis {
     /// For a failure of a standard suite: the omissions of that suite, from [`crate::suite::left_out`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
-    /// With `worstNodes`: the nodes whose loss matters and was not simulated.
+    /// If the scenario sets `worstNodes`: the nodes whose loss matters and was not simulated.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested_nodes: Vec<String>,
     /// The workloads that the first loss would keep down for too long if their pods were on other nodes, as they could
@@ -64,7 +64,7 @@ pub struct AffectedWorkload {
 pub struct RunCause {
     /// One sentence.
     pub text: String,
-    /// The manifest path of the setting that allows it, such as `spec.workloads[3].replicas`.
+    /// The manifest path of the setting that allows the failure, such as `spec.workloads[3].replicas`.
     #[serde(rename = "place", default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
 }

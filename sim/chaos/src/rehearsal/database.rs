@@ -11,7 +11,7 @@ struct Instance {
     /// The number of acknowledged writes that the instance has applied.
     applied: usize,
     writable: bool,
-    follows: bool,
+    is_replica: bool,
 }
 
 #[derive(Default)]
@@ -22,7 +22,7 @@ pub(super) struct Database {
     pub(super) writes: Vec<Time>,
     /// A command that is still in flight, and the latest time at which it takes effect.
     pub(super) late_command: Option<(DataCommand, ClusterSide, Time)>,
-    pause: Span,
+    current_pause: Span,
     pub(super) longest_pause: Span,
 }
 
@@ -46,25 +46,25 @@ impl Database {
     /// Makes each side that is read-only a replica.
     pub(super) fn repair(&mut self) {
         for side in &mut self.sides {
-            side.follows = !side.writable;
+            side.is_replica = !side.writable;
         }
     }
 
     /// Executes a command, and returns its output.
     pub(super) fn execute(&mut self, command: DataCommand, side: ClusterSide) -> String {
-        let it = &mut self.sides[index(side)];
+        let instance = &mut self.sides[index(side)];
         match command {
-            DataCommand::Writable => return it.writable.to_string(),
-            DataCommand::Position => return it.applied.to_string(),
-            DataCommand::StopWrites => it.writable = false,
-            DataCommand::Promote => (it.writable, it.follows) = (true, false),
-            DataCommand::Follow => (it.writable, it.follows) = (false, true),
+            DataCommand::Writable => return instance.writable.to_string(),
+            DataCommand::Position => return instance.applied.to_string(),
+            DataCommand::StopWrites => instance.writable = false,
+            DataCommand::Promote => (instance.writable, instance.is_replica) = (true, false),
+            DataCommand::Follow => (instance.writable, instance.is_replica) = (false, true),
         }
         String::new()
     }
 
-    /// Simulates the `span` that ends at `now`, and returns any broken guarantee. Without a `lag`, nothing is
-    /// replicated.
+    /// Simulates the `span` that ends at `now`, and returns any broken guarantee. `lag` is the replication lag, or
+    /// `None` if replication is broken.
     pub(super) fn advance(
         &mut self,
         now: Time,
@@ -87,13 +87,13 @@ impl Database {
             }
             writer.applied += 1;
             self.writes.push(now);
-            self.pause = Span::ZERO;
+            self.current_pause = Span::ZERO;
         } else {
-            self.pause += span;
-            self.longest_pause = self.longest_pause.max(self.pause);
+            self.current_pause += span;
+            self.longest_pause = self.longest_pause.max(self.current_pause);
         }
         let arrived = lag.map_or(0, |lag| self.writes.partition_point(|at| *at + lag <= now));
-        for replica in self.sides.iter_mut().filter(|it| it.follows) {
+        for replica in self.sides.iter_mut().filter(|it| it.is_replica) {
             replica.applied = replica.applied.max(arrived);
         }
         None

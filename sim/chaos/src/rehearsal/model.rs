@@ -24,11 +24,11 @@ pub(super) struct Model {
     record: MigrationRecord,
     pub(super) databases: BTreeMap<String, Database>,
     balancers: Vec<BalancerTraffic>,
-    /// The failure, and the index of its step.
-    pub(super) planned: Option<(usize, Fault)>,
+    /// The index of the step at which the failure is injected, and the failure.
+    pub(super) planned_fault: Option<(usize, Fault)>,
     /// The failure that is active, from its step until the repair.
-    active: Option<Fault>,
-    /// The steps so far. Only a run without a failure describes them.
+    active_fault: Option<Fault>,
+    /// The steps so far, with descriptions. The descriptions are empty unless the run has no failure.
     pub(super) steps: Vec<(StepKind, String)>,
     pub(super) violation: Option<String>,
 }
@@ -37,7 +37,7 @@ impl Model {
     pub(super) fn new(
         settings: &Migration,
         listeners: &[String],
-        planned: Option<(usize, Fault)>,
+        planned_fault: Option<(usize, Fault)>,
     ) -> Self {
         let side = SideTraffic {
             healthy: 1,
@@ -59,7 +59,7 @@ impl Model {
                 .map(|it| (it.name.clone(), Database::replicating()))
                 .collect(),
             balancers: vec![balancer; 2],
-            planned,
+            planned_fault,
             ..Self::default()
         }
     }
@@ -69,7 +69,7 @@ impl Model {
     }
 
     pub(super) fn repair(&mut self) {
-        self.active = None;
+        self.active_fault = None;
         self.databases.values_mut().for_each(Database::repair);
     }
 
@@ -82,7 +82,7 @@ impl Model {
         {
             self.violate("writes stayed paused");
         }
-        if self.active == Some(Fault::Unhealthy)
+        if self.active_fault == Some(Fault::Unhealthy)
             && self.balancers.iter().any(|it| it.share.percent > 0)
         {
             self.violate("an unhealthy cluster kept its share");
@@ -113,16 +113,16 @@ impl Model {
         effect: impl FnOnce(&mut Self, Option<Fault>) -> MigrationResult<T>,
     ) -> MigrationResult<T> {
         let fault = self
-            .planned
+            .planned_fault
             .filter(|it| it.0 == self.steps.len())
             .map(|it| it.1);
-        let text = if self.planned.is_none() {
+        let text = if self.planned_fault.is_none() {
             text()
         } else {
             String::new()
         };
         self.steps.push((kind, text));
-        self.active = self.active.or(fault);
+        self.active_fault = self.active_fault.or(fault);
         if fault != Some(Fault::KilledBefore) {
             self.sleep(if kind == StepKind::Record {
                 RECORD_TIME
@@ -140,7 +140,7 @@ impl Model {
         Err(Interrupted("the process was killed".to_owned()))
     }
 
-    fn call_one(&mut self, at: usize, call: BalancerCall) -> BalancerTraffic {
+    fn call_balancer(&mut self, at: usize, call: BalancerCall) -> BalancerTraffic {
         let before = self.balancers[at].share;
         let share = match call {
             BalancerCall::Set(share) => share.max(before),
@@ -157,12 +157,12 @@ impl Model {
         let balancer = &mut self.balancers[at];
         balancer.share = share;
         for listener in &mut balancer.listeners {
-            listener.new.healthy = u32::from(self.active != Some(Fault::Unhealthy));
+            listener.new.healthy = u32::from(self.active_fault != Some(Fault::Unhealthy));
             // Clients connect to each side that has a share, and never disconnect by themselves.
-            for (side, traffic, idle_at) in
+            for (side, traffic, idle_percent) in
                 [(Old, &mut listener.old, 100), (New, &mut listener.new, 0)]
             {
-                if share.percent != idle_at {
+                if share.percent != idle_percent {
                     traffic.connections += 1;
                 } else if call == BalancerCall::Close(side) {
                     traffic.connections = 0;
@@ -180,7 +180,7 @@ impl MigrationWorld for Model {
 
     fn sleep(&mut self, span: Span) {
         self.now += span;
-        let lag = match self.active {
+        let lag = match self.active_fault {
             Some(Fault::ReplicationBreaks) => None,
             Some(Fault::ReplicationLags) => Some(LONG_LAG),
             _ => Some(NORMAL_LAG),
@@ -219,7 +219,7 @@ impl MigrationWorld for Model {
         set: &MigratedDataSet,
         command: DataCommand,
         side: ClusterSide,
-        limit: Span,
+        timeout: Span,
     ) -> MigrationResult<String> {
         let kind = if command.is_read_only() {
             StepKind::Read
@@ -241,11 +241,11 @@ impl MigrationWorld for Model {
                 .expect("each data set has a database");
             match fault {
                 Some(Fault::Fails) => {}
-                Some(Fault::Hangs) => model.sleep(limit),
+                Some(Fault::Hangs) => model.sleep(timeout),
                 Some(Fault::DoesNothing) => return Ok(String::new()),
                 Some(Fault::LosesResponse) => drop(database.execute(command, side)),
                 Some(Fault::ActsLate | Fault::KilledDuring) => {
-                    database.late_command = Some((command, side, model.now + limit))
+                    database.late_command = Some((command, side, model.now + timeout))
                 }
                 _ => return Ok(database.execute(command, side)),
             }
@@ -279,8 +279,8 @@ impl MigrationWorld for Model {
         };
         self.step(StepKind::Balancer, text, |model, fault| {
             let responses = (0..model.balancers.len()).map(|at| {
-                let is_reached = at > 0 || model.active != Some(Fault::Unreachable);
-                let response = is_reached.then(|| model.call_one(at, call));
+                let is_reached = at > 0 || model.active_fault != Some(Fault::Unreachable);
+                let response = is_reached.then(|| model.call_balancer(at, call));
                 let response = response.filter(|_| fault != Some(Fault::LosesResponse));
                 (
                     at.to_string(),

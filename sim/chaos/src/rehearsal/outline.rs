@@ -67,7 +67,7 @@ pub fn steps(manifest: &Manifest) -> Vec<MigrationStep> {
         }
     }
     if !listeners.is_empty() {
-        let (interval, limit) = (settings.interval, settings.drain_timeout);
+        let (interval, timeout) = (settings.interval, settings.drain_timeout);
         for percent in settings.shares(0, 100) {
             add(
                 format!(
@@ -77,7 +77,7 @@ pub fn steps(manifest: &Manifest) -> Vec<MigrationStep> {
             );
         }
         add(
-            format!("Close the connections that the old cluster still has after {limit}."),
+            format!("Close the connections that the old cluster still has after {timeout}."),
             "Run `quorate traffic shift 0`.",
         );
     }

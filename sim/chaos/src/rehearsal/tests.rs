@@ -245,7 +245,7 @@ fn resumed_switchover_does_not_reopen_the_source_while_the_target_is_unknown() {
             .steps
             .iter()
             .position(|it| it.1.starts_with("run stopWrites"));
-        model.planned = Some((model.steps.len() + stop.unwrap(), Fault::KilledAfter));
+        model.planned_fault = Some((model.steps.len() + stop.unwrap(), Fault::KilledAfter));
         real(&mut model, &settings, back).unwrap_err();
         model.sleep(RESTART);
         let database = model.databases.get_mut("orders").unwrap();

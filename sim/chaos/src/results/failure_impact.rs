@@ -23,7 +23,7 @@ pub struct FailureImpact {
     /// Why the cluster does not survive, according to the worst run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<RunCause>,
-    /// The most affected population, or `None` if no client sends requests.
+    /// The most affected population (group of clients), or `None` if no client sends requests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hardest_hit: Option<AffectedClients>,
     /// The worst verdict of all runs.
@@ -37,8 +37,8 @@ pub struct AffectedClients {
     /// The population.
     #[serde(rename = "of")]
     pub population: String,
-    /// From the failure to the end of the last request that it made fail, in milliseconds. `None` for changes, which
-    /// are not failures.
+    /// From the failure to the end of the last request that it made fail, in milliseconds. `None` if the scenario is a
+    /// planned change, and not a failure.
     #[serde(skip_serializing_if = "Option::is_none", rename = "recovery_ms")]
     pub recovery: Option<ValueDistribution>,
     /// Requests in all runs.
@@ -105,16 +105,16 @@ impl AffectedClients {
 }
 
 fn hardest_hit(runs: &[RunOutcome]) -> Option<AffectedClients> {
-    let complete = runs.iter().find(|run| !run.clients.is_empty())?;
-    let names = complete
+    let with_clients = runs.iter().find(|run| !run.clients.is_empty())?;
+    let names = with_clients
         .clients
         .iter()
         .map(|clients| clients.population.as_str());
-    let hits = names.map(|population| hit_clients(population, runs));
-    hits.min_by_key(|hit| Reverse(hit.severity()))
+    let impacts = names.map(|population| impact_on(population, runs));
+    impacts.min_by_key(|hit| Reverse(hit.severity()))
 }
 
-fn hit_clients(population: &str, runs: &[RunOutcome]) -> AffectedClients {
+fn impact_on(population: &str, runs: &[RunOutcome]) -> AffectedClients {
     let longest = |run: &RunOutcome| {
         let recoveries = run
             .recoveries

@@ -56,8 +56,8 @@ pub(super) fn suite_results(campaign: &ChaosCampaign) -> Vec<SuiteResult<'_>> {
     let rows = campaign.suites.iter();
     let rows = rows.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
     let rows: Vec<(&ScenarioRuns, FailureImpact)> = rows.collect();
-    let of_one_file = rows.chunk_by(|(one, _), (next, _)| one.file == next.file);
-    let results = of_one_file.map(|rows| {
+    let by_file = rows.chunk_by(|(one, _), (next, _)| one.file == next.file);
+    let results = by_file.map(|rows| {
         let mut rows = rows.to_vec();
         rows.sort_by_key(|(_, impact)| impact.rank());
         SuiteResult { rows }
@@ -71,8 +71,8 @@ impl SuiteResult<'_> {
         failures_verdict(&failures).unwrap_or_default()
     }
 
-    /// The suite's table. `at` is the suite's index in the campaign.
-    fn table(&self, at: usize) -> PageTable {
+    /// The suite's table. `index` is the suite's position in the campaign, and makes the table's ID unique.
+    fn table(&self, index: usize) -> PageTable {
         let columns = vec![
             TableColumn::words("failure"),
             TableColumn::words("survived"),
@@ -81,11 +81,11 @@ impl SuiteResult<'_> {
             TableColumn::figures("p99"),
             TableColumn::figures("failed requests"),
         ];
-        let mut table = PageTable::new(format!("suite-{at}"), CAPTION, columns);
+        let mut table = PageTable::new(format!("suite-{index}"), CAPTION, columns);
         for (suite, impact) in &self.rows {
             let mut row = vec![TableCell::text(&suite.title), survived_cell(impact)];
             let within = suite.demand.map_or(Span::ZERO, |demand| demand.within);
-            row.extend(hit_cells(impact.hardest_hit.as_ref(), within));
+            row.extend(client_cells(impact.hardest_hit.as_ref(), within));
             table.push(row);
         }
         table
@@ -125,10 +125,10 @@ impl SuiteResult<'_> {
     /// The reasons why failures are not survived, grouped into non-empty lists.
     fn reasons(&self) -> Vec<(ReasonList, Vec<FailureReason<'_>>)> {
         use ReasonList::{NotRequired, QuorateErrors, Required};
-        let mut all = [Required, NotRequired, QuorateErrors].map(|list| (list, Vec::new()));
+        let mut lists = [Required, NotRequired, QuorateErrors].map(|list| (list, Vec::new()));
         for (failure, _) in &self.rows {
             let mut add = |list: ReasonList, run: &RunOutcome, lines| {
-                all[list as usize].1.push(FailureReason {
+                lists[list as usize].1.push(FailureReason {
                     failure,
                     seed: run.seed,
                     lines,
@@ -149,20 +149,21 @@ impl SuiteResult<'_> {
                 None => {}
             }
         }
-        all.into_iter()
+        lists
+            .into_iter()
             .filter(|(_, reasons)| !reasons.is_empty())
             .collect()
     }
 
     /// `reasons` as tables.
-    fn reason_tables(&self, at: usize) -> impl Iterator<Item = (ReasonList, PageTable)> {
+    fn reason_tables(&self, index: usize) -> impl Iterator<Item = (ReasonList, PageTable)> {
         self.reasons()
             .into_iter()
             .enumerate()
             .map(move |(number, (list, reasons))| {
                 let columns = ["failure", "cause", "command"].map(TableColumn::words);
                 let mut table = PageTable::new(
-                    format!("why-{at}-{number}"),
+                    format!("why-{index}-{number}"),
                     list.heading(),
                     columns.to_vec(),
                 );
@@ -183,33 +184,33 @@ impl SuiteResult<'_> {
     }
 
     /// The section for an HTML page.
-    pub(super) fn section(&self, at: usize) -> PageSection {
-        let mut tables: Vec<PageTable> = self.reason_tables(at).map(|it| it.1).collect();
-        tables.push(self.table(at));
-        self.section_with(at, tables)
+    pub(super) fn section(&self, index: usize) -> PageSection {
+        let mut tables: Vec<PageTable> = self.reason_tables(index).map(|it| it.1).collect();
+        tables.push(self.table(index));
+        self.section_with(index, tables)
     }
 
-    /// The section for a review page, which already starts with the required failures that are not survived.
-    pub(super) fn section_for_review(&self, at: usize) -> PageSection {
+    /// The section for a review comment, which already starts with the required failures that are not survived.
+    pub(super) fn section_for_review(&self, index: usize) -> PageSection {
         let reasons = self
-            .reason_tables(at)
+            .reason_tables(index)
             .filter_map(|(list, table)| (list != ReasonList::Required).then_some(table));
         self.section_with(
-            at,
-            [self.table_with_quorum(at)]
+            index,
+            [self.table_with_quorum(index)]
                 .into_iter()
                 .chain(reasons)
                 .collect(),
         )
     }
 
-    /// The table with etcd's failure tolerance for each failure, if runs were kept in full. Merged reports keep none.
-    fn table_with_quorum(&self, at: usize) -> PageTable {
+    /// The table with a column for etcd's failure tolerance, if there are `detailed_runs`. Merged reports have none.
+    fn table_with_quorum(&self, index: usize) -> PageTable {
         let mut suites = self.rows.iter().map(|(suite, _)| suite);
         if suites.all(|suite| least_tolerance(suite).is_none()) {
-            return self.table(at);
+            return self.table(index);
         }
-        let mut table = self.table(at);
+        let mut table = self.table(index);
         let caption =
             " Failure tolerance: how many more etcd members could fail at the worst moment.";
         table.caption.push_str(caption);
@@ -221,14 +222,14 @@ impl SuiteResult<'_> {
         table
     }
 
-    fn section_with(&self, at: usize, tables: Vec<PageTable>) -> PageSection {
+    fn section_with(&self, index: usize, tables: Vec<PageTable>) -> PageSection {
         let (first, _) = &self.rows[0];
         let worst = self.rows.iter().map(|(_, impact)| impact.verdict).max();
         let title = format!("Failures of {}", first.file);
         let blocks = tables.into_iter().map(PageBlock::Table).collect();
         PageSection {
             tone: worst.map(super::tables::verdict_tone).unwrap_or_default(),
-            ..PageSection::new(format!("suite-{at}"), title, self.verdict_text(), blocks)
+            ..PageSection::new(format!("suite-{index}"), title, self.verdict_text(), blocks)
         }
     }
 }
@@ -249,7 +250,7 @@ pub(super) fn survived_cell(impact: &FailureImpact) -> TableCell {
     }
 }
 
-/// The lowest failure tolerance among the runs that are kept in full.
+/// The lowest failure tolerance of etcd among the `detailed_runs`.
 fn least_tolerance(suite: &ScenarioRuns) -> Option<i64> {
     let runs = suite.detailed_runs.iter();
     let runs = runs.filter_map(|run| run.series.least_failure_tolerance());
@@ -269,9 +270,9 @@ fn tolerance_cell(suite: &ScenarioRuns) -> TableCell {
 }
 
 /// The cells for the most affected population: its name, recovery times, and share of failed requests.
-fn hit_cells(hit: Option<&AffectedClients>, within: Span) -> [TableCell; 4] {
+fn client_cells(clients: Option<&AffectedClients>, within: Span) -> [TableCell; 4] {
     let none = || TableCell::text("");
-    let Some(hit) = hit else {
+    let Some(clients) = clients else {
         return [none(), none(), none(), none()];
     };
     let time = |ms: u64| {
@@ -282,16 +283,18 @@ fn hit_cells(hit: Option<&AffectedClients>, within: Span) -> [TableCell; 4] {
         };
         TableCell::figure(ms as f64, text).in_unit("ms")
     };
-    let times = hit.recovery.map(|times| [times.p50, times.p99].map(time));
+    let times = clients
+        .recovery
+        .map(|times| [times.p50, times.p99].map(time));
     let [p50, p99] = times.unwrap_or_else(|| [none(), none()]);
-    let population = match hit.failed {
+    let population = match clients.failed {
         0 => none(),
-        _ => TableCell::text(&hit.population),
+        _ => TableCell::text(&clients.population),
     };
-    let share = match hit.failed_share() {
+    let share = match clients.failed_share() {
         1..100 => "< 0.01%".to_owned(),
         share => value_text(share, MeasureUnit::Share),
     };
-    let share = TableCell::figure(hit.failed_share() as f64, share).in_unit("millionths");
+    let share = TableCell::figure(clients.failed_share() as f64, share).in_unit("millionths");
     [population, p50, p99, share]
 }

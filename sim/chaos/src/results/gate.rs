@@ -1,4 +1,4 @@
-//! The effect of a baseline and `--fail-on-unknown` on a campaign. Reports still show what happened in each run.
+//! The gate: whether a campaign passes, given a baseline and `--fail-on-unknown`. Reports still show every run.
 
 use super::{ChaosCampaign, headline};
 use std::collections::BTreeSet;
@@ -8,18 +8,18 @@ use std::collections::BTreeSet;
 pub struct CampaignGate {
     /// The sentences with which reports start.
     pub verdict: Vec<String>,
-    /// A sentence for each difference from the baseline.
+    /// A sentence for each difference from the baseline, which has the accepted results of an earlier campaign.
     pub changes: Vec<String>,
     /// The campaign with accepted runs marked as skipped, or `None` without a baseline.
     pub remaining: Option<ChaosCampaign>,
-    /// The keys of the unknown inputs that fail the check.
+    /// The keys of the unknown inputs (those that Quorate does not understand) that fail the gate.
     pub refused: BTreeSet<String>,
     /// The keys of the unknown inputs that the baseline accepts.
     pub accepted: BTreeSet<String>,
 }
 
 impl CampaignGate {
-    /// The campaign whose failed runs fail the check.
+    /// The campaign that decides the result: `remaining` if there is a baseline, otherwise `campaign`.
     #[must_use]
     pub fn decisive<'a>(&'a self, campaign: &'a ChaosCampaign) -> &'a ChaosCampaign {
         self.remaining.as_ref().unwrap_or(campaign)

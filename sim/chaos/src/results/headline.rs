@@ -1,6 +1,6 @@
-//! The one-line verdict of a campaign, with which every human-readable report starts.
+//! The one-line verdict of a campaign (all runs of one command), with which every human-readable report starts.
 
-use super::{ChaosCampaign, FailureImpact, ScenarioRuns, own_scenarios};
+use super::{ChaosCampaign, FailureImpact, ScenarioRuns, file_scenarios};
 use crate::outcome::{OutcomeKind, RunOutcome, Verdict};
 use quorate_manifest::text::{count_text, plain};
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub fn headline(campaign: &ChaosCampaign) -> String {
     let failures = campaign.suites.iter().filter(|it| it.demand.is_some());
     let failures: Vec<&ScenarioRuns> = failures.collect();
-    let scenarios: Vec<&ScenarioRuns> = own_scenarios(campaign).collect();
+    let scenarios: Vec<&ScenarioRuns> = file_scenarios(campaign).collect();
     let mut texts = [failures_verdict(&failures), scenarios_verdict(&scenarios)];
     if failed_count(&failures) == 0 && failed_count(&scenarios) > 0 {
         texts.reverse();
@@ -26,8 +26,8 @@ pub fn headline(campaign: &ChaosCampaign) -> String {
 }
 
 /// Sentences about runs of scenarios and searches that are inconclusive or incomplete.
-fn caveats(all: &[&ScenarioRuns]) -> Vec<String> {
-    let runs = || all.iter().flat_map(|it| &it.runs);
+fn caveats(suites: &[&ScenarioRuns]) -> Vec<String> {
+    let runs = || suites.iter().flat_map(|it| &it.runs);
     let mut texts = Vec::new();
     if let count @ 1.. = runs().filter(|run| run.verdict >= Verdict::Invalid).count() {
         texts.push(format!(
@@ -46,7 +46,7 @@ fn caveats(all: &[&ScenarioRuns]) -> Vec<String> {
     texts
 }
 
-/// A drill records a check for each fault that it skips. A run that was read from JSON has no series.
+/// Whether a drill skipped all of its faults. It records a check for each. False for runs from JSON, without series.
 fn skipped_all_faults(run: &RunOutcome) -> bool {
     let mut checks = run.expectations.iter();
     checks.any(|it| it.verdict == Verdict::Skipped && it.kind == OutcomeKind::FaultNotInjected)
@@ -54,20 +54,20 @@ fn skipped_all_faults(run: &RunOutcome) -> bool {
         && run.series.faults.is_empty()
 }
 
-fn failed_count(all: &[&ScenarioRuns]) -> usize {
-    all.iter().filter_map(|it| it.failed_run()).count()
+fn failed_count(suites: &[&ScenarioRuns]) -> usize {
+    suites.iter().filter_map(|it| it.failed_run()).count()
 }
 
 /// The verdict on the failures of standard suites, or `None` if there are no runs.
-pub(super) fn failures_verdict(all: &[&ScenarioRuns]) -> Option<String> {
-    let impacts = all.iter().filter_map(|it| FailureImpact::of(it));
+pub(super) fn failures_verdict(suites: &[&ScenarioRuns]) -> Option<String> {
+    let impacts = suites.iter().filter_map(|it| FailureImpact::of(it));
     // A cluster has to recover from every failure, even from one that it need not survive.
     let (required, others): (Vec<FailureImpact>, Vec<FailureImpact>) =
         impacts.partition(|it| it.is_required || !it.verdict.is_acceptable());
     let missed = |impacts: &[FailureImpact]| impacts.iter().filter(|it| !it.survives).count();
     let unknown = required.iter().filter(|it| it.verdict >= Verdict::Invalid);
     let unknown = unknown.count();
-    let files: BTreeSet<&String> = all.iter().map(|it| &it.file).collect();
+    let files: BTreeSet<&String> = suites.iter().map(|it| &it.file).collect();
     let (survives, fails) = match files.len() {
         1 => ("The cluster survives", "The cluster does not survive"),
         _ => ("The clusters survive", "The clusters do not survive"),
@@ -79,13 +79,13 @@ pub(super) fn failures_verdict(all: &[&ScenarioRuns]) -> Option<String> {
         return (!others.is_empty()).then_some(text);
     }
     let failures = count_text(required.len(), "required failure");
-    let but = match missed(&others) {
+    let exception = match missed(&others) {
         0 => String::new(),
         count => format!(", but not {}", count_text(count, "other failure")),
     };
     Some(match (missed(&required) - unknown, unknown) {
-        (0, 0) if required.len() == 1 => format!("{survives} the required failure{but}."),
-        (0, 0) => format!("{survives} all {failures}{but}."),
+        (0, 0) if required.len() == 1 => format!("{survives} the required failure{exception}."),
+        (0, 0) => format!("{survives} all {failures}{exception}."),
         (0, _) => format!("The result is unknown for {unknown} of {failures}."),
         (failed, 0) => format!("{fails} {failed} of {failures}."),
         (failed, _) => {
@@ -94,13 +94,13 @@ pub(super) fn failures_verdict(all: &[&ScenarioRuns]) -> Option<String> {
     })
 }
 
-fn scenarios_verdict(all: &[&ScenarioRuns]) -> Option<String> {
-    let runs = || all.iter().flat_map(|it| &it.runs);
+fn scenarios_verdict(suites: &[&ScenarioRuns]) -> Option<String> {
+    let runs = || suites.iter().flat_map(|it| &it.runs);
     runs().next()?;
     let failed = runs().filter(|run| !run.verdict.is_acceptable()).count();
     let runs = count_text(runs().count(), "run");
-    let is_search = all.iter().all(|it| it.is_search);
-    let (name, count) = (plain(&all[0].scenario), all.len());
+    let is_search = suites.iter().all(|it| it.is_search);
+    let (name, count) = (plain(&suites[0].scenario), suites.len());
     Some(match (count, failed) {
         (_, 0) if is_search => format!("The search found no failure in {runs}."),
         _ if is_search => format!("The search found a failure in {failed} of {runs}."),
@@ -108,7 +108,7 @@ fn scenarios_verdict(all: &[&ScenarioRuns]) -> Option<String> {
         (1, _) => format!("Scenario {name} failed in {failed} of {runs}."),
         (_, 0) => format!("All {count} scenarios passed ({runs})."),
         _ => {
-            let scenarios = failed_count(all);
+            let scenarios = failed_count(suites);
             format!("{scenarios} of {count} scenarios failed ({failed} of {runs}).")
         }
     })

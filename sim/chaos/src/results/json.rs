@@ -59,10 +59,10 @@ struct ScenarioSummary<'a> {
     /// The directory of measured data.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<&'a str>,
-    /// For a search: states that no run reached.
+    /// For a search: the rare states (`sometimes` assertions) that no run reached.
     #[serde(skip_serializing_if = "Option::is_none")]
     never: Option<Vec<Sometimes>>,
-    /// Failures that were shrunk.
+    /// Failures that were shrunk to minimal scenarios.
     #[serde(skip_serializing_if = "<[ShrunkFailure]>::is_empty")]
     shrunk: &'a [ShrunkFailure],
 }
@@ -100,7 +100,7 @@ pub fn json_with_baseline(campaign: &ChaosCampaign, baseline: Option<impl Serial
                 .into_iter()
                 .map(|it| it.1)
                 .collect(),
-            scenarios: campaign.suites.iter().map(scenario).collect(),
+            scenarios: campaign.suites.iter().map(scenario_summary).collect(),
         },
         runs,
         baseline,
@@ -119,7 +119,7 @@ fn run_document<'a>(suite: &'a ScenarioRuns, run: &'a RunOutcome) -> RunDocument
     }
 }
 
-fn scenario(suite: &ScenarioRuns) -> ScenarioSummary<'_> {
+fn scenario_summary(suite: &ScenarioRuns) -> ScenarioSummary<'_> {
     ScenarioSummary {
         scenario: &suite.scenario,
         title: &suite.title,
@@ -128,7 +128,7 @@ fn scenario(suite: &ScenarioRuns) -> ScenarioSummary<'_> {
         tally: ScenarioStatistics::of(&suite.runs),
         failure: FailureImpact::of(suite),
         times: &suite.times,
-        data: suite.data.as_deref(),
+        data: suite.data_dir.as_deref(),
         never: suite.is_search.then(|| never_reached(&suite.runs)),
         shrunk: &suite.shrunk,
     }
@@ -136,7 +136,7 @@ fn scenario(suite: &ScenarioRuns) -> ScenarioSummary<'_> {
 
 /// The fingerprint of the manifest: 16 hexadecimal digits.
 pub(super) fn fingerprint(suite: &ScenarioRuns) -> String {
-    format!("{:016x}", suite.manifest)
+    format!("{:016x}", suite.fingerprint)
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ pub fn junit(campaign: &ChaosCampaign) -> String {
     gated_junit(campaign, &CampaignGate::default())
 }
 
-/// Like `junit`, with a gate: accepted failures are skipped, and unknown input that the gate refuses is an error.
+/// Like `junit`, with a [`CampaignGate`]: accepted failures are skipped, and refused unknown input is an error.
 #[must_use]
 pub fn gated_junit(campaign: &ChaosCampaign, gate: &CampaignGate) -> String {
     let decisive = gate.decisive(campaign);
@@ -60,10 +60,10 @@ fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
     cases
 }
 
-/// A case for each unknown input, and for each failure that was not tested.
+/// A case for each unknown input (one that Quorate does not understand), and for each failure that was not tested.
 fn uncovered(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<ExpectationOutcome> {
     // Each run already has a skipped case for these workloads.
-    let workloads = unknown::workloads(campaign);
+    let workloads = unknown::unknown_workloads(campaign);
     let mut inputs = campaign.unknown_inputs();
     inputs.retain(|(_, it)| gate.refused.contains(&it.key) || !workloads.contains(&it.message));
     let inputs = inputs.into_iter().map(|(_, it)| {
@@ -81,10 +81,10 @@ fn uncovered(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<ExpectationOu
 }
 
 fn scenario_suite(version: &str, scenario: &ScenarioRuns) -> JunitSuite {
-    let mut all = Vec::new();
+    let mut junit_cases = Vec::new();
     for run in &scenario.runs {
         let replay = scenario.replay(run.seed);
-        all.extend(cases(run).iter().map(|outcome| JunitCase {
+        junit_cases.extend(cases(run).iter().map(|outcome| JunitCase {
             name: format!("seed {}: {}", run.seed, outcome.name),
             properties: vec![
                 ("seed", run.seed.to_string()),
@@ -97,7 +97,7 @@ fn scenario_suite(version: &str, scenario: &ScenarioRuns) -> JunitSuite {
     }
     JunitSuite {
         name: scenario.scenario.clone(),
-        cases: all,
+        cases: junit_cases,
     }
 }
 

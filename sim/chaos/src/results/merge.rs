@@ -1,4 +1,4 @@
-//! Merges the JSON reports of shards. The result equals that of the same runs on one machine.
+//! Merges the JSON reports of shards (parts of a campaign). The result equals that of the same runs on one machine.
 
 use super::{CampaignShard, ChaosCampaign, ScenarioRuns};
 use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome};
@@ -102,11 +102,11 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
     let suites = report.summary.scenarios.into_iter().map(|entry| {
         let manifest = u64::from_str_radix(&entry.manifest, 16);
         Ok(ScenarioRuns {
-            manifest: manifest.map_err(|_| InvalidReport::Fingerprint)?,
+            fingerprint: manifest.map_err(|_| InvalidReport::Fingerprint)?,
             file: entry.file,
             scenario: entry.scenario,
             title: entry.title,
-            data: entry.data,
+            data_dir: entry.data,
             demand: entry.failure.map(|demand| FailureDemand {
                 must_survive: demand.asked,
                 within: Span::from_ms(demand.within_ms),
@@ -121,18 +121,22 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
         for outcome in &mut run.expectations {
             outcome.kind = stored_kind(outcome);
         }
-        let mut own = suites.iter_mut();
-        let own = own.find(|suite| suite.file == file && suite.scenario == run.scenario);
-        let own = own.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
-        own.runs.push(run);
+        let mut owner = suites.iter_mut();
+        let owner = owner.find(|suite| suite.file == file && suite.scenario == run.scenario);
+        let owner = owner.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
+        owner.runs.push(run);
     }
     // Missing runs would look like runs that passed.
     let mut counts = suites.iter().zip(summary_counts);
     if let Some((suite, summary_counts)) =
         counts.find(|(suite, summary_counts)| suite.runs.len() != *summary_counts)
     {
-        let (name, has) = (&suite.scenario, suite.runs.len());
-        return Err(InvalidReport::RunCount(name.clone(), has, summary_counts));
+        let (name, actual) = (&suite.scenario, suite.runs.len());
+        return Err(InvalidReport::RunCount(
+            name.clone(),
+            actual,
+            summary_counts,
+        ));
     }
     Ok(ChaosCampaign {
         version: report.version,
@@ -167,26 +171,26 @@ fn stored_kind(outcome: &ExpectationOutcome) -> OutcomeKind {
 pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, ShardMismatch> {
     check_shards(&reports)?;
     let mut reports = reports.into_iter();
-    let mut whole = reports.next().ok_or(ShardMismatch::None)?;
-    whole.shard = None;
+    let mut merged = reports.next().ok_or(ShardMismatch::None)?;
+    merged.shard = None;
     for report in reports {
-        if report.version != whole.version {
-            return Err(ShardMismatch::Releases(whole.version, report.version));
+        if report.version != merged.version {
+            return Err(ShardMismatch::Releases(merged.version, report.version));
         }
         for suite in report.suites {
-            let mut known = whole.suites.iter_mut();
+            let mut existing = merged.suites.iter_mut();
             let is_same =
                 |one: &&mut ScenarioRuns| one.file == suite.file && one.scenario == suite.scenario;
-            match known.find(is_same) {
-                Some(known) => join(known, suite)?,
-                None => whole.suites.push(suite),
+            match existing.find(is_same) {
+                Some(existing) => merge_suite(existing, suite)?,
+                None => merged.suites.push(suite),
             }
         }
     }
-    for suite in &mut whole.suites {
+    for suite in &mut merged.suites {
         suite.runs.sort_by_key(|run| run.seed);
-        let twice = suite.runs.windows(2).find(|two| two[0].seed == two[1].seed);
-        if let Some([run, _]) = twice {
+        let duplicate = suite.runs.windows(2).find(|two| two[0].seed == two[1].seed);
+        if let Some([run, _]) = duplicate {
             return Err(ShardMismatch::Twice(run.seed, suite.scenario.clone()));
         }
         suite.shrunk.sort_by_key(|failure| failure.seed);
@@ -196,7 +200,7 @@ pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, ShardMismatch
             .retain(|failure| kinds.insert(failure.kind.clone()));
         suite.shrunk.truncate(MAX_SHRUNK_FAILURES);
     }
-    Ok(whole)
+    Ok(merged)
 }
 
 /// Checks that no shard is missing, because its runs would look like runs that passed.
@@ -218,13 +222,13 @@ fn check_shards(reports: &[ChaosCampaign]) -> Result<(), ShardMismatch> {
     }
 }
 
-fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), ShardMismatch> {
-    if known.manifest != other.manifest {
-        return Err(ShardMismatch::Manifests(known.scenario.clone()));
+fn merge_suite(merged: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), ShardMismatch> {
+    if merged.fingerprint != other.fingerprint {
+        return Err(ShardMismatch::Manifests(merged.scenario.clone()));
     }
-    known.demand = known.demand.or(other.demand);
-    known.runs.extend(other.runs);
-    known.shrunk.extend(other.shrunk);
+    merged.demand = merged.demand.or(other.demand);
+    merged.runs.extend(other.runs);
+    merged.shrunk.extend(other.shrunk);
     Ok(())
 }
 
@@ -274,7 +278,7 @@ mod tests {
         campaign.suites.push(ScenarioRuns {
             file: "shop.yaml".to_owned(),
             scenario: "names-cf".to_owned(),
-            data: Some("measured".to_owned()),
+            data_dir: Some("measured".to_owned()),
             demand: Some(FailureDemand {
                 must_survive: false,
                 within: Span::from_secs(4),
@@ -291,7 +295,7 @@ mod tests {
         let mut part = campaign();
         part.shard = Some(shard);
         for suite in &mut part.suites {
-            suite.runs.retain(|run| shard.has(run.seed));
+            suite.runs.retain(|run| shard.contains(run.seed));
             let runs = &suite.runs;
             suite
                 .shrunk

@@ -12,7 +12,7 @@ use quorate_manifest::text::count_text;
 use quorate_pages::{
     ChartDrawing, Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn,
 };
-use quorate_world::timeline::long_span;
+use quorate_world::timeline::format_span;
 
 /// The maximum number of timeline lines for one run.
 const MAX_NOTES: usize = 2_000;
@@ -43,12 +43,12 @@ pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
 
 /// The failures of standard suites, worst first, each collapsed under its title. `None` if there are none.
 fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
-    let all = campaign.suites.iter().enumerate();
-    let all = all.filter_map(|(at, runs)| Some((at, runs, FailureImpact::of(runs)?)));
-    let mut all: Vec<(usize, &ScenarioRuns, FailureImpact)> = all.collect();
-    all.sort_by_key(|(_, runs, impact)| (runs.file.clone(), impact.rank()));
-    let is_one_file = all.first()?.1.file == all.last()?.1.file;
-    let folded = all.iter().map(|(at, runs, impact)| {
+    let failures = campaign.suites.iter().enumerate();
+    let failures = failures.filter_map(|(at, runs)| Some((at, runs, FailureImpact::of(runs)?)));
+    let mut failures: Vec<(usize, &ScenarioRuns, FailureImpact)> = failures.collect();
+    failures.sort_by_key(|(_, runs, impact)| (runs.file.clone(), impact.rank()));
+    let is_one_file = failures.first()?.1.file == failures.last()?.1.file;
+    let collapsed = failures.iter().map(|(at, runs, impact)| {
         let name = format!(
             "{} · survived: {}",
             runs.heading(),
@@ -62,19 +62,19 @@ fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
         PageBlock::Details(name, section((*at, *runs)).blocks)
     });
     let lead = "Expectations and timelines of each failure, and the commands to replay a run.";
-    Some(PageSection::new("runs", "Runs", lead, folded.collect()))
+    Some(PageSection::new("runs", "Runs", lead, collapsed.collect()))
 }
 
 /// The files of a campaign with the fingerprints of their manifests.
 pub(super) fn input_files(campaign: &ChaosCampaign) -> Vec<(String, String)> {
     let suites = campaign.suites.iter();
-    let made_of = suites.map(|suite| {
+    let inputs = suites.map(|suite| {
         let manifest = json::fingerprint(suite);
         (suite.file.clone(), format!("manifest {manifest}"))
     });
-    let mut made_of: Vec<(String, String)> = made_of.collect();
-    made_of.dedup();
-    made_of
+    let mut inputs: Vec<(String, String)> = inputs.collect();
+    inputs.dedup();
+    inputs
 }
 
 fn section((at, suite): (usize, &ScenarioRuns)) -> PageSection {
@@ -116,7 +116,7 @@ fn run_blocks(suite: &ScenarioRuns, run: &RunOutcome, id: &str) -> Vec<PageBlock
         PageBlock::Heading(format!("Seed {}: {}", run.seed, run.verdict)),
         PageBlock::Text(format!(
             "{} simulated, {} events, trace {}. To replay the run:",
-            long_span(run.simulated),
+            format_span(run.simulated),
             run.events,
             run.trace_hash
         )),

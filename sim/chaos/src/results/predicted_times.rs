@@ -31,16 +31,16 @@ impl TimeDistribution {
     /// Calculates percentiles by nearest rank. Returns `None` if there are no values.
     #[must_use]
     pub fn of(values: &[u64]) -> Option<Self> {
-        let mut all = values.to_vec();
-        all.sort_unstable();
-        let rank = |percent: usize| all[(all.len() * percent).div_ceil(100).max(1) - 1];
-        (!all.is_empty()).then(|| Self {
-            n: all.len(),
-            min: all[0],
+        let mut sorted = values.to_vec();
+        sorted.sort_unstable();
+        let rank = |percent: usize| sorted[(sorted.len() * percent).div_ceil(100).max(1) - 1];
+        (!sorted.is_empty()).then(|| Self {
+            n: sorted.len(),
+            min: sorted[0],
             p10: rank(10),
             p50: rank(50),
             p90: rank(90),
-            max: all[all.len() - 1],
+            max: sorted[sorted.len() - 1],
         })
     }
 }
@@ -58,7 +58,7 @@ pub struct PredictedTime {
     pub measured: Option<TimeDistribution>,
     /// The measured median divided by the predicted median.
     pub ratio: Option<f64>,
-    /// If a fault often has no effect on clients: the ratios that decide the verdict instead of the medians.
+    /// If a fault often has no effect on clients: the ratios that decide the verdict in place of the medians' ratio.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub noticed: Option<NoticedRatios>,
     /// Whether the prediction was right.
@@ -136,14 +136,15 @@ pub fn predicted_times(
             (Some(p), Some(m)) if p.p50 > 0 => Some(m.p50 as f64 / p.p50 as f64),
             _ => None,
         };
-        let is_near = key.rank == DOWNTIME && ratio.is_some_and(|it| (0.5..=2.0).contains(&it));
+        let is_close_downtime =
+            key.rank == DOWNTIME_RANK && ratio.is_some_and(|it| (0.5..=2.0).contains(&it));
         let values = predicted_ms.get(key).zip(measured_ms.get(key));
         let noticed = values
             .and_then(|(predicted_ms, measured_ms)| NoticedRatios::of(predicted_ms, measured_ms));
         let by_medians = PredictionAgreement::of(predicted.as_ref(), measured.as_ref());
         let verdict = match (noticed, by_medians) {
-            (Some(noticed), _) => noticed.verdict(key.rank == DOWNTIME),
-            (None, PredictionAgreement::Off) if is_near => PredictionAgreement::Close,
+            (Some(noticed), _) => noticed.verdict(key.rank == DOWNTIME_RANK),
+            (None, PredictionAgreement::Off) if is_close_downtime => PredictionAgreement::Close,
             (None, other) => other,
         };
         PredictedTime {
@@ -179,7 +180,7 @@ struct TimeKey {
 }
 
 fn times(scenario: &Scenario, runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>> {
-    let mut all: BTreeMap<TimeKey, Vec<u64>> = BTreeMap::new();
+    let mut samples: BTreeMap<TimeKey, Vec<u64>> = BTreeMap::new();
     for cost in runs.iter().flat_map(|run| &run.series.costs) {
         for (rank, what, ms) in times_of_fault(cost)
             .into_iter()
@@ -191,14 +192,14 @@ fn times(scenario: &Scenario, runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>
                 rank,
                 what,
             };
-            all.entry(key).or_default().push(ms);
+            samples.entry(key).or_default().push(ms);
         }
     }
-    all
+    samples
 }
 
 /// The rank of downtimes. They are derived from request counts, so they vary more by chance than other durations.
-const DOWNTIME: u8 = 7;
+const DOWNTIME_RANK: u8 = 7;
 
 /// The downtime of each population: its failed requests divided by its request rate.
 fn downtimes(scenario: &Scenario, cost: &FaultCost) -> impl Iterator<Item = (u8, String, u64)> {
@@ -208,24 +209,28 @@ fn downtimes(scenario: &Scenario, cost: &FaultCost) -> impl Iterator<Item = (u8,
             .iter()
             .find(|impact| impact.population == clients.name)?;
         let ms = (impact.failed * 1_000_000).checked_div(clients.rate.0)?;
-        Some((DOWNTIME, format!("{}: downtime", impact.population), ms))
+        Some((
+            DOWNTIME_RANK,
+            format!("{}: downtime", impact.population),
+            ms,
+        ))
     })
 }
 
 fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
     let mut times = Vec::new();
-    let single = [
+    let etcd_times = [
         (0, "another leader", cost.election),
         (4, "etcd whole again, after its end", cost.members_healthy),
     ];
-    for (rank, what, span) in single {
+    for (rank, what, span) in etcd_times {
         times.extend(span.map(|span| (rank, what.to_owned(), span.as_ms())));
     }
-    let nodes = [
+    let node_times = [
         (3, "node NotReady", &cost.not_ready),
         (5, "node Ready again, after its end", &cost.ready),
     ];
-    for (rank, what, spans) in nodes {
+    for (rank, what, spans) in node_times {
         times.extend(
             spans
                 .iter()

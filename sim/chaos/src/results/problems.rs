@@ -1,4 +1,4 @@
-//! The problems of a campaign, for reports that have space for only a few lines.
+//! The problems of a campaign (all runs of one command), for reports that have space for only a few lines.
 
 use super::tables::{cause_lines, miss_text};
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns};
@@ -41,7 +41,7 @@ impl CampaignProblem<'_> {
     pub(super) fn title(&self) -> String {
         let Self { suite, run } = self;
         let kind = FailureKind::of(run).filter(|_| suite.is_search);
-        let alike = suite.runs.iter().filter(|other| match &kind {
+        let similar = suite.runs.iter().filter(|other| match &kind {
             Some(kind) => kind.occurs_in(other),
             None if suite.is_search => other.verdict == run.verdict,
             None if self.is_required() => !other.verdict.is_acceptable(),
@@ -52,7 +52,7 @@ impl CampaignProblem<'_> {
             None if suite.is_search => suite.file.as_str(),
             None => suite.scenario.as_str(),
         };
-        match (alike.count(), suite.runs.len()) {
+        match (similar.count(), suite.runs.len()) {
             (count, all) if count == all => name.to_owned(),
             (count, all) => format!("{name} ({count} of {})", count_text(all, "run")),
         }
@@ -65,7 +65,7 @@ impl CampaignProblem<'_> {
         if self.suite.demand.is_some() && self.run.verdict < Verdict::FailSafety {
             lines.truncate(1);
         } else if self.suite.demand.is_none() && !self.suite.is_search {
-            // After an invalid check, the other results mean nothing.
+            // If the run is invalid, its other results mean nothing.
             let all = self
                 .run
                 .expectations

@@ -1,5 +1,5 @@
-//! A campaign report for the reviewer of a change: the worst problems on one screen, and everything else as collapsed
-//! details. No run is shown in full.
+//! The review comment: a campaign's report for the reviewer of a manifest change. The worst problems fit on one screen,
+//! and everything else is collapsed. No run is shown in full.
 
 use super::failures::suite_results;
 use super::page::input_files;
@@ -7,7 +7,7 @@ use super::problems::{CampaignProblem, problems};
 use super::search::never_happened;
 use super::summary::verdicts;
 use super::tables::{failure_cause, verdict_cell};
-use super::{CampaignGate, ChaosCampaign, ScenarioStatistics, own_scenarios};
+use super::{CampaignGate, ChaosCampaign, ScenarioStatistics, file_scenarios};
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
@@ -89,7 +89,7 @@ pub fn review_blocks(
     blocks
 }
 
-/// The unknown inputs that no baseline accepts. All but the first few are collapsed.
+/// The inputs that Quorate does not understand, unless a baseline accepts them. All but the first few are collapsed.
 #[must_use]
 pub fn unknown_blocks(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<PageBlock> {
     let all = campaign.unknown_inputs().into_iter();
@@ -106,7 +106,7 @@ pub fn unknown_blocks(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<Page
 
 /// Problems with their causes. The full table adds the missed expectations and the replay commands.
 fn problem_table(
-    all: &[CampaignProblem<'_>],
+    problems: &[CampaignProblem<'_>],
     earlier_results: &BTreeMap<String, EarlierResult>,
     is_full: bool,
 ) -> PageTable {
@@ -116,7 +116,7 @@ fn problem_table(
     }
     columns.extend(is_full.then(|| TableColumn::words("command")));
     let mut table = PageTable::new(if is_full { "failed" } else { "worst" }, "", columns);
-    for problem in all {
+    for problem in problems {
         let CampaignProblem { suite, run } = problem;
         let cause = if is_full {
             failure_cause(run)
@@ -140,7 +140,7 @@ fn scenarios(campaign: &ChaosCampaign) -> Option<PageSection> {
     let columns = ["scenario", "verdict", "runs"].map(TableColumn::words);
     let caption = "The worst verdict of all runs";
     let mut table = PageTable::new("scenarios", caption, columns.to_vec());
-    for suite in own_scenarios(campaign) {
+    for suite in file_scenarios(campaign) {
         let worst = suite.runs.iter().map(|run| run.verdict).max();
         let verdict = worst.map_or(TableCell::text(""), verdict_cell);
         let runs = verdicts(&ScenarioStatistics::of(&suite.runs));

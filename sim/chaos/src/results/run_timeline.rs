@@ -20,11 +20,11 @@ pub(super) fn run_timeline(series: &RunSeries) -> ChartTimeline {
     if !series.phases.is_empty() {
         rows.push(bars("phase", &series.phases, ChartColor::Neutral));
     }
-    rows.extend(faults(&series.faults));
-    rows.extend(leader(&series.leader, end));
+    rows.extend(fault_rows(&series.faults));
+    rows.extend(leader_row(&series.leader, end));
     rows.extend(voters_row(&series.quorum));
     let populations = series.success.iter().filter(|one| !one.counts.is_empty());
-    rows.extend(populations.map(successes));
+    rows.extend(populations.map(success_row));
     ChartTimeline {
         span: (seconds(series.span.0), end),
         edges: series
@@ -50,23 +50,27 @@ fn row(name: &str, note: String, track: ChartTrack) -> ChartRow {
     }
 }
 
-fn bars(name: &str, all: &[TimelineBar], color: ChartColor) -> ChartRow {
+fn bars(name: &str, intervals: &[TimelineBar], color: ChartColor) -> ChartRow {
     let bar = |bar: &TimelineBar| ChartBar {
         span: (seconds(bar.from), seconds(bar.to)),
         label: bar.label.clone(),
         color,
     };
-    let note = match (color, all.len()) {
+    let note = match (color, intervals.len()) {
         (ChartColor::Bad, times @ 2..) => format!("{times} times"),
         _ => String::new(),
     };
-    row(name, note, ChartTrack::Bars(all.iter().map(bar).collect()))
+    row(
+        name,
+        note,
+        ChartTrack::Bars(intervals.iter().map(bar).collect()),
+    )
 }
 
 /// A row for each fault label, in order of first appearance. Faults beyond `FAULT_ROWS` share the last row.
-fn faults(all: &[TimelineBar]) -> Vec<ChartRow> {
+fn fault_rows(intervals: &[TimelineBar]) -> Vec<ChartRow> {
     let mut rows: Vec<(String, Vec<TimelineBar>)> = Vec::new();
-    for fault in all {
+    for fault in intervals {
         let known = rows.iter().any(|(name, _)| *name == fault.label);
         let name = if known || rows.len() < FAULT_ROWS {
             fault.label.as_str()
@@ -79,11 +83,11 @@ fn faults(all: &[TimelineBar]) -> Vec<ChartRow> {
         }
     }
     let rows = rows.iter();
-    rows.map(|(name, all)| bars(name, all, ChartColor::Bad))
+    rows.map(|(name, intervals)| bars(name, intervals, ChartColor::Bad))
         .collect()
 }
 
-fn leader(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
+fn leader_row(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
     changes.first()?;
     let mut names: Vec<&str> = Vec::new();
     let ends = changes
@@ -112,11 +116,11 @@ fn leader(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
 fn voters_row(changes: &[(Time, u32, u32)]) -> Option<ChartRow> {
     let least = changes.iter().map(|(_, _, healthy)| *healthy).min()?;
     let voters = changes.last().map_or(0, |(_, voters, _)| *voters);
-    let level = |name: &str, of: fn(u32, u32) -> u32| ChartLevel {
+    let level = |name: &str, value: fn(u32, u32) -> u32| ChartLevel {
         name: name.to_owned(),
         steps: changes
             .iter()
-            .map(|(at, voters, healthy)| (seconds(*at), of(*voters, *healthy)))
+            .map(|(at, voters, healthy)| (seconds(*at), value(*voters, *healthy)))
             .collect(),
     };
     let levels = vec![
@@ -128,7 +132,7 @@ fn voters_row(changes: &[(Time, u32, u32)]) -> Option<ChartRow> {
     Some(row("healthy voters", note, ChartTrack::Levels(levels)))
 }
 
-fn successes(series: &SuccessSeries) -> ChartRow {
+fn success_row(series: &SuccessSeries) -> ChartRow {
     let bucket = series.bucket.0 as f64 / 1e9;
     let note = format!("{} succeeded", success_share(series));
     row(
@@ -159,7 +163,7 @@ mod tests {
             to: Time::ZERO,
         };
         let bars: Vec<TimelineBar> = (0..30).chain(0..30).map(bar).collect();
-        let rows = faults(&bars);
+        let rows = fault_rows(&bars);
         let count = |row: &ChartRow| match &row.track {
             ChartTrack::Bars(bars) => bars.len(),
             other => panic!("{other:?}"),
@@ -180,7 +184,7 @@ mod tests {
         let Some(ChartRow {
             track: ChartTrack::Bars(bars),
             ..
-        }) = leader(&changes, 4.0)
+        }) = leader_row(&changes, 4.0)
         else {
             panic!("there are leaders");
         };

@@ -161,12 +161,12 @@ fn series(ms: u64) -> RunSeries {
         to: at(to),
     };
     let gap = ms.div_ceil(1_000);
-    let client = |name: &str, rate: u32, hurt: u64| SuccessSeries {
+    let client = |name: &str, rate: u32, affected_s: u64| SuccessSeries {
         name: name.to_owned(),
         bucket: Span::from_secs(1),
         counts: (0..600)
             .map(|second| match second {
-                _ if (60..60 + hurt).contains(&second) => (rate / 3, rate - rate / 3),
+                _ if (60..60 + affected_s).contains(&second) => (rate / 3, rate - rate / 3),
                 _ if (60..240).contains(&second) && second.is_multiple_of(30) => (rate - 1, 1),
                 _ => (rate, 0),
             })
@@ -233,8 +233,8 @@ pub(super) fn campaign() -> ChaosCampaign {
                 file: "scenarios/provider-outage.yaml".to_owned(),
                 scenario: "provider-outage".to_owned(),
                 title: "Each provider lost in turn, and back".to_owned(),
-                manifest: 0xfeed_f00d_0000_0001,
-                data: None,
+                fingerprint: 0xfeed_f00d_0000_0001,
+                data_dir: None,
                 demand: None,
                 runs,
                 times: Vec::new(),
@@ -245,8 +245,8 @@ pub(super) fn campaign() -> ChaosCampaign {
                 file: "scenarios/two-providers-lost.yaml".to_owned(),
                 scenario: "two-providers-lost".to_owned(),
                 title: "Unavailable by design, and back after healing".to_owned(),
-                manifest: 0xfeed_f00d_0000_0001,
-                data: None,
+                fingerprint: 0xfeed_f00d_0000_0001,
+                data_dir: None,
                 demand: None,
                 runs: vec![lost],
                 times: Vec::new(),
@@ -278,8 +278,8 @@ pub(super) fn hostile() -> ChaosCampaign {
             file: evil.to_owned(),
             scenario: evil.to_owned(),
             title: evil.to_owned(),
-            manifest: 1,
-            data: None,
+            fingerprint: 1,
+            data_dir: None,
             demand: None,
             runs: vec![run.clone()],
             times: Vec::new(),

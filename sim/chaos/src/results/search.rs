@@ -1,4 +1,4 @@
-//! The result of a search, and its shrunk failures.
+//! The result of a search, and its failures after they were shrunk to minimal scenarios.
 
 use super::{ChaosCampaign, ScenarioRuns, failure_cause, shell_word};
 use crate::outcome::RunOutcome;
@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 pub(super) const SHRUNK: &str = "Shrunk to minimal scenarios";
 pub(super) const UNTESTED: &str = "Not tested, because no run reached these situations";
 
-/// The states of `sometimes` assertions that no run reached.
+/// The rare states that some run should have reached (`sometimes` assertions), and that none did.
 #[must_use]
 pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
     let reached: BTreeSet<Sometimes> = runs.iter().flat_map(|run| &run.reached).copied().collect();
@@ -22,20 +22,20 @@ pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
 
 /// Writes the kinds of failures that a search found, and the states that it never reached.
 pub(super) fn write(out: &mut String, suite: &ScenarioRuns) {
-    for (at, first) in suite.failed_runs().into_iter().enumerate() {
+    for (at, example) in suite.failed_runs().into_iter().enumerate() {
         if at == 0 {
             out.push_str("\nFailures\n");
         }
-        let what = match FailureKind::of(first) {
+        let what = match FailureKind::of(example) {
             Some(kind) => {
                 let runs = suite.runs.iter().filter(|run| kind.occurs_in(run)).count();
                 let runs = count_text(runs, "run");
                 format!("{}: {}: {runs}", kind.verdict, kind.expectation)
             }
-            None => failure_cause(first),
+            None => failure_cause(example),
         };
         let _ = writeln!(out, "  {}", plain(&what));
-        let _ = writeln!(out, "    {}", suite.replay(first.seed));
+        let _ = writeln!(out, "    {}", suite.replay(example.seed));
     }
     for (at, state) in never_reached(&suite.runs).into_iter().enumerate() {
         if at == 0 {
@@ -58,7 +58,7 @@ pub(super) fn write_shrunk(out: &mut String, campaign: &ChaosCampaign) {
     let _ = writeln!(out, "\n{SHRUNK}");
     for failure in failures {
         let _ = writeln!(out, "  {}", description(failure));
-        if let Some(command) = command(failure) {
+        if let Some(command) = repro_command(failure) {
             let _ = writeln!(out, "    {command}");
         }
     }
@@ -105,7 +105,7 @@ pub(super) fn description(failure: &ShrunkFailure) -> String {
     format!("{}: needs {needs}", plain(&failure.kind.expectation))
 }
 
-pub(super) fn command(failure: &ShrunkFailure) -> Option<String> {
+pub(super) fn repro_command(failure: &ShrunkFailure) -> Option<String> {
     let scenario = failure.files.first()?;
     let path = format!("{}/{}", failure.dir.as_ref()?, scenario.name);
     Some(format!("quorate chaos {} --seeds 1", shell_word(&path)))

@@ -1,4 +1,4 @@
-//! A shard: the part of a campaign that runs on one machine.
+//! A shard: the part of a campaign (all runs of one command) that runs on one machine.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
@@ -25,7 +25,7 @@ impl CampaignShard {
 
     /// Whether the shard contains the run or block with this index.
     #[must_use]
-    pub fn has(self, index: u64) -> bool {
+    pub fn contains(self, index: u64) -> bool {
         (index + 1) % self.total == self.number
     }
 
@@ -93,10 +93,10 @@ mod tests {
         let first: CampaignShard = "1/3".parse().unwrap();
         let shards: Vec<CampaignShard> = first.all().collect();
         for index in 0..20 {
-            let having = shards.iter().filter(|shard| shard.has(index));
+            let having = shards.iter().filter(|shard| shard.contains(index));
             assert_eq!(having.count(), 1, "{index}");
         }
-        let own: Vec<u64> = (0..8).filter(|index| first.has(*index)).collect();
+        let own: Vec<u64> = (0..8).filter(|index| first.contains(*index)).collect();
         assert_eq!(own, [0, 3, 6]);
         assert_eq!("0/3".parse(), Ok("3/3".parse::<CampaignShard>().unwrap()));
         assert_eq!("0/3".parse::<CampaignShard>().unwrap().to_string(), "3/3");

@@ -18,7 +18,7 @@ pub fn short_summary(campaign: &ChaosCampaign, hint: &str, width: Width) -> Stri
     gated_summary(campaign, &CampaignGate::default(), hint, width)
 }
 
-/// Like `short_summary`, with the verdict of a gate. Failures that the gate accepts are only counted.
+/// Like `short_summary`, with the verdict of a [`CampaignGate`]. Failures that the gate accepts are only counted.
 #[must_use]
 pub fn gated_summary(
     campaign: &ChaosCampaign,
@@ -26,12 +26,14 @@ pub fn gated_summary(
     hint: &str,
     width: Width,
 ) -> String {
-    let all = problems(gate.decisive(campaign));
+    let found = problems(gate.decisive(campaign));
     let entries = |is_required: bool| {
-        let matching = all.iter().filter(move |it| it.is_required() == is_required);
+        let matching = found
+            .iter()
+            .filter(move |it| it.is_required() == is_required);
         matching.map(problem_entry)
     };
-    let (failed, missed) = if !campaign.suites.iter().all(|it| it.demand.is_some()) {
+    let (failed_title, missed_title) = if !campaign.suites.iter().all(|it| it.demand.is_some()) {
         ("Failed", "Missed, but not required")
     } else if campaign.verdict() >= Verdict::Invalid {
         ("Not survived, or unknown", NOT_REQUIRED)
@@ -41,28 +43,28 @@ pub fn gated_summary(
     let suites = || campaign.suites.iter();
     let shrunk = suites().flat_map(|it| &it.shrunk).map(|it| ListEntry {
         texts: vec![search::description(it)],
-        command: search::command(it),
+        command: search::repro_command(it),
     });
     let omitted = unknown::not_tested(campaign).into_iter();
     let unknown = unknown::statements(campaign).into_iter();
     let assumed = unknown::assumptions(campaign).into_iter();
     let changes = gate.changes.iter().cloned().map(ListEntry::text);
     let searches = suites().filter(|it| it.is_search);
-    let never: BTreeSet<_> = searches
+    let unreached: BTreeSet<_> = searches
         .flat_map(|it| search::never_reached(&it.runs))
         .collect();
-    let never = never.into_iter().map(|it| it.text().to_owned());
+    let unreached = unreached.into_iter().map(|it| it.text().to_owned());
     let lists = vec![
         SummaryList::new("Compared with the baseline", '-', changes),
-        SummaryList::new(failed, '✗', entries(true)),
+        SummaryList::new(failed_title, '✗', entries(true)),
         SummaryList::new(QUORATE_ERRORS, '!', suites().filter_map(disagreement)),
         SummaryList::new(search::SHRUNK, '-', shrunk),
         SummaryList::new("Unknown", '?', unknown.map(ListEntry::text)),
         SummaryList::new(unknown::ASSUMED, '-', assumed.map(ListEntry::text)),
-        SummaryList::new(missed, '!', entries(false)),
+        SummaryList::new(missed_title, '!', entries(false)),
         SummaryList::new("Skipped", '?', suites().flat_map(skipped)),
         SummaryList::new(unknown::NOT_TESTED, '-', omitted.map(ListEntry::text)),
-        SummaryList::new(search::UNTESTED, '-', never.map(ListEntry::text)),
+        SummaryList::new(search::UNTESTED, '-', unreached.map(ListEntry::text)),
     ];
     let mut closing = passed::lines(campaign);
     closing.push(hint.to_owned());
@@ -81,7 +83,7 @@ fn problem_entry(problem: &CampaignProblem<'_>) -> ListEntry {
     ListEntry { texts, command }
 }
 
-/// The first run that contradicts the failure table.
+/// The first run that contradicts the failure table, which is the planning report's prediction.
 fn disagreement(suite: &ScenarioRuns) -> Option<ListEntry> {
     let mut runs = suite.runs.iter();
     let run = runs.find(|run| !run.diagnosis.differences.is_empty())?;

@@ -17,7 +17,7 @@ pub struct ScenarioStatistics {
     pub verdicts: BTreeMap<Verdict, usize>,
     /// The expectations, in order of first appearance.
     pub expectations: Vec<ExpectationStatistics>,
-    /// By fault and population, in order of first appearance.
+    /// The recovery times for each fault and population (group of clients), in order of first appearance.
     pub recoveries: Vec<RecoveryStatistics>,
     /// Seeds of failed runs, in order.
     pub failing: Vec<u64>,
@@ -90,7 +90,7 @@ impl ValueDistribution {
                 .record(invert(*value))
                 .expect("a growing histogram takes every value");
         }
-        let at = |quantile: f64| {
+        let percentile = |quantile: f64| {
             // A histogram returns the upper end of a bucket, which may be beyond the worst value.
             let found = histogram.value_at_quantile(quantile).min(max);
             if less_is_worse {
@@ -101,9 +101,9 @@ impl ValueDistribution {
         };
         let worst = if less_is_worse { min } else { max };
         Some(Self {
-            p50: at(0.5),
-            p90: at(0.9),
-            p99: at(0.99),
+            p50: percentile(0.5),
+            p90: percentile(0.9),
+            p99: percentile(0.99),
             worst,
         })
     }
@@ -118,7 +118,7 @@ impl ScenarioStatistics {
             *verdicts.entry(run.verdict).or_insert(0) += 1;
         }
         let failing = runs.iter().filter(|run| !run.verdict.is_acceptable());
-        let bad = |run: &RunOutcome| {
+        let failed_count = |run: &RunOutcome| {
             run.expectations
                 .iter()
                 .filter(|e| !e.verdict.is_acceptable())
@@ -127,7 +127,7 @@ impl ScenarioStatistics {
         let worst = runs.iter().min_by_key(|run| {
             (
                 std::cmp::Reverse(run.verdict),
-                std::cmp::Reverse(bad(run)),
+                std::cmp::Reverse(failed_count(run)),
                 run.seed,
             )
         });
@@ -163,7 +163,7 @@ fn expectation(name: &str, runs: &[RunOutcome]) -> ExpectationStatistics {
             .cloned()
             .collect()
     };
-    let all: Vec<_> = runs
+    let outcomes: Vec<_> = runs
         .iter()
         .flat_map(|run| {
             let outcome: Vec<_> = of_run(run);
@@ -176,7 +176,7 @@ fn expectation(name: &str, runs: &[RunOutcome]) -> ExpectationStatistics {
         (Some(value), MeasureUnit::Share) => u64::MAX - value,
         (Some(value), MeasureUnit::Ms | MeasureUnit::Count | MeasureUnit::None) => value,
     };
-    let worst = all
+    let worst = outcomes
         .iter()
         .min_by_key(|(seed, outcome)| {
             let badness = badness(outcome.value, outcome.unit);
@@ -188,7 +188,7 @@ fn expectation(name: &str, runs: &[RunOutcome]) -> ExpectationStatistics {
         })
         .expect("a name comes from a run that has it");
     let unit = worst.1.unit;
-    let values: Vec<u64> = all
+    let values: Vec<u64> = outcomes
         .iter()
         .filter_map(|(_, outcome)| outcome.value)
         .collect();
@@ -217,16 +217,16 @@ fn recoveries(runs: &[RunOutcome]) -> Vec<RecoveryStatistics> {
     order
         .into_iter()
         .map(|key| {
-            let of_key = &samples[&key];
-            let values: Vec<u64> = of_key.iter().map(|(ms, _)| *ms).collect();
-            let longest = of_key
+            let entries = &samples[&key];
+            let values: Vec<u64> = entries.iter().map(|(ms, _)| *ms).collect();
+            let longest = entries
                 .iter()
                 .min_by_key(|(ms, seed)| (std::cmp::Reverse(*ms), *seed));
             let (_, worst_seed) = *longest.expect("a key comes with a sample");
             RecoveryStatistics {
                 fault: key.0.to_owned(),
                 population: key.1.to_owned(),
-                times: of_key.len() as u64,
+                times: entries.len() as u64,
                 unnoticed: values.iter().filter(|ms| **ms == 0).count() as u64,
                 worst_seed,
                 recovery: ValueDistribution::of(&values, MeasureUnit::Ms)

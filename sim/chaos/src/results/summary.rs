@@ -4,7 +4,7 @@ use super::failures::suite_results;
 use super::headline::headline;
 use super::statistics::ScenarioStatistics;
 use super::tables::{self, cause_lines, failure_cause};
-use super::{ChaosCampaign, ScenarioRuns, own_scenarios, search, unknown};
+use super::{ChaosCampaign, ScenarioRuns, file_scenarios, search, unknown};
 use quorate_manifest::text::{count_text, plain};
 use quorate_pages::PageTable;
 use quorate_pages::terminal::{Width, table};
@@ -30,9 +30,9 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
         out.push('\n');
         suite.write(&mut out, width);
     }
-    for suite in own_scenarios(campaign) {
+    for suite in file_scenarios(campaign) {
         out.push('\n');
-        scenario(&mut out, suite, width);
+        write_scenario(&mut out, suite, width);
     }
     search::write_shrunk(&mut out, campaign);
     out
@@ -50,7 +50,7 @@ pub(super) fn verdicts(statistics: &ScenarioStatistics) -> String {
     )
 }
 
-fn scenario(out: &mut String, suite: &ScenarioRuns, width: Width) {
+fn write_scenario(out: &mut String, suite: &ScenarioRuns, width: Width) {
     let statistics = ScenarioStatistics::of(&suite.runs);
     let _ = match suite.title.as_str() {
         "" => writeln!(out, "{}", plain(&suite.scenario)),
@@ -68,10 +68,10 @@ fn scenario(out: &mut String, suite: &ScenarioRuns, width: Width) {
     for one in all.iter().filter(|one| !one.rows.is_empty()) {
         let _ = write!(out, "\n{}", table(one, width));
     }
-    failures(out, suite, &statistics);
+    write_failures(out, suite, &statistics);
 }
 
-fn failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatistics) {
+fn write_failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatistics) {
     if statistics.failing.is_empty() {
         if let Some(run) = suite.missed_run() {
             let (cause, replay) = (plain(&failure_cause(run)), suite.replay(run.seed));
@@ -129,7 +129,7 @@ mod tests {
             ..ScenarioRuns::default()
         };
         let mut text = String::new();
-        scenario(&mut text, &suite, Width::Columns(200));
+        write_scenario(&mut text, &suite, Width::Columns(200));
         let lines: Vec<_> = text.lines().map(str::trim_end).collect();
         let head = lines.iter().position(|line| line.starts_with("fault "));
         let head = head.expect("the table has a head");

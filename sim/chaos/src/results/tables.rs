@@ -38,28 +38,32 @@ fn seed_cell(seed: u64) -> TableCell {
 }
 
 /// The expectations over all runs of a scenario. `at` is the scenario's index.
-pub(super) fn expectations(at: usize, all: &[ExpectationStatistics]) -> PageTable {
+pub(super) fn expectations(at: usize, statistics: &[ExpectationStatistics]) -> PageTable {
     let mut columns = ["expectation", "verdict"].map(TableColumn::words).to_vec();
     columns.extend(value_columns());
     let caption = "Expectations over all runs. p90: nine of ten runs were no worse.";
     let mut table = PageTable::new(format!("expectations-{at}"), caption, columns);
-    for one in all {
+    for entry in statistics {
         // If nothing was measured and the expectation passed, no seed is worse than another.
-        let has_worst_seed = one.values.is_some() || !one.verdict.is_acceptable();
+        let has_worst_seed = entry.values.is_some() || !entry.verdict.is_acceptable();
         let seed = if has_worst_seed {
-            seed_cell(one.worst_seed)
+            seed_cell(entry.worst_seed)
         } else {
             TableCell::text("")
         };
-        let mut row = vec![TableCell::text(&one.name), verdict_cell(one.verdict), seed];
-        row.extend(value_cells(one.values, one.unit));
+        let mut row = vec![
+            TableCell::text(&entry.name),
+            verdict_cell(entry.verdict),
+            seed,
+        ];
+        row.extend(value_cells(entry.values, entry.unit));
         table.push(row);
     }
     table
 }
 
 /// How long each fault affected each population of clients.
-pub(super) fn recoveries(at: usize, all: &[RecoveryStatistics]) -> PageTable {
+pub(super) fn recoveries(at: usize, statistics: &[RecoveryStatistics]) -> PageTable {
     let mut columns = ["recovery after", "clients"]
         .map(TableColumn::words)
         .to_vec();
@@ -67,28 +71,28 @@ pub(super) fn recoveries(at: usize, all: &[RecoveryStatistics]) -> PageTable {
     let caption = "Recovery: the time from a fault until the end of the last request that failed because \
          of it.";
     let mut table = PageTable::new(format!("recoveries-{at}"), caption, columns);
-    for one in all {
-        let population = match one.unnoticed {
-            0 => one.population.clone(),
+    for entry in statistics {
+        let population = match entry.unnoticed {
+            0 => entry.population.clone(),
             unnoticed => format!(
                 "{} ({unnoticed} of {} unnoticed)",
-                one.population, one.times
+                entry.population, entry.times
             ),
         };
-        let seed = seed_cell(one.worst_seed);
+        let seed = seed_cell(entry.worst_seed);
         let mut row = vec![
-            TableCell::text(&one.fault),
+            TableCell::text(&entry.fault),
             TableCell::text(population),
             seed,
         ];
-        row.extend(value_cells(Some(one.recovery), MeasureUnit::Ms));
+        row.extend(value_cells(Some(entry.recovery), MeasureUnit::Ms));
         table.push(row);
     }
     table
 }
 
 /// Predicted times next to measured times.
-pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
+pub(super) fn predicted_times(at: usize, times: &[PredictedTime]) -> PageTable {
     let columns = vec![
         TableColumn::words("fault"),
         TableColumn::words("time"),
@@ -104,15 +108,15 @@ pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
          of two. If about half of the faults cause no failed request, the ratio compares the \
          means of the other faults, which must be half to twice as frequent as predicted.";
     let mut table = PageTable::new(format!("times-{at}"), caption, columns);
-    for one in all {
-        let tone = match one.verdict {
+    for time in times {
+        let tone = match time.verdict {
             PredictionAgreement::Close => Tone::Good,
             PredictionAgreement::Off => Tone::Bad,
             PredictionAgreement::Few | PredictionAgreement::Alone => Tone::Plain,
         };
-        let mut row = vec![TableCell::text(&one.fault), TableCell::text(&one.what)];
-        row.extend(one.cells().map(TableCell::text));
-        row.push(TableCell::text(one.verdict.word()).toned(tone));
+        let mut row = vec![TableCell::text(&time.fault), TableCell::text(&time.what)];
+        row.extend(time.cells().map(TableCell::text));
+        row.push(TableCell::text(time.verdict.word()).toned(tone));
         table.push(row);
     }
     table
@@ -140,12 +144,15 @@ pub(super) fn failures(at: usize, suite: &ScenarioRuns, limit: usize) -> PageTab
 }
 
 /// The expectations of one run, with their measurements.
-pub(super) fn outcomes(id: String, all: &[ExpectationOutcome]) -> PageTable {
+pub(super) fn outcomes(id: String, outcomes: &[ExpectationOutcome]) -> PageTable {
     let columns = ["expectation", "verdict", "measured"].map(TableColumn::words);
     let mut table = PageTable::new(id, "Expectations of this run", columns.to_vec());
-    for one in all {
-        let (name, detail) = (TableCell::text(&one.name), TableCell::text(&one.detail));
-        table.push(vec![name, verdict_cell(one.verdict), detail]);
+    for outcome in outcomes {
+        let (name, detail) = (
+            TableCell::text(&outcome.name),
+            TableCell::text(&outcome.detail),
+        );
+        table.push(vec![name, verdict_cell(outcome.verdict), detail]);
     }
     table
 }
@@ -164,7 +171,7 @@ pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
     let (verdict, name) = (outcome.verdict, &outcome.name);
     match outcome.detail.as_str() {
         "" => format!("{verdict}: {name}"),
-        // The name of this check says the opposite of its verdict.
+        // This check is named `... is valid`, which would say the opposite of its verdict.
         detail if outcome.kind == OutcomeKind::InvalidRun => {
             format!("{verdict}: {detail}")
         }

@@ -6,16 +6,16 @@ pub(super) use compact::lines;
 
 use crate::outcome::{MeasureUnit, RunOutcome, value_text};
 use quorate_manifest::text::plain;
-use quorate_world::timeline::long_span;
-use quorate_world::world::MEASURED;
+use quorate_world::timeline::format_span;
+use quorate_world::world::MEASURED_PREFIX;
 use std::fmt::Write as _;
 
 /// The maximum number of timeline lines in a golden transcript, which then has about 80 lines in total.
 pub const GOLDEN_LINES: usize = 60;
 
-/// The transcript of a run, with at most `lines` timeline lines and a trailing newline.
+/// The transcript of a run, with at most `max_lines` timeline lines and a trailing newline.
 #[must_use]
-pub fn timeline(run: &RunOutcome, lines: usize) -> String {
+pub fn timeline(run: &RunOutcome, max_lines: usize) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "scenario  {}", plain(&run.scenario));
     let _ = writeln!(out, "seed      {}", run.seed);
@@ -28,16 +28,16 @@ pub fn timeline(run: &RunOutcome, lines: usize) -> String {
         out,
         "events    {} in {} of simulated time",
         run.events,
-        long_span(run.simulated)
+        format_span(run.simulated)
     );
-    // A different measured value gives a different run for the same seed.
+    // Measured round-trip times are listed, because other values give a different run for the same seed.
     for (name, value) in &run.parameters {
-        if let Some(regions) = name.strip_prefix(MEASURED) {
+        if let Some(regions) = name.strip_prefix(MEASURED_PREFIX) {
             let _ = writeln!(out, "measured  {}: {}", plain(regions), plain(value));
         }
     }
     out.push('\n');
-    for line in self::lines(&run.notes, lines) {
+    for line in self::lines(&run.notes, max_lines) {
         let _ = writeln!(out, "{line}");
     }
     if !run.expectations.is_empty() {

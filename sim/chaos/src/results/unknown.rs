@@ -1,4 +1,4 @@
-//! What the verdict of a campaign does not cover: input that is not understood, and failures that were not tested.
+//! What the verdict of a campaign (all runs of a command) does not cover: unknown input and untested failures.
 
 use super::ChaosCampaign;
 use crate::outcome::RunDiagnosis;
@@ -6,7 +6,7 @@ use crate::run::MAX_WORST_NODES;
 use quorate_manifest::manifest::UnknownInput;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection};
-use quorate_world::obstacle::some_names;
+use quorate_world::obstacle::format_names;
 use std::collections::BTreeSet;
 
 pub(super) const NOT_TESTED: &str = "Not tested";
@@ -32,7 +32,7 @@ impl ChaosCampaign {
 }
 
 /// A statement for each workload without a verdict.
-pub(super) fn workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
+pub(super) fn unknown_workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
     campaign
         .diagnoses()
         .flat_map(|it| &it.not_evaluated)
@@ -40,7 +40,7 @@ pub(super) fn workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
 }
 
 fn other_inputs(campaign: &ChaosCampaign) -> Vec<&UnknownInput> {
-    let workloads = workloads(campaign);
+    let workloads = unknown_workloads(campaign);
     let all = campaign.unknown_inputs().into_iter().map(|(_, it)| it);
     all.filter(|it| !workloads.contains(&it.message)).collect()
 }
@@ -48,15 +48,15 @@ fn other_inputs(campaign: &ChaosCampaign) -> Vec<&UnknownInput> {
 /// A statement for each workload without a verdict, and for each other input that is not understood.
 pub(super) fn statements(campaign: &ChaosCampaign) -> Vec<String> {
     let others = other_inputs(campaign).into_iter().map(|it| &it.message);
-    workloads(campaign)
+    unknown_workloads(campaign)
         .into_iter()
         .chain(others)
         .cloned()
         .collect()
 }
 
-/// A statement for each assumption that a verdict relies on, except for searches, whose assumptions are about
-/// variations.
+/// A statement for each assumption that a verdict relies on. Searches are left out, because their assumptions are about
+/// generated variations of the manifest.
 pub(super) fn assumptions(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let suites = campaign.suites.iter().filter(|it| !it.is_search);
     let runs = suites.filter_map(|it| it.runs.first());
@@ -72,19 +72,19 @@ pub(super) fn not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
         format!(
             "the loss of {}; seed 1 simulates the {MAX_WORST_NODES} worst nodes of each pool, and \
              `quorate report` evaluates all nodes",
-            some_names(nodes)
+            format_names(nodes)
         )
     });
     left_out.chain(nodes).collect()
 }
 
-/// Other seeds place other pods on the nodes, so only the lowest seed counts.
+/// The nodes whose loss was not simulated. Other seeds place pods differently, so only the lowest seed counts.
 fn untested_nodes(campaign: &ChaosCampaign) -> BTreeSet<&String> {
     let nodes = campaign.diagnoses().flat_map(|it| &it.untested_nodes);
     nodes.collect()
 }
 
-/// Like `not_tested`, for the full results, which add that a move to a second account does not prove a provider exit.
+/// Like `not_tested`, plus a caveat for the full results: a move to a second account is no exit from a provider.
 pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let mut statements = not_tested(campaign);
     let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());
@@ -98,7 +98,7 @@ pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
 /// The sentences that qualify the verdict.
 pub(super) fn qualifications(campaign: &ChaosCampaign) -> Vec<String> {
     let mut texts = Vec::new();
-    if let count @ 1.. = workloads(campaign).len() {
+    if let count @ 1.. = unknown_workloads(campaign).len() {
         let workloads = count_text(count, "workload");
         texts.push(format!("The result is unknown for {workloads}."));
     }

@@ -11,11 +11,15 @@ use std::collections::BTreeSet;
 /// A statement for each assumption. Simulations and reports print the same statements.
 #[must_use]
 pub fn assumptions(manifest: &Manifest) -> Vec<String> {
-    let all = &manifest.spec.workloads;
-    let evaluated = all.iter().filter(|it| it.unknown_verdict().is_none());
-    let of_databases = evaluated.flat_map(|it| database_assumptions(it, all));
+    let workloads = &manifest.spec.workloads;
+    let evaluated = workloads.iter().filter(|it| it.unknown_verdict().is_none());
+    let of_databases = evaluated.flat_map(|it| database_assumptions(it, workloads));
     let of_objects = manifest.spec.assumptions.iter().map(|it| as_clause(it));
-    let of_pools = [capacity(manifest), direct_routes(manifest), disks(manifest)];
+    let of_pools = [
+        capacity_assumption(manifest),
+        route_assumption(manifest),
+        disk_assumption(manifest),
+    ];
     let of_pools = of_pools.into_iter().flatten();
     of_pools.chain(of_databases).chain(of_objects).collect()
 }
@@ -35,7 +39,7 @@ fn as_clause(sentence: &str) -> String {
     clause
 }
 
-fn direct_routes(manifest: &Manifest) -> Option<String> {
+fn route_assumption(manifest: &Manifest) -> Option<String> {
     let networks = networks_without_jump_node(&manifest.spec);
     networks.first()?;
     Some(format!(
@@ -45,7 +49,7 @@ fn direct_routes(manifest: &Manifest) -> Option<String> {
 }
 
 /// Quorate does not mount additional disks for local volumes.
-fn disks(manifest: &Manifest) -> Option<String> {
+fn disk_assumption(manifest: &Manifest) -> Option<String> {
     let spec = &manifest.spec;
     let local = spec
         .workloads
@@ -53,9 +57,9 @@ fn disks(manifest: &Manifest) -> Option<String> {
         .filter(|it| spec.has_local_volumes(it));
     let largest = local.filter_map(|it| Some(it.data?.size.0)).max()?;
     let pools = spec.node_pools.iter().filter(|pool| {
-        let [boot, any] =
+        let [boot, any_disk] =
             [spec.boot_disk(pool), spec.local_capacity(pool)].map(DiskCapacity::bytes);
-        pool.takes_pods() && boot.is_some_and(|it| it < largest) && any >= Some(largest)
+        pool.takes_pods() && boot.is_some_and(|it| it < largest) && any_disk >= Some(largest)
     });
     let names: BTreeSet<String> = pools.map(|it| it.name.clone()).collect();
     names.first()?;
@@ -65,7 +69,7 @@ fn disks(manifest: &Manifest) -> Option<String> {
     ))
 }
 
-fn capacity(manifest: &Manifest) -> Option<String> {
+fn capacity_assumption(manifest: &Manifest) -> Option<String> {
     manifest.spec.workloads.first()?;
     let pools = manifest.spec.node_pools.iter();
     let workers = pools.filter(|it| it.roles.contains(&Role::Worker) && it.count != Some(0));
@@ -78,13 +82,13 @@ fn capacity(manifest: &Manifest) -> Option<String> {
     ))
 }
 
-fn database_assumptions(workload: &Workload, all: &[Workload]) -> Vec<String> {
+fn database_assumptions(workload: &Workload, workloads: &[Workload]) -> Vec<String> {
     let Some(replication) = workload.data.and_then(|it| it.replication) else {
         return Vec::new();
     };
     let (name, lag, failover) = (&workload.name, replication.lag, replication.failover);
     let is_cloudnative_pg = workload.is_object(CLOUDNATIVE_PG);
-    let writes = match (lag.0, workload.needed_pods(all)) {
+    let writes = match (lag.0, workload.needed_pods(workloads)) {
         (Span::ZERO, 1) => Some(format!(
             "`{name}` accepts writes without a standby, and still loses none in a failover"
         )),

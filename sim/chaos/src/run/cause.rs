@@ -24,7 +24,7 @@ pub(super) struct FinishedRun<'a> {
 }
 
 impl FinishedRun<'_> {
-    /// Returns `None` if nothing was missed, or if the expectation itself says all that is known.
+    /// The cause of the run's missed expectation. `None` if nothing was missed, or if nothing more is known.
     pub(super) fn cause_of(&self, run: &RunOutcome) -> Option<RunCause> {
         let missed = run.missed()?;
         let all = self.evidence.obstacles.iter();
@@ -44,7 +44,7 @@ impl FinishedRun<'_> {
         }
         let at = phase_of(missed, self.scenario)?;
         let (phase, phase_run) = (&self.scenario.phases[at], self.evidence.phases.get(at)?);
-        self.cause_of_wait(run, phase.until?, phase_run)
+        self.cause_of_timeout(run, phase.until?, phase_run)
     }
 
     /// Obstacles that are shorter than `min_length` cannot explain the miss.
@@ -55,7 +55,7 @@ impl FinishedRun<'_> {
         min_length: Span,
     ) -> Option<RunCause> {
         let (from, to) = interval(self.evidence, expected);
-        let all = || {
+        let episodes = || {
             self.evidence
                 .obstacles_within(from, to)
                 .filter(|it| it.length() >= min_length)
@@ -65,14 +65,14 @@ impl FinishedRun<'_> {
             ScenarioMeasure::Availability | ScenarioMeasure::Recovery
                 if requires_good_service(expected) =>
             {
-                self.cause_for_clients(is_selected, &all().collect::<Vec<_>>(), (from, to))
+                self.cause_for_clients(is_selected, &episodes().collect::<Vec<_>>(), (from, to))
             }
             ScenarioMeasure::Leaderless => {
-                let gaps = all().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
+                let gaps = episodes().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
                 Some(self.sentence(likeliest(gaps)?, None))
             }
             ScenarioMeasure::WorkersApart => {
-                let partitions = all().filter(|it| it.obstacle.kind == ObstacleKind::Network);
+                let partitions = episodes().filter(|it| it.obstacle.kind == ObstacleKind::Network);
                 Some(self.sentence(likeliest(partitions)?, None))
             }
             ScenarioMeasure::WorkloadDown | ScenarioMeasure::PodsMissing => {
@@ -80,7 +80,7 @@ impl FinishedRun<'_> {
                     ObstacleKind::Pods(name) => is_selected(name),
                     kind => *kind == ObstacleKind::Leader && it.obstacle.is_persistent,
                 };
-                Some(self.sentence(likeliest(all().filter(of_pods))?, None))
+                Some(self.sentence(likeliest(episodes().filter(of_pods))?, None))
             }
             ScenarioMeasure::Converged => self.cause_of_unfinished_work(run, from, to),
             ScenarioMeasure::LostVolumes => self.cause_of_lost_volume(from, to),
@@ -89,30 +89,31 @@ impl FinishedRun<'_> {
     }
 
     /// Why a phase reached its time limit.
-    fn cause_of_wait(
+    fn cause_of_timeout(
         &self,
         run: &RunOutcome,
         goal: PhaseGoal,
         phase: &PhaseRun,
     ) -> Option<RunCause> {
         let all = self.evidence.obstacles_within(phase.from, phase.to);
-        let last: Vec<&ObstacleEpisode> = all
+        let final_episodes: Vec<&ObstacleEpisode> = all
             .filter(|it| it.to + RECOVERY_PERIOD >= phase.to)
             .collect();
-        let outages = last
+        let outages = final_episodes
             .iter()
             .copied()
             .filter(|it| it.obstacle.kind.is_outage());
         let outage = || Some(self.sentence(likeliest(outages.clone())?, None));
-        let end = Time(phase.to.since(Time::ZERO + RECOVERY_PERIOD).0).max(phase.from);
-        let clients = || self.cause_for_clients(|_| true, &last, (end, phase.to));
-        let partition = last
+        let final_from = Time(phase.to.since(Time::ZERO + RECOVERY_PERIOD).0).max(phase.from);
+        let client_cause =
+            || self.cause_for_clients(|_| true, &final_episodes, (final_from, phase.to));
+        let partition = final_episodes
             .iter()
             .find(|it| it.obstacle.kind == ObstacleKind::Network);
         match goal {
-            PhaseGoal::Served => clients(),
+            PhaseGoal::Served => client_cause(),
             PhaseGoal::Available | PhaseGoal::Working => outage()
-                .or_else(clients)
+                .or_else(client_cause)
                 .or_else(|| Some(self.sentence(partition?, None))),
             PhaseGoal::Converged => outage()
                 .filter(|_| {
@@ -122,7 +123,7 @@ impl FinishedRun<'_> {
                 })
                 .or_else(|| self.cause_of_unfinished_work(run, phase.from, phase.to))
                 .or_else(outage)
-                .or_else(clients),
+                .or_else(client_cause),
         }
     }
 
@@ -140,10 +141,10 @@ impl FinishedRun<'_> {
             return Some(self.sentence(drain, None));
         }
         let waits = self.evidence.waits.iter();
-        let open = waits.filter(|it| it.from <= to && it.to.is_none_or(|end| end >= to));
+        let ongoing = waits.filter(|it| it.from <= to && it.to.is_none_or(|end| end >= to));
         // Steps also wait briefly in a healthy cluster, and the time limit may be reached just then.
         let (long, short): (Vec<_>, Vec<_>) =
-            open.partition(|it| to.since(it.from).times(4) >= to.since(from));
+            ongoing.partition(|it| to.since(it.from).times(4) >= to.since(from));
         let (wait, others) = long.split_last().or(short.split_last())?;
         let text = match others.len() {
             0 => wait.text.clone(),
@@ -195,15 +196,15 @@ fn requires_good_service(expected: &Expectation) -> bool {
     }
 }
 
-/// Picks the episode that best explains a miss, preferring outages. Among the episodes that are at least half as long
-/// as the longest outage, the kind decides.
+/// Picks the episode (a period with one obstacle) that best explains a missed expectation. Ignores episodes that are
+/// less than half as long as the longest outage, and ranks the others by kind, then by length.
 fn likeliest<'a>(
     episodes: impl Iterator<Item = &'a ObstacleEpisode>,
 ) -> Option<&'a ObstacleEpisode> {
-    let mut all: Vec<&ObstacleEpisode> = episodes.collect();
-    let outages = all.iter().filter(|it| it.obstacle.kind.is_outage());
+    let mut candidates: Vec<&ObstacleEpisode> = episodes.collect();
+    let outages = candidates.iter().filter(|it| it.obstacle.kind.is_outage());
     if let Some(longest) = outages.map(|it| it.length()).max() {
-        all.retain(|it| it.length().times(2) >= longest);
+        candidates.retain(|it| it.length().times(2) >= longest);
     }
     let rank = |kind: &ObstacleKind| match kind {
         // An API without backends has no quorum either, which is the more informative cause.
@@ -215,6 +216,7 @@ fn likeliest<'a>(
         ObstacleKind::LostPods(_) => 5,
         ObstacleKind::LostAddress(_) => 6,
     };
-    all.into_iter()
+    candidates
+        .into_iter()
         .min_by_key(|it| (rank(&it.obstacle.kind), Reverse(it.length())))
 }

@@ -3,7 +3,7 @@
 use crate::scenario::{Clients, OperatingSystem};
 use quorate_world::traffic::{ClientOs, RetrySettings};
 
-/// The operating systems of a population, with their weights. The default is Linux.
+/// The operating systems of a group of clients, with their weights. The default is Linux.
 #[must_use]
 pub fn client_systems(clients: &Clients) -> Vec<(ClientOs, u32)> {
     if clients.systems.is_empty() {
@@ -15,11 +15,11 @@ pub fn client_systems(clients: &Clients) -> Vec<(ClientOs, u32)> {
         .collect()
 }
 
-/// How a population retries failed requests. By default it does not retry.
+/// How a group of clients retries failed requests. By default it does not retry.
 #[must_use]
 pub fn client_retries(clients: &Clients) -> RetrySettings {
     let retries = clients.retries.map(|retries| RetrySettings {
-        times: retries.times,
+        max_retries: retries.times,
         backoff: retries.backoff.0,
     });
     retries.unwrap_or_default()

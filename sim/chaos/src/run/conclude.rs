@@ -1,4 +1,4 @@
-//! Turns the evidence of a run into its outcome, with the same rules for every world.
+//! Turns the evidence (measurements) of a run into its outcome, with the same rules for every world.
 
 use super::evaluate::evaluate;
 use super::evidence::RunEvidence;
@@ -25,7 +25,7 @@ pub struct RunFacts {
     pub checks: Vec<ExpectationOutcome>,
     /// The timeline, on the world's clock.
     pub notes: Vec<TimelineNote>,
-    /// Parameters of the run.
+    /// The names and values of the run's parameters, for reports.
     pub parameters: Vec<(String, String)>,
 }
 

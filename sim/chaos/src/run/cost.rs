@@ -1,4 +1,4 @@
-//! The cost of each fault: the durations by which a prediction and a drill are compared.
+//! The cost of each fault: the recovery times by which a simulated prediction and a drill are compared.
 
 use super::evaluate::failures_after;
 use super::evidence::{ClientEvidence, InjectedFault, RunEvidence};
@@ -12,13 +12,13 @@ const OBSERVATION_SKEW: Span = Span::from_ms(200);
 
 /// The cost of each injected fault, in order.
 pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<FaultCost> {
-    let reaches_nodes =
+    let affects_nodes =
         |i: &InjectedFault| scenario.phases[i.phase].faults[i.fault].affects_node_readiness();
-    let cost = |(number, injected): (usize, &InjectedFault)| {
-        let until = evidence.until_next_fault(number);
+    let cost = |(index, injected): (usize, &InjectedFault)| {
+        let until = evidence.until_next_fault(index);
         // A name server fault, for example, neither makes nodes NotReady nor ends another fault's effect on them.
-        let (not_ready, ready) = if reaches_nodes(injected) {
-            let until = evidence.until_next_matching_fault(number, reaches_nodes);
+        let (not_ready, ready) = if affects_nodes(injected) {
+            let until = evidence.until_next_matching_fault(index, affects_nodes);
             node_readiness(&evidence.readiness, injected.from, injected.to, until)
         } else {
             Default::default()
@@ -31,7 +31,7 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
                 .collect::<Vec<_>>()
         };
         let workloads = evidence.pods_missing.iter();
-        let workloads = workloads.filter(|_| reaches_nodes(injected));
+        let workloads = workloads.filter(|_| affects_nodes(injected));
         FaultCost {
             phase: injected.phase,
             fault: injected.fault,
@@ -61,7 +61,7 @@ fn election(leader: &[(Time, Option<String>)], from: Time, to: Time) -> Option<S
     Some(elected.0.since(from))
 }
 
-/// The time from a fault's end until all members are healthy, if the fault stopped a member.
+/// The time from a fault's end (`to`) until all etcd members are healthy before `until`, if the fault stopped one.
 fn members_healthy_after(
     quorum: &[(Time, u32, u32)],
     from: Time,
@@ -78,47 +78,47 @@ fn members_healthy_after(
     Some(back.0.since(to))
 }
 
-/// From a fault until each node that it affects is NotReady, and from its end until each is Ready again.
+/// The times from a fault's start until each affected node is NotReady, and from its end until each is Ready again.
 fn node_readiness(
     readiness: &[(Time, String, bool)],
     from: Time,
     to: Time,
     until: Time,
 ) -> (Vec<Span>, Vec<Span>) {
-    let mut gone: Vec<&str> = Vec::new();
-    let (mut lost, mut back) = (Vec::new(), Vec::new());
+    let mut down_nodes: Vec<&str> = Vec::new();
+    let (mut to_not_ready, mut to_ready) = (Vec::new(), Vec::new());
     let within = readiness
         .iter()
         .filter(|(at, ..)| *at >= from && *at < until);
     for (at, node, ready) in within {
-        let position = gone.iter().position(|name| name == node);
+        let position = down_nodes.iter().position(|name| name == node);
         match (ready, position) {
             (true, Some(position)) => {
-                gone.remove(position);
-                back.push(at.since(to));
+                down_nodes.remove(position);
+                to_ready.push(at.since(to));
             }
             // After the fault's end, a node counts only if the fault has already affected other nodes.
-            (false, None) if *at <= to || !lost.is_empty() => {
-                lost.push(at.since(from));
-                gone.push(node);
+            (false, None) if *at <= to || !to_not_ready.is_empty() => {
+                to_not_ready.push(at.since(from));
+                down_nodes.push(node);
             }
             (true, None) | (false, _) => {}
         }
     }
-    (lost, back)
+    (to_not_ready, to_ready)
 }
 
 /// The time from a fault until each pod that a workload loses is ready again. Only the fault's duration counts, because
 /// afterwards the old pod may be the one that returns.
 fn replacement_pods(missing: &[(Time, u32)], from: Time, to: Time) -> Vec<Span> {
     let first = missing.partition_point(|(at, _)| *at < from);
-    let mut before = missing[..first].last().map_or(0, |(_, count)| *count);
+    let mut previous = missing[..first].last().map_or(0, |(_, count)| *count);
     let (mut lost, mut spans) = (0, Vec::new());
     for (at, count) in missing[first..].iter().take_while(|(at, _)| *at < to) {
-        let replaced = before.saturating_sub(*count).min(lost);
+        let replaced = previous.saturating_sub(*count).min(lost);
         spans.extend((0..replaced).map(|_| at.since(from)));
-        lost = lost + count.saturating_sub(before) - replaced;
-        before = *count;
+        lost = lost + count.saturating_sub(previous) - replaced;
+        previous = *count;
     }
     spans
 }

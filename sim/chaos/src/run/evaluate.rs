@@ -1,4 +1,4 @@
-//! Compares the measurements of a run with the expectations of its scenario.
+//! Compares the evidence (measurements) of a run with the expectations of its scenario.
 
 mod by_design;
 mod client_measures;
@@ -52,9 +52,10 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
         Err(reason) => return without_value(name(expected), Verdict::Invalid, &reason),
     };
     let (verdict, remark) = compare(expected, &measured);
-    let calm = measures::is_calm(evidence, expected).then(|| "no fault in this phase".to_owned());
+    let no_fault =
+        measures::is_undisturbed(evidence, expected).then(|| "no fault in this phase".to_owned());
     let mut detail = measured.detail;
-    for remark in remark.into_iter().chain(calm) {
+    for remark in remark.into_iter().chain(no_fault) {
         if let (true, Some(value)) = (detail.is_empty(), measured.value) {
             detail = value_text(value, measured.unit);
         }
@@ -99,8 +100,8 @@ fn compare(expected: &Expectation, measured: &MeasuredValue) -> (Verdict, Option
     };
     let result = verdict(measured.value);
     match measured.outlier {
-        Some((others, needed))
-            if result != Verdict::Pass && verdict(Some(others)) == Verdict::Pass =>
+        Some((without_outlier, needed))
+            if result != Verdict::Pass && verdict(Some(without_outlier)) == Verdict::Pass =>
         {
             let remark = format!("too few requests to evaluate this percentile: it needs {needed}");
             (Verdict::Invalid, Some(remark))
@@ -139,9 +140,9 @@ pub fn find_outcome<'a>(
     run: &'a RunOutcome,
     scenario: &Scenario,
     measure: ScenarioMeasure,
-    of: Option<&str>,
+    subject: Option<&str>,
 ) -> Option<&'a ExpectationOutcome> {
-    let is_match = |one: &&Expectation| one.measure == measure && one.of.as_deref() == of;
+    let is_match = |one: &&Expectation| one.measure == measure && one.of.as_deref() == subject;
     let name = name(scenario.expect.iter().find(is_match)?);
     run.expectations.iter().find(|outcome| outcome.name == name)
 }
@@ -191,12 +192,12 @@ pub(crate) fn name(expected: &Expectation) -> String {
         name = format!("p{} {name}", percentile.trim_end_matches('%'));
     }
     if let Some(of) = &expected.of {
-        let link = match expected.measure {
+        let joiner = match expected.measure {
             ScenarioMeasure::Diagnosed => " ",
             ScenarioMeasure::LostWrites => " by ",
             _ => " of ",
         };
-        name.push_str(&format!("{link}{of}"));
+        name.push_str(&format!("{joiner}{of}"));
     }
     if let Some(phase) = &expected.phase {
         name.push_str(&format!(" in \"{phase}\""));

@@ -60,7 +60,7 @@ pub struct PhaseRun {
     pub may_end_early: bool,
 }
 
-/// Requests of one population of clients.
+/// The requests of one population: a named group of clients.
 #[derive(Debug, Clone, Default)]
 pub struct ClientEvidence {
     /// The population's name.
@@ -88,7 +88,7 @@ pub struct RunEvidence {
     pub clients: Vec<ClientEvidence>,
     /// The leader of etcd, if a quorum follows one.
     pub leader: Vec<(Time, Option<String>)>,
-    /// Voters and healthy voters of etcd.
+    /// The numbers of etcd voters and of healthy voters.
     pub quorum: Vec<(Time, u32, u32)>,
     /// Whether a write from outside could succeed, according to the state of the world. Only scenarios without writing
     /// clients need it.
@@ -119,11 +119,11 @@ pub struct RunEvidence {
     pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
     /// The obstacles that kept the cluster from serving, in order of start time.
     pub obstacles: Vec<ObstacleEpisode>,
-    /// If DNS records were lost: how much longer than a minute resolvers could cache their responses.
+    /// If DNS records were lost: how much longer than the normal TTL of a minute resolvers could cache them.
     pub longer_caching: Span,
     /// What happened to databases, by workload.
     pub databases: BTreeMap<String, DatabaseHistory>,
-    /// States of `sometimes` assertions that were reached.
+    /// The coverage points (`sometimes` assertions) that the run reached.
     pub reached: BTreeSet<Sometimes>,
     /// Why expectations were not measured, by their index in the scenario.
     pub not_measured: BTreeMap<usize, String>,
@@ -160,19 +160,19 @@ impl RunEvidence {
         (!texts.is_empty()).then(|| texts.join("; "))
     }
 
-    /// Describes the scenario's faults that were never injected. A run without them proves nothing. `expected` selects
-    /// the faults that count.
+    /// Describes the scenario's faults that were never injected. A run without them proves nothing. `is_required`
+    /// selects the faults that count.
     #[must_use]
     pub fn never_injected(
         &self,
         scenario: &Scenario,
-        expected: impl Fn(&Fault) -> bool,
+        is_required: impl Fn(&Fault) -> bool,
     ) -> Vec<String> {
         let mut missing = Vec::new();
         for (index, phase) in scenario.phases.iter().enumerate() {
             for (number, fault) in phase.faults.iter().enumerate() {
                 let is_same = |one: &InjectedFault| (one.phase, one.fault) == (index, number);
-                if !fault.optional && expected(fault) && !self.injected.iter().any(is_same) {
+                if !fault.optional && is_required(fault) && !self.injected.iter().any(is_same) {
                     let (verb, name) = (fault.verb, &phase.name);
                     missing.push(format!("{verb:?} of phase {name} was never injected"));
                 }
@@ -191,7 +191,7 @@ impl RunEvidence {
         all.filter(move |episode| (from..to).contains(&episode.from))
     }
 
-    /// Faults that started in `[from, to)`, with their numbers.
+    /// Faults that started in `[from, to)`, with their indices in `injected`.
     pub(super) fn faults_within(
         &self,
         from: Time,
@@ -202,18 +202,18 @@ impl RunEvidence {
     }
 
     /// The time until which effects are attributed to an injected fault: the next fault, or the end of its phase.
-    pub(super) fn until_next_fault(&self, number: usize) -> Time {
-        self.until_next_matching_fault(number, |_| true)
+    pub(super) fn until_next_fault(&self, index: usize) -> Time {
+        self.until_next_matching_fault(index, |_| true)
     }
 
     /// Like [`Self::until_next_fault`], but ignores faults that do not match.
     pub(super) fn until_next_matching_fault(
         &self,
-        number: usize,
+        index: usize,
         matches: impl Fn(&InjectedFault) -> bool,
     ) -> Time {
-        let injected = &self.injected[number];
-        let next = self.injected[number + 1..]
+        let injected = &self.injected[index];
+        let next = self.injected[index + 1..]
             .iter()
             .find(|next| next.from > injected.from && matches(next));
         let end = self.phases.get(injected.phase);
@@ -242,13 +242,13 @@ fn intervals<T>(
 }
 
 /// The share of requests that may fail before the first phase, in millionths.
-const STEADY_FAILURES: u64 = 10_000;
+const STEADY_FAILURE_SHARE: u64 = 10_000;
 
 /// Why clients were not in a steady state before the first phase, or `None` if they were.
 #[must_use]
 pub fn unsteady(clients: &str, ok: u64, ended: u64) -> Option<String> {
     // A single failure among few requests does not show an unsteady state.
-    let too_many = evaluate_share(ended - ok, ended, STEADY_FAILURES) == ShareResult::Missed;
+    let too_many = evaluate_share(ended - ok, ended, STEADY_FAILURE_SHARE) == ShareResult::Missed;
     (ok == 0 || too_many).then(|| {
         format!(
             "no steady state: {ok} of {ended} requests of {clients} succeeded before the first \

@@ -1,4 +1,4 @@
-//! The evaluator's predictions for the loss of machines, based on the placement of pods in a started world.
+//! Predicts the effect of losing machines with the static [`Evaluator`], from the pod placement in a started world.
 //!
 //! Chooses which losses are worth simulating, and decides no verdict. Machines are named `pool/number`.
 
@@ -12,19 +12,19 @@ use quorate_world::kube::PodProgress;
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// It is unlikely that more pods of one workload land in one failure domain by chance.
+/// The most pods that are moved: it is unlikely that more of one workload land in one failure domain by chance.
 const MAX_MOVES: usize = 4;
 
-/// The pods of a started world, and how its cluster reacts.
+/// The pod placement of a started world, and the evaluator that predicts how its cluster reacts.
 pub(super) struct LossForecast<'a> {
     workloads: &'a [Workload],
     cluster: Cluster,
     evaluator: Evaluator,
     nodes: BTreeMap<String, NodeId>,
     /// For each workload, its ready pods with their nodes.
-    pods: Vec<BTreeMap<Pod, NodeId>>,
+    ready_pods: Vec<BTreeMap<Pod, NodeId>>,
     /// For each workload, the number of pods that it needs.
-    needed: Vec<usize>,
+    needed_pods: Vec<usize>,
 }
 
 /// The impact of a loss on one workload. Worse impacts compare greater.
@@ -59,30 +59,32 @@ impl<'a> LossForecast<'a> {
         let (mut nodes, mut bound) = (BTreeMap::new(), BTreeMap::new());
         for node in cluster.nodes() {
             nodes.insert(machine_name(&cluster.node(node).name).to_owned(), node);
-            let pods = cluster.pods_on(node).iter();
-            bound.extend(pods.map(|it| (it.pod.id, (it.pod, node))));
+            let ready_pods = cluster.pods_on(node).iter();
+            bound.extend(ready_pods.map(|it| (it.pod.id, (it.pod, node))));
         }
-        let (mut owners, mut pods) = (BTreeMap::new(), vec![BTreeMap::new(); workloads.len()]);
+        let (mut owners, mut ready_pods) =
+            (BTreeMap::new(), vec![BTreeMap::new(); workloads.len()]);
         for (at, workload) in workloads.iter().enumerate() {
             let id = kube.workload(&workload.name);
             for status in id.into_iter().flat_map(|id| kube.pod_statuses(id)) {
                 if let Some(&(pod, node)) = bound.get(&(status.pod.0 as usize)) {
                     owners.insert(pod.template, at);
-                    pods[at].extend((status.progress == PodProgress::Ready).then_some((pod, node)));
+                    ready_pods[at]
+                        .extend((status.progress == PodProgress::Ready).then_some((pod, node)));
                 }
             }
         }
-        let count = cluster.nodes().last().map_or(0, |it| it.0 + 1);
+        let node_count = cluster.nodes().last().map_or(0, |it| it.0 + 1);
         let workload_of = |template| owners.get(&template).copied();
-        let running_pods = |at: usize| pods[at].keys().copied().collect();
+        let running_pods = |at: usize| ready_pods[at].keys().copied().collect();
         let needed = workloads.iter().map(|it| it.needed_pods(workloads));
         Self {
             workloads,
-            evaluator: evaluator(manifest, &cluster, count, workload_of, running_pods),
+            evaluator: evaluator(manifest, &cluster, node_count, workload_of, running_pods),
             cluster,
             nodes,
-            pods,
-            needed: needed.map(|it| it as usize).collect(),
+            ready_pods,
+            needed_pods: needed.map(|it| it as usize).collect(),
         }
     }
 
@@ -112,17 +114,17 @@ impl<'a> LossForecast<'a> {
         names
     }
 
-    /// Pod moves onto lost nodes that leave a workload too few pods. `None` if there are none, or it already has too
-    /// few.
+    /// Pod moves onto the `lost` nodes that leave a workload too few pods. `None` if no such moves exist, or if the
+    /// workload has too few pods even without moves.
     fn unlucky_moves(&mut self, workload: usize, lost: &[usize]) -> Option<Vec<PodMove>> {
-        let pods = self.pods[workload].iter();
-        let left: Vec<_> = pods.filter(|(_, node)| !lost.contains(&node.0)).collect();
-        let spare = left.len().checked_sub(self.needed[workload])?;
-        if self.needed[workload] == 0 || spare >= MAX_MOVES {
+        let pods = self.ready_pods[workload].iter();
+        let surviving: Vec<_> = pods.filter(|(_, node)| !lost.contains(&node.0)).collect();
+        let spare = surviving.len().checked_sub(self.needed_pods[workload])?;
+        if self.needed_pods[workload] == 0 || spare >= MAX_MOVES {
             return None;
         }
         self.cluster.trial(|cluster| {
-            let moves = left.into_iter().filter_map(|(&pod, &from)| {
+            let moves = surviving.into_iter().filter_map(|(&pod, &from)| {
                 let mut nodes = cluster.equally_good_nodes(pod, from).into_iter();
                 let to = nodes.find(|it| lost.contains(&it.0))?;
                 let moved = PodMove { pod, from, to };
@@ -152,15 +154,15 @@ impl<'a> LossForecast<'a> {
             self.evaluator.evaluate(cluster, &loss)
         });
         let mut impacts = BTreeMap::new();
-        for (at, (pods, needed)) in self.pods.iter().zip(&self.needed).enumerate() {
+        for (at, (pods, needed)) in self.ready_pods.iter().zip(&self.needed_pods).enumerate() {
             let stopped = outcome
                 .pod_outcomes
                 .keys()
                 .filter(|it| pods.contains_key(it));
             if let count @ 1.. = stopped.count() {
-                let fates = pods.keys().map(|pod| outcome.pod_outcomes.get(pod));
+                let outcomes = pods.keys().map(|pod| outcome.pod_outcomes.get(pod));
                 let impact = WorkloadImpact {
-                    outage: PodOutcome::of_group(fates, *needed).filter(|_| *needed > 0),
+                    outage: PodOutcome::of_group(outcomes, *needed).filter(|_| *needed > 0),
                     pods: count,
                 };
                 impacts.insert(at, impact);

@@ -44,12 +44,12 @@ pub(super) struct ModelRun<'a> {
     is_ready: bool,
     /// The manifest that the orchestrator was last given.
     manifest: Arc<Manifest>,
-    /// Calls to providers that failed before the first phase.
+    /// The number of calls that failed before the first phase, by provider.
     failed_before: BTreeMap<String, u64>,
     /// Collected during the run. The world's own records are added at the end.
     evidence: RunEvidence,
     workloads: BTreeMap<String, WorkloadId>,
-    /// The active faults, by number.
+    /// The active faults, by their index in the order of injection.
     active: BTreeMap<usize, (AppliedFault, &'a Fault)>,
     /// Reasons why the run proves nothing.
     invalid: Vec<String>,
@@ -96,7 +96,7 @@ impl<'a> ModelRun<'a> {
             self.world.start_orchestrator();
         }
         self.run_phases();
-        for population in 0..self.populations() {
+        for population in 0..self.population_count() {
             self.world.stop_population(population);
         }
         let end = self.world.now() + self.cool_down();
@@ -156,7 +156,7 @@ impl<'a> ModelRun<'a> {
                 }
             }
             if needs_samples {
-                self.sample();
+                self.sample_writable();
             }
             if next == until {
                 return;
@@ -168,7 +168,7 @@ impl<'a> ModelRun<'a> {
     fn start_fault(&mut self, mut due: DueFault<'a>, timeline: &mut ScenarioTimeline<'a>) {
         let now = self.world.now();
         if let Ok(applied) = self.world.start_fault(due.fault, &mut due.rng) {
-            let number = timeline.injected(InjectedFault {
+            let number = timeline.record_injected(InjectedFault {
                 phase: due.phase,
                 fault: due.number,
                 label: applied.label.clone(),
@@ -176,7 +176,8 @@ impl<'a> ModelRun<'a> {
                 to: timeline.end_of(due.fault, now),
             });
             self.active.insert(number, (applied, due.fault));
-            self.evidence.longer_caching = self.evidence.longer_caching.max(self.caching_left());
+            self.evidence.longer_caching =
+                self.evidence.longer_caching.max(self.extra_cache_time());
         }
     }
 
@@ -206,14 +207,15 @@ impl<'a> ModelRun<'a> {
 
     /// How long in-flight requests may take to finish.
     fn cool_down(&self) -> Span {
-        let populations = (0..self.populations()).map(|at| self.world.traffic().population(at));
-        let retrying = populations.filter(|clients| clients.retries.times > 0);
+        let populations =
+            (0..self.population_count()).map(|at| self.world.traffic().population(at));
+        let retrying = populations.filter(|clients| clients.retries.max_retries > 0);
         let longest =
             retrying.map(|clients| clients.retries.longest_request(clients.request_timeout));
         longest.fold(COOL_DOWN, Span::max)
     }
 
-    fn populations(&self) -> u16 {
+    fn population_count(&self) -> u16 {
         self.world.monitor().populations().len() as u16
     }
 }

@@ -22,12 +22,12 @@ impl WorkloadOutage<'_> {
 impl RunEvidence {
     /// The outages that started in `[from, to)`. An outage that continues in the next phase counts as one.
     pub(super) fn workload_outages(&self, from: Time, to: Time) -> Vec<WorkloadOutage<'_>> {
-        let mut all = BTreeMap::<&str, Vec<WorkloadOutage<'_>>>::new();
+        let mut by_workload = BTreeMap::<&str, Vec<WorkloadOutage<'_>>>::new();
         for episode in self.obstacles_within(from, to) {
             if let ObstacleKind::Pods(workload) = &episode.obstacle.kind {
-                let own = all.entry(workload).or_default();
-                let earlier = own.pop_if(|it| it.to == episode.from);
-                own.push(WorkloadOutage {
+                let outages = by_workload.entry(workload).or_default();
+                let earlier = outages.pop_if(|it| it.to == episode.from);
+                outages.push(WorkloadOutage {
                     workload,
                     from: earlier.map_or(episode.from, |it| it.from),
                     to: episode.to,
@@ -35,6 +35,6 @@ impl RunEvidence {
                 });
             }
         }
-        all.into_values().flatten().collect()
+        by_workload.into_values().flatten().collect()
     }
 }

@@ -8,11 +8,11 @@ use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::traffic::SecondCounts;
 
-/// How long each fault made requests of each population fail.
+/// How long each fault made the requests of each population (group of clients) fail.
 pub(super) fn recoveries(evidence: &RunEvidence) -> Vec<ClientRecovery> {
     let mut recoveries = Vec::new();
-    for (number, injected) in evidence.injected.iter().enumerate() {
-        let until = evidence.until_next_fault(number);
+    for (index, injected) in evidence.injected.iter().enumerate() {
+        let until = evidence.until_next_fault(index);
         for clients in &evidence.clients {
             let (recovery, failed) =
                 failures_after(evidence, &clients.requests, injected.from, until);
@@ -77,8 +77,8 @@ pub(super) fn series(scenario: &Scenario, evidence: &RunEvidence) -> RunSeries {
 }
 
 /// The state at the start of the first phase, and all later states.
-fn from_zero<T>(states: &[T], zero: Time, at: impl Fn(&T) -> Time) -> &[T] {
-    let later = states.partition_point(|state| at(state) <= zero);
+fn from_zero<T>(states: &[T], zero: Time, time_of: impl Fn(&T) -> Time) -> &[T] {
+    let later = states.partition_point(|state| time_of(state) <= zero);
     &states[later.saturating_sub(1)..]
 }
 

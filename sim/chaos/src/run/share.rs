@@ -14,8 +14,8 @@ pub(super) enum ShareResult {
     Missed,
 }
 
-/// The smallest number of requests among which a single one cannot break a bound that allows a share of `allowed` to
-/// violate it. `None` if the bound allows no violation, so that every request counts.
+/// The fewest requests among which a single violation stays within the `allowed` share, in millionths. `None` if no
+/// violation is allowed, so that every request counts.
 pub(super) fn requests_needed(allowed: u64) -> Option<u64> {
     (allowed > 0).then(|| WHOLE.div_ceil(allowed))
 }
@@ -24,8 +24,8 @@ pub(super) fn requests_needed(allowed: u64) -> Option<u64> {
 ///
 /// A single slow request may be chance: among 27 requests it is 3.7%, which breaks a bound of 99% but says nothing
 /// about the cluster. So one request alone never decides, unless the bound allows none. Two requests do.
-pub(super) fn evaluate_share(violating: u64, all: u64, allowed: u64) -> ShareResult {
-    if violating * WHOLE <= all * allowed {
+pub(super) fn evaluate_share(violating: u64, total: u64, allowed: u64) -> ShareResult {
+    if violating * WHOLE <= total * allowed {
         return ShareResult::Met;
     }
     match requests_needed(allowed) {

@@ -1,7 +1,7 @@
 //! Schedules the start and end of a scenario's phases, changes and faults.
 //!
-//! Every world runs a scenario by this one timeline: it requests the next step, executes it, and reports what was
-//! injected. The timeline has no clock and must not know any world.
+//! Every world runs a scenario by this one timeline: the world requests the next step, executes it, and reports what
+//! was injected. The timeline has no clock and must not know any world.
 
 mod early_end;
 mod fault_ends;
@@ -30,7 +30,7 @@ pub enum TimelineStep<'a> {
     MakeChange(&'a ScenarioChange),
     /// Check the condition of the fault with this index in the phase: see [`ScenarioTimeline::on_condition_met`].
     CheckCondition(usize, FaultCondition),
-    /// Inject a fault: see [`ScenarioTimeline::injected`].
+    /// Inject a fault: see [`ScenarioTimeline::record_injected`].
     StartFault(DueFault<'a>),
     /// Record the state of the world at the end of a phase.
     EndPhase(PhaseRun),
@@ -55,13 +55,13 @@ pub struct ScenarioTimeline<'a> {
     scenario: &'a Scenario,
     seed: Seed,
     /// Selects the faults that the world injects by itself.
-    excluded: fn(&Scenario, &Fault) -> bool,
+    is_excluded: fn(&Scenario, &Fault) -> bool,
     phase: usize,
     from: Time,
     to: Time,
     /// How much time of the phase was skipped.
     skipped: Span,
-    part: RoundPart,
+    stage: RoundPart,
     steps: VecDeque<TimelineStep<'a>>,
     /// The fault starts of this phase that are still to come.
     planned: Vec<PlannedStart>,
@@ -69,7 +69,7 @@ pub struct ScenarioTimeline<'a> {
     waiting: Vec<usize>,
     /// Changes of the phase that were not made yet.
     changes: Vec<usize>,
-    /// Injected faults that have not ended, with their ends.
+    /// The injected faults that have not ended: their indices in `injected`, and their end times.
     active: Vec<(usize, Time)>,
     injected: Vec<InjectedFault>,
 }
@@ -82,7 +82,7 @@ struct PlannedStart {
     nth: u64,
 }
 
-/// At each instant, faults end first, then changes are made, and then other faults start.
+/// The stages of a phase. At each instant, faults end first, then changes are made, and then other faults start.
 #[derive(Debug, Clone, Copy)]
 enum RoundPart {
     StartPhase,
@@ -94,9 +94,9 @@ enum RoundPart {
     EndPhase,
 }
 
-/// The generator that picks the targets of a fault's `nth` start. `place` is its [`Fault::draw_position`].
-pub(super) fn target_rng(seed: Seed, place: &str, nth: u64) -> SeededRng {
-    seed.stream(&format!("{place}/{nth}"), "fault-target")
+/// The generator for the targets of a fault's `nth` start. `fault_key` ([`Fault::draw_position`]) names the fault.
+pub(super) fn target_rng(seed: Seed, fault_key: &str, nth: u64) -> SeededRng {
+    seed.stream(&format!("{fault_key}/{nth}"), "fault-target")
 }
 
 impl<'a> ScenarioTimeline<'a> {
@@ -106,12 +106,12 @@ impl<'a> ScenarioTimeline<'a> {
         Self {
             scenario,
             seed: Seed(seed),
-            excluded: |_, _| false,
+            is_excluded: |_, _| false,
             phase: 0,
             from: Time::ZERO,
             to: Time::ZERO,
             skipped: Span::ZERO,
-            part: RoundPart::StartPhase,
+            stage: RoundPart::StartPhase,
             steps: VecDeque::new(),
             planned: Vec::new(),
             waiting: Vec::new(),
@@ -123,8 +123,11 @@ impl<'a> ScenarioTimeline<'a> {
 
     /// Excludes faults that the world injects by itself.
     #[must_use]
-    pub(super) fn without(self, excluded: fn(&Scenario, &Fault) -> bool) -> Self {
-        Self { excluded, ..self }
+    pub(super) fn without(self, is_excluded: fn(&Scenario, &Fault) -> bool) -> Self {
+        Self {
+            is_excluded,
+            ..self
+        }
     }
 
     /// The next step, or `None` after the last phase.
@@ -133,7 +136,7 @@ impl<'a> ScenarioTimeline<'a> {
             if let Some(step) = self.steps.pop_front() {
                 return Some(step);
             }
-            self.part = match self.part {
+            self.stage = match self.stage {
                 RoundPart::StartPhase => {
                     self.start_phase(now)?;
                     RoundPart::Wait
@@ -196,11 +199,11 @@ impl<'a> ScenarioTimeline<'a> {
     fn planned_starts(&self, phase: &ScenarioPhase) -> Vec<PlannedStart> {
         let mut planned = Vec::new();
         for (number, fault) in phase.faults.iter().enumerate() {
-            if fault.when.is_some() || (self.excluded)(self.scenario, fault) {
+            if fault.when.is_some() || (self.is_excluded)(self.scenario, fault) {
                 continue;
             }
-            let place = fault.draw_position(self.phase, number);
-            let mut gaps = self.seed.stream(&place, "fault-gaps");
+            let fault_key = fault.draw_position(self.phase, number);
+            let mut gaps = self.seed.stream(&fault_key, "fault-gaps");
             let mut at = self.from + fault.at.0;
             for nth in 0.. {
                 if at >= self.to {
@@ -243,16 +246,16 @@ impl<'a> ScenarioTimeline<'a> {
     }
 
     fn end_faults(&mut self, now: Time) {
-        let over = self.active.extract_if(.., |(_, end)| *end <= now);
-        let steps = over.map(|(number, _)| TimelineStep::EndFault(number));
+        let ended = self.active.extract_if(.., |(_, end)| *end <= now);
+        let steps = ended.map(|(number, _)| TimelineStep::EndFault(number));
         self.steps.extend(steps);
     }
 
     fn make_changes(&mut self, now: Time) {
         let changes = &self.scenario.phases[self.phase].changes;
-        let passed = now.since(self.from) + self.skipped;
-        let due = |number: &mut usize| changes[*number].at.0 <= passed;
-        let steps = self.changes.extract_if(.., due);
+        let elapsed = now.since(self.from) + self.skipped;
+        let is_due = |number: &mut usize| changes[*number].at.0 <= elapsed;
+        let steps = self.changes.extract_if(.., is_due);
         let steps = steps.map(|number| TimelineStep::MakeChange(&changes[number]));
         self.steps.extend(steps);
     }
@@ -276,12 +279,12 @@ impl<'a> ScenarioTimeline<'a> {
         let faults = &self.scenario.phases[phase].faults;
         let to_step = |start: PlannedStart| {
             let fault = &faults[start.fault];
-            let place = fault.draw_position(phase, start.fault);
+            let fault_key = fault.draw_position(phase, start.fault);
             TimelineStep::StartFault(DueFault {
                 phase,
                 number: start.fault,
                 fault,
-                rng: target_rng(seed, &place, start.nth),
+                rng: target_rng(seed, &fault_key, start.nth),
             })
         };
         self.steps.extend(due.into_iter().map(to_step));
@@ -299,7 +302,7 @@ impl<'a> ScenarioTimeline<'a> {
 
     /// Stops waiting for the condition of a fault of the current phase, such as one that this world cannot meet.
     pub fn stop_waiting(&mut self, fault: usize) {
-        self.waiting.retain(|known| *known != fault);
+        self.waiting.retain(|it| *it != fault);
     }
 
     /// The faults of the current phase whose condition has not been met.
@@ -314,8 +317,8 @@ impl<'a> ScenarioTimeline<'a> {
         self.to
     }
 
-    /// Records an injected fault, and returns its number.
-    pub fn injected(&mut self, fault: InjectedFault) -> usize {
+    /// Records an injected fault, and returns its index in the order of injection.
+    pub fn record_injected(&mut self, fault: InjectedFault) -> usize {
         let number = self.injected.len();
         self.active.push((number, fault.to));
         self.injected.push(fault);
@@ -323,7 +326,7 @@ impl<'a> ScenarioTimeline<'a> {
     }
 
     /// Records that a fault ended at a different time than planned.
-    pub fn ended(&mut self, number: usize, at: Time) {
+    pub fn record_end(&mut self, number: usize, at: Time) {
         let fault = &mut self.injected[number];
         fault.to = at.max(fault.from);
     }

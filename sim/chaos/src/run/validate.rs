@@ -24,35 +24,35 @@ use std::collections::BTreeSet;
 /// Returns all findings, each with its path in the scenario.
 #[must_use]
 pub fn validate(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
-    let mut rules = ScenarioValidator {
+    let mut validator = ScenarioValidator {
         scenario,
         manifest,
-        found: Vec::new(),
+        findings: Vec::new(),
     };
-    rules.phases();
-    rules.worst_nodes();
-    rules.clients();
-    limits::validate(scenario, &mut rules.found);
+    validator.check_phases();
+    validator.check_worst_nodes();
+    validator.check_clients();
+    limits::validate(scenario, &mut validator.findings);
     for (at, expected) in scenario.expect.iter().enumerate() {
-        rules.expectation(expected, &Path::root().field("expect").index(at));
+        validator.check_expectation(expected, &Path::root().field("expect").index(at));
     }
     if scenario.expect.is_empty() {
         let path = Path::root().field("expect");
         let message = "the scenario has no expectations, so it proves nothing";
-        rules.error(
+        validator.error(
             "nothing-expected",
             &path,
             message,
             "add at least one to `expect`",
         );
     }
-    rules.found
+    validator.findings
 }
 
 struct ScenarioValidator<'a> {
     scenario: &'a Scenario,
     manifest: &'a Manifest,
-    found: Vec<Finding>,
+    findings: Vec<Finding>,
 }
 
 impl ScenarioValidator<'_> {
@@ -63,28 +63,28 @@ impl ScenarioValidator<'_> {
         message: impl Into<String>,
         fix: impl Into<String>,
     ) {
-        self.found
+        self.findings
             .push(Finding::error(code, path, message).fix(fix));
     }
 
-    fn require_known_name(&mut self, path: &Path, what: &str, name: &str, known: &[&str]) {
+    fn require_known_name(&mut self, path: &Path, kind: &str, name: &str, known: &[&str]) {
         if known.contains(&name) {
             return;
         }
         let fix = match nearest(name, known.iter().copied()) {
             Some(near) => format!("did you mean `{near}`?"),
-            None if known.is_empty() => format!("the manifest has no {what}"),
+            None if known.is_empty() => format!("the manifest has no {kind}"),
             None => format!("use one of: {}", known.join(", ")),
         };
         self.error(
             "unknown-name",
             path,
-            format!("there is no {what} `{name}`"),
+            format!("there is no {kind} `{name}`"),
             fix,
         );
     }
 
-    fn phases(&mut self) {
+    fn check_phases(&mut self) {
         let path = Path::root().field("phases");
         if self.scenario.phases.is_empty() {
             self.error(
@@ -97,12 +97,12 @@ impl ScenarioValidator<'_> {
         let mut names = BTreeSet::new();
         let scenario = self.scenario;
         for (index, phase) in scenario.phases.iter().enumerate() {
-            let at = path.index(index);
+            let phase_path = path.index(index);
             if !names.insert(&phase.name) {
                 let message = format!("two phases are called `{}`", phase.name);
                 self.error(
                     "duplicate-name",
-                    &at.field("name"),
+                    &phase_path.field("name"),
                     message,
                     "rename one of them",
                 );
@@ -110,26 +110,26 @@ impl ScenarioValidator<'_> {
             if phase.duration.0.0 == 0 {
                 self.error(
                     "empty-phase",
-                    &at.field("for"),
+                    &phase_path.field("for"),
                     "the phase has no duration",
                     "set `for` to a duration greater than zero",
                 );
             }
             if phase.skip_quiet_time {
-                self.check_quiet_time(phase, &at);
+                self.check_quiet_time(phase, &phase_path);
             }
             for (number, fault) in phase.faults.iter().enumerate() {
-                let fault_path = at.field("faults").index(number);
+                let fault_path = phase_path.field("faults").index(number);
                 self.fault(fault, phase.duration.0, &fault_path);
-                self.later_phase(fault, index, &fault_path);
+                self.check_lasts_until(fault, index, &fault_path);
             }
             for (number, change) in phase.changes.iter().enumerate() {
-                self.change(change, &at.field("changes").index(number));
+                self.check_change(change, &phase_path.field("changes").index(number));
             }
         }
     }
 
-    fn worst_nodes(&mut self) {
+    fn check_worst_nodes(&mut self) {
         if self.scenario.worst_nodes && worst_nodes::target(self.scenario).is_none() {
             let message =
                 "`worstNodes` needs a first fault that hits one machine of a pool or role";
@@ -140,7 +140,7 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    fn clients(&mut self) {
+    fn check_clients(&mut self) {
         let path = Path::root().field("clients");
         let scenario = self.scenario;
         if scenario.start == ScenarioStart::Empty && !scenario.clients.is_empty() {
@@ -157,26 +157,26 @@ impl ScenarioValidator<'_> {
             );
         }
         let listeners: Vec<&str> = listeners.iter().map(String::as_str).collect();
-        for (index, known) in scenario.round_trips.iter().enumerate() {
+        for (index, round_trip) in scenario.round_trips.iter().enumerate() {
             let at = Path::root()
                 .field("roundTrips")
                 .index(index)
                 .field("between");
             let providers = &self.manifest.spec.providers;
             let names: Vec<&str> = providers.iter().map(|p| p.name.as_str()).collect();
-            for provider in &known.between {
+            for provider in &round_trip.between {
                 self.require_known_name(&at, "provider", provider, &names);
             }
         }
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = path.index(index).field("through");
             self.require_known_name(&at, "load balancer listener", &clients.through, &listeners);
-            self.distance(clients, &path.index(index));
+            self.check_distance(clients, &path.index(index));
             self.check_client_workload(clients, &path.index(index));
         }
     }
 
-    fn expectation(&mut self, expected: &Expectation, path: &Path) {
+    fn check_expectation(&mut self, expected: &Expectation, path: &Path) {
         let scenario = self.scenario;
         if let Some(phase) = &expected.phase {
             let names: Vec<&str> = scenario.phases.iter().map(|p| p.name.as_str()).collect();
@@ -200,20 +200,20 @@ impl ScenarioValidator<'_> {
                 self.error("bad-bound", &path.field(name), message, fix);
             }
         }
-        self.percentile(expected, path);
-        self.subject(expected, path);
+        self.check_percentile(expected, path);
+        self.check_subject(expected, path);
         self.warn_if_not_evaluable(expected, path);
     }
 
-    /// Checks the subject of an expectation: clients, a workload or a finding.
-    fn subject(&mut self, expected: &Expectation, path: &Path) {
+    /// Checks the subject that an expectation names in `of`: clients, a workload or a finding.
+    fn check_subject(&mut self, expected: &Expectation, path: &Path) {
         let spec = &self.manifest.spec;
         let clients = self
             .scenario
             .clients
             .iter()
             .map(|clients| clients.name.as_str());
-        let (what, known): (&str, Vec<&str>) = match expected.measure {
+        let (kind, known): (&str, Vec<&str>) = match expected.measure {
             ScenarioMeasure::Availability if expected.of.is_none() => return,
             ScenarioMeasure::Availability
             | ScenarioMeasure::Latency
@@ -240,9 +240,9 @@ impl ScenarioValidator<'_> {
             | ScenarioMeasure::Crashes => return,
         };
         match &expected.of {
-            Some(of) => self.require_known_name(&path.field("of"), what, of, &known),
+            Some(of) => self.require_known_name(&path.field("of"), kind, of, &known),
             None => {
-                let message = format!("this measure needs the name of a {what}");
+                let message = format!("this measure needs the name of a {kind}");
                 self.error("no-subject", path, message, "set `of` to the name");
             }
         }

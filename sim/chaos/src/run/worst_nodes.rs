@@ -1,4 +1,4 @@
-//! `worstNodes`: the first fault hits each of the worst nodes, in a separate clone of the started world.
+//! `worstNodes`: repeats a run for each node whose loss is predicted to be worst, in clones of the started world.
 
 mod combined;
 mod stakes;
@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 use quorate_world::fault::{FaultTarget, TargetPick};
 use std::collections::BTreeSet;
 
-/// The seed that simulates all of the worst nodes. A shrunk failure keeps its seed, and therefore its nodes.
+/// The seed that simulates all of the worst nodes. A minimized failure keeps its seed, and therefore its nodes.
 const THOROUGH_SEED: u64 = 1;
 
 /// The maximum number of nodes to simulate. Each node costs one run.

@@ -57,8 +57,8 @@ impl FailureKind {
         expected.find(|one| without_bound(&expectation_name(one)) == self.expectation)
     }
 
-    /// Whether a safety invariant was violated, which a smaller cluster shows equally well. Any other failure could be
-    /// blamed on the smaller cluster.
+    /// Whether a safety invariant was violated, which is a bug at any cluster size. Any other failure could be the
+    /// result of making the cluster smaller.
     pub(super) fn is_safety(&self) -> bool {
         self.verdict == Verdict::FailSafety
     }

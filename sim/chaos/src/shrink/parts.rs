@@ -1,5 +1,5 @@
-//! Minimizes faults and changes by delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing
-//! Input", 2002).
+//! Minimizes a scenario's *parts*, its faults and changes, by delta debugging (Zeller and Hildebrandt, "Simplifying and
+//! Isolating Failure-Inducing Input", 2002).
 
 use super::{FailingRun, Shrinker};
 use crate::scenario::Scenario;
@@ -10,7 +10,7 @@ use quorate_world::fault::retain_positions;
 struct PartPosition {
     phase: usize,
     is_change: bool,
-    number: usize,
+    index: usize,
 }
 
 impl Shrinker<'_, '_> {
@@ -21,32 +21,32 @@ impl Shrinker<'_, '_> {
         if self.adopt_first(vec![with_parts(&original, &[])]).is_some() {
             return;
         }
-        let mut pieces = 2;
+        let mut granularity = 2;
         while kept.len() > 1 {
-            let size = kept.len().div_ceil(pieces);
+            let size = kept.len().div_ceil(granularity);
             let mut sets: Vec<Vec<PartPosition>> = kept.chunks(size).map(<[_]>::to_vec).collect();
             let chunk_count = sets.len();
             // With two chunks, each is already the complement of the other.
             if chunk_count > 2 {
-                let others = |piece: &Vec<PartPosition>| {
-                    let others = kept.iter().filter(|part| !piece.contains(part));
-                    others.copied().collect()
+                let complements = |piece: &Vec<PartPosition>| {
+                    let complements = kept.iter().filter(|part| !piece.contains(part));
+                    complements.copied().collect()
                 };
-                let others: Vec<Vec<PartPosition>> = sets.iter().map(others).collect();
-                sets.extend(others);
+                let complements: Vec<Vec<PartPosition>> = sets.iter().map(complements).collect();
+                sets.extend(complements);
             }
-            let tried = sets.iter().map(|set| with_parts(&original, set)).collect();
-            match self.adopt_first(tried) {
+            let candidates = sets.iter().map(|set| with_parts(&original, set)).collect();
+            match self.adopt_first(candidates) {
                 Some(at) => {
                     kept = sets.swap_remove(at);
-                    pieces = if at < chunk_count {
+                    granularity = if at < chunk_count {
                         2
                     } else {
-                        (pieces - 1).max(2)
+                        (granularity - 1).max(2)
                     };
                 }
                 None if size == 1 => return,
-                None => pieces = (pieces * 2).min(kept.len()),
+                None => granularity = (granularity * 2).min(kept.len()),
             }
         }
     }
@@ -56,10 +56,10 @@ fn parts(scenario: &Scenario) -> Vec<PartPosition> {
     let mut parts = Vec::new();
     for (phase, planned) in scenario.phases.iter().enumerate() {
         for (is_change, count) in [(false, planned.faults.len()), (true, planned.changes.len())] {
-            parts.extend((0..count).map(|number| PartPosition {
+            parts.extend((0..count).map(|index| PartPosition {
                 phase,
                 is_change,
-                number,
+                index,
             }));
         }
     }
@@ -70,15 +70,15 @@ fn parts(scenario: &Scenario) -> Vec<PartPosition> {
 fn with_parts(original: &FailingRun, kept: &[PartPosition]) -> FailingRun {
     let mut run = original.clone();
     for (phase, planned) in run.scenario.phases.iter_mut().enumerate() {
-        let is_kept = |is_change, number| {
+        let is_kept = |is_change, index| {
             kept.contains(&PartPosition {
                 phase,
                 is_change,
-                number,
+                index,
             })
         };
-        retain_positions(&mut planned.faults, |number| is_kept(false, number));
-        retain_positions(&mut planned.changes, |number| is_kept(true, number));
+        retain_positions(&mut planned.faults, |index| is_kept(false, index));
+        retain_positions(&mut planned.changes, |index| is_kept(true, index));
     }
     run
 }

@@ -1,4 +1,4 @@
-//! Shrinks the rest of a scenario: expectations, clients, phases and settings.
+//! Shrinks a scenario's expectations, clients, phases and settings.
 
 use super::{FailingRun, FailureKind};
 use crate::scenario::{Expectation, Orchestrator, Scenario, ScenarioMeasure};
@@ -42,8 +42,8 @@ fn is_lost_writes(expected: &&Expectation) -> bool {
     expected.measure == ScenarioMeasure::LostWrites && expected.of.is_none()
 }
 
-/// Returns candidates that each remove one shrinking aid: a first seed other than 1, a pinned random draw, or the
-/// `optional` flag of a fault.
+/// Returns candidates that each remove one setting that only helped to reproduce the failure: a first seed other than
+/// 1, a fault's pinned random stream (`drawn_as`), or its `optional` flag.
 pub(super) fn without_shrink_aids(run: &FailingRun, _: &FailureKind) -> Vec<FailingRun> {
     let mut smaller = Vec::new();
     if run.scenario.first_seed != 1 {
@@ -51,16 +51,16 @@ pub(super) fn without_shrink_aids(run: &FailingRun, _: &FailureKind) -> Vec<Fail
     }
     for (phase, planned) in run.scenario.phases.iter().enumerate() {
         for (number, fault) in planned.faults.iter().enumerate() {
-            let pin = |scenario: &mut Scenario, drawn_as: Option<String>| {
+            let reset = |scenario: &mut Scenario, drawn_as: Option<String>| {
                 let fault = &mut scenario.phases[phase].faults[number];
                 (fault.drawn_as, fault.optional) = (drawn_as, false);
             };
             if fault.drawn_as.is_some() {
-                smaller.push(edited(run, |scenario| pin(scenario, None)));
+                smaller.push(edited(run, |scenario| reset(scenario, None)));
             }
             if fault.optional {
                 let drawn_as = fault.drawn_as.clone();
-                smaller.push(edited(run, |scenario| pin(scenario, drawn_as)));
+                smaller.push(edited(run, |scenario| reset(scenario, drawn_as)));
             }
         }
     }

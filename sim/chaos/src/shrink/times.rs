@@ -41,9 +41,9 @@ pub(super) fn with_shorter_times(run: &FailingRun, kind: &FailureKind) -> Vec<Fa
     let mut smaller = Vec::new();
     for field in time_fields(&run.scenario, kind) {
         let time = field.get_mut(&mut run.scenario.clone()).0;
-        for less in shorter(time, field.minimum()) {
+        for value in shorter(time, field.minimum()) {
             let mut next = run.clone();
-            field.get_mut(&mut next.scenario).0 = less;
+            field.get_mut(&mut next.scenario).0 = value;
             smaller.push(next);
         }
     }
@@ -62,8 +62,8 @@ fn time_fields(scenario: &Scenario, kind: &FailureKind) -> Vec<TimeField> {
         let changes = 0..planned.changes.len();
         fields.extend(changes.map(|number| TimeField::ChangeStart(phase, number)));
         // A phase with `until` or `unavailableByDesign` needs its full duration.
-        let is_free = planned.until.is_none() && !planned.unavailable_by_design;
-        if is_free && !kind.depends_on_length(planned, scenario) {
+        let can_shorten = planned.until.is_none() && !planned.unavailable_by_design;
+        if can_shorten && !kind.depends_on_length(planned, scenario) {
             fields.push(TimeField::PhaseDuration(phase));
         }
     }
@@ -73,7 +73,7 @@ fn time_fields(scenario: &Scenario, kind: &FailureKind) -> Vec<TimeField> {
 /// Returns the times to try, shortest first: the minimum, half of `time`, and `time` rounded down.
 fn shorter(time: Span, minimum: Span) -> Vec<Span> {
     let mut shorter = vec![minimum, round(Span(time.0 / 2)), round(time)];
-    shorter.retain(|less| *less < time && *less >= minimum);
+    shorter.retain(|it| *it < time && *it >= minimum);
     shorter.dedup();
     shorter
 }

@@ -40,9 +40,9 @@ pub(super) fn with_smaller_cluster(run: &FailingRun, kind: &FailureKind) -> Vec<
     }
     for at in 0..spec.node_pools.len() {
         add(without(spec, |spec| &mut spec.node_pools, at));
-        for less in fewer_nodes(&spec.node_pools[at]) {
+        for pool in fewer_nodes(&spec.node_pools[at]) {
             let mut next = spec.clone();
-            next.node_pools[at] = less;
+            next.node_pools[at] = pool;
             add(next);
         }
     }
@@ -82,10 +82,10 @@ fn mirror_list<T: Clone + PartialEq>(
     [before, after]: [&[T]; 2],
     name: impl Fn(&T) -> String,
 ) {
-    let same = |list: &[T], item: &T| list.iter().find(|it| name(it) == name(item)).cloned();
-    other.retain(|item| same(before, item).is_none() || same(after, item).is_some());
+    let find_in = |list: &[T], item: &T| list.iter().find(|it| name(it) == name(item)).cloned();
+    other.retain(|item| find_in(before, item).is_none() || find_in(after, item).is_some());
     for item in other.iter_mut().filter(|item| before.contains(item)) {
-        *item = same(after, item).expect("it was kept");
+        *item = find_in(after, item).expect("it was kept");
     }
 }
 
@@ -105,26 +105,26 @@ fn fewer_nodes(pool: &NodePool) -> Vec<NodePool> {
     let size = pool.node_range().0;
     let mut sizes = vec![1, size.saturating_sub(1)];
     sizes.dedup();
-    sizes.retain(|less| (1..size).contains(less));
+    sizes.retain(|smaller| (1..size).contains(smaller));
     // An autoscaled pool also becomes smaller when it is fixed at its minimum size.
     if pool.autoscale.is_some() && size > 0 {
         sizes.insert(0, size);
     }
-    let with = |size: u64| {
-        let mut less = pool.clone();
+    let resized = |size: u64| {
+        let mut smaller = pool.clone();
         if pool.hosts.is_empty() {
-            (less.count, less.autoscale) = (u32::try_from(size).ok(), None)
+            (smaller.count, smaller.autoscale) = (u32::try_from(size).ok(), None)
         } else {
-            less.hosts.truncate(size as usize)
+            smaller.hosts.truncate(size as usize)
         }
-        less
+        smaller
     };
-    sizes.into_iter().map(with).collect()
+    sizes.into_iter().map(resized).collect()
 }
 
 /// Whether each role that could lose a node before still can.
 fn can_lose_one(before: &Cluster, after: &Cluster) -> bool {
-    let nodes = |spec: &Cluster, role: Role| -> u64 {
+    let node_count = |spec: &Cluster, role: Role| -> u64 {
         let pools = spec.node_pools.iter();
         let pools = pools.filter(|pool| pool.roles.contains(&role));
         pools.map(|pool| pool.node_range().0).sum()
@@ -135,7 +135,7 @@ fn can_lose_one(before: &Cluster, after: &Cluster) -> bool {
         (Role::LoadBalancer, 2),
     ];
     let mut roles = roles.into_iter();
-    roles.all(|(role, needed)| nodes(after, role) >= needed.min(nodes(before, role)))
+    roles.all(|(role, needed)| node_count(after, role) >= needed.min(node_count(before, role)))
 }
 
 /// Whether each load balancer that had a DNS record still has one. Without a record, clients know only one address.
@@ -156,8 +156,8 @@ fn remove_unused(spec: &mut Cluster) {
         .collect();
     for balancer in &mut spec.load_balancers {
         balancer.pools.retain(|pool| pools.contains(pool));
-        for role in &mut balancer.listeners {
-            role.target_pools.retain(|pool| pools.contains(pool));
+        for listener in &mut balancer.listeners {
+            listener.target_pools.retain(|pool| pools.contains(pool));
         }
     }
     spec.load_balancers

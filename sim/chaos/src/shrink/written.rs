@@ -44,18 +44,18 @@ impl ShrunkFailure {
         let mut scenario = run.scenario.clone();
         let changes = run.scenario.phases.iter().flat_map(|phase| &phase.changes);
         let applied = changes.filter_map(|change| change.apply.as_ref());
-        let used: BTreeSet<&String> = applied.chain([&run.scenario.manifest]).collect();
-        let texts = used.iter().map(|path| &run.manifests[*path]);
+        let paths: BTreeSet<&String> = applied.chain([&run.scenario.manifest]).collect();
+        let texts = paths.iter().map(|path| &run.manifests[*path]);
         let texts: Vec<String> = texts.map(|one| document_text(&shortest(one))).collect();
         scenario.title = format!("{}: {}", kind.verdict, kind.expectation);
-        let whole = format!("{}{}", document_text(&shortest(&scenario)), texts.concat());
-        let hash = hash_name(&whole) as u32;
+        let content = format!("{}{}", document_text(&shortest(&scenario)), texts.concat());
+        let hash = hash_name(&content) as u32;
         let stem = format!("{}-{hash:08x}", short_name(&kind.expectation));
         let names = (1..).map(|number| match number {
             1 => format!("{stem}-cluster.yaml"),
             _ => format!("{stem}-cluster-{number}.yaml"),
         });
-        let file_names: BTreeMap<&String, String> = used.into_iter().zip(names).collect();
+        let file_names: BTreeMap<&String, String> = paths.into_iter().zip(names).collect();
         scenario.name.clone_from(&stem);
         scenario.manifest = file_names[&scenario.manifest].clone();
         let phases = scenario.phases.iter_mut();
@@ -69,11 +69,11 @@ impl ShrunkFailure {
         };
         let manifests = file_names.into_values().zip(texts);
         let manifests = manifests.map(|(name, text)| ShrunkFile { name, text });
-        let parts = |phase: &ScenarioPhase| phase.faults.len() + phase.changes.len();
+        let part_count = |phase: &ScenarioPhase| phase.faults.len() + phase.changes.len();
         Self {
             kind: kind.clone(),
             seed,
-            faults: scenario.phases.iter().map(parts).sum(),
+            faults: scenario.phases.iter().map(part_count).sum(),
             files: [scenario_file].into_iter().chain(manifests).collect(),
             dir: None,
         }

@@ -1,5 +1,5 @@
-//! Finds the part of a manifest that a suite failure affects. Reports point at its line if the run names no more
-//! specific cause.
+//! Finds the part of a manifest that a failure of the standard suite affects. Reports point at the line of that part if
+//! the run names no more specific cause.
 
 use super::suite;
 use crate::scenario::ScenarioPhase;

@@ -21,11 +21,11 @@ pub(crate) fn clients(manifest: &Manifest) -> Vec<Value> {
     clients_with(manifest, |_| false)
 }
 
-/// Like `clients`, but at the full rate where requests reach pods with a request limit, because a low rate would not
-/// show that too few pods are left. Every other listener of a load balancer also gets clients.
+/// Like `clients`, but at the manifest's full rate where requests reach pods with limited throughput, because a low
+/// rate would not show that too few pods are left. The remaining listeners of load balancers also get clients.
 pub(super) fn clients_with_load(manifest: &Manifest) -> Vec<Value> {
-    let all = &manifest.spec.workloads;
-    let mut clients = clients_with(manifest, |workload| workload.reaches_limit(all));
+    let workloads = &manifest.spec.workloads;
+    let mut clients = clients_with(manifest, |workload| workload.reaches_limit(workloads));
     for balancer in &manifest.spec.load_balancers {
         for listener in balancer
             .listeners
@@ -33,7 +33,7 @@ pub(super) fn clients_with_load(manifest: &Manifest) -> Vec<Value> {
             .filter(|it| has_backends(&manifest.spec, it))
         {
             let through = format!("{}/{}", balancer.name, listener.name);
-            if clients.iter().all(|known| known["through"] != through) {
+            if clients.iter().all(|group| group["through"] != through) {
                 clients.push(json!({
                     "name": format!("{through} users"), "through": through,
                     "rate": Rate(LISTENER_RATE * 1_000).to_string(), "connectTimeout": CONNECT_TIMEOUT,
@@ -57,19 +57,19 @@ fn has_backends(cluster: &Cluster, listener: &LbRole) -> bool {
     })
 }
 
-fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> Vec<Value> {
-    let used = used_workloads(&manifest.spec.workloads);
+fn clients_with(manifest: &Manifest, has_full_rate: impl Fn(&Workload) -> bool) -> Vec<Value> {
+    let used = with_traffic(&manifest.spec.workloads);
     let max_rate = (MAX_TOTAL_RATE * 1_000 / used.len().max(1) as u64).max(MIN_RATE * 1_000);
     let mut clients: Vec<Value> = Vec::new();
     for (at, &(workload, Traffic { rate, through, .. })) in used.iter().enumerate() {
-        let rate = if sends_all(workload) {
+        let rate = if has_full_rate(workload) {
             rate.0.max(MIN_RATE * 1_000)
         } else {
             rate.0.clamp(MIN_RATE * 1_000, max_rate)
         };
         let rate = Rate(rate).to_string();
         let mut users = json!({
-            "name": users_of(workload), "through": through, "rate": rate,
+            "name": clients_name(workload), "through": through, "rate": rate,
             "connectTimeout": CONNECT_TIMEOUT,
         });
         if used[at + 1..]
@@ -81,14 +81,14 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
         clients.push(users);
     }
     let balancers = manifest.spec.load_balancers.iter();
-    let mut api = balancers.flat_map(|balancer| {
+    let mut api_listeners = balancers.flat_map(|balancer| {
         let roles = balancer
             .listeners
             .iter()
             .filter(|role| role.kind == LbKind::Api);
         roles.map(move |role| format!("{}/{}", balancer.name, role.name))
     });
-    clients.extend(api.next().map(|through| {
+    clients.extend(api_listeners.next().map(|through| {
         json!({
             "name": "kubectl", "through": through, "rate": "5/s", "asks": "write",
             "connectTimeout": CONNECT_TIMEOUT,
@@ -97,13 +97,11 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
     clients
 }
 
-/// The name of a workload's clients.
-pub(super) fn users_of(workload: &Workload) -> String {
+pub(super) fn clients_name(workload: &Workload) -> String {
     format!("{} users", workload.name)
 }
 
-/// Returns the workloads that have traffic, each with that traffic.
-fn used_workloads(workloads: &[Workload]) -> Vec<(&Workload, &Traffic)> {
+fn with_traffic(workloads: &[Workload]) -> Vec<(&Workload, &Traffic)> {
     let used = workloads
         .iter()
         .filter_map(|it| Some((it, it.traffic.as_ref()?)));

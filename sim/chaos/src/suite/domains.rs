@@ -75,21 +75,21 @@ pub(super) fn failures(
 }
 
 /// Returns a failure for each provider, region and zone, largest first. Domains with the same contents become one
-/// failure, which must be survived if the objectives require that for the smallest of them.
+/// failure, which must be survived if the objectives cover the smallest of these domains.
 fn lost_locations(
     topology: &Topology,
     domains: &[FailureDomain],
     objectives: &Objectives,
 ) -> Vec<Failure> {
-    let mut known: Vec<(&FailureDomain, DomainKind)> = Vec::new();
+    let mut distinct: Vec<(&FailureDomain, DomainKind)> = Vec::new();
     let is_area = |it: &&FailureDomain| it.kind.is_location() && it.kind != DomainKind::Node;
     for domain in domains.iter().filter(is_area) {
-        match known
+        match distinct
             .iter_mut()
             .find(|(one, _)| one.has_same_losses(domain))
         {
             Some((_, smallest)) => *smallest = domain.kind,
-            None => known.push((domain, domain.kind)),
+            None => distinct.push((domain, domain.kind)),
         }
     }
     let failure = |(domain, smallest): (&FailureDomain, DomainKind)| {
@@ -106,22 +106,22 @@ fn lost_locations(
             changes: Vec::new(),
         }
     };
-    known.into_iter().map(failure).collect()
+    distinct.into_iter().map(failure).collect()
 }
 
 /// Returns a failure for each pool, in which one of its machines is lost. The run chooses the machine.
 fn lost_machines(topology: &Topology) -> Vec<Failure> {
     let pools = topology.manifest.spec.node_pools.iter().enumerate();
     let failure = |(at, pool): (usize, &NodePool)| {
-        let nodes = topology.nodes.iter().filter(|node| node.pool == at).count();
-        let what = match pool.roles.as_slice() {
+        let node_count = topology.nodes.iter().filter(|node| node.pool == at).count();
+        let noun = match pool.roles.as_slice() {
             [Role::LoadBalancer] => "load balancer",
             _ => "node",
         };
-        let title = match nodes {
+        let title = match node_count {
             0 => return None,
-            1 => format!("{what} {} lost", pool.name),
-            _ => format!("one {what} of {} lost", pool.name),
+            1 => format!("{noun} {} lost", pool.name),
+            _ => format!("one {noun} of {} lost", pool.name),
         };
         Some(Failure {
             name: format!("node-{}", short_name(&pool.name)),

@@ -1,4 +1,4 @@
-//! Failures of the etcd leader, one for each way in which its followers notice them.
+//! Failures of the etcd leader, one for each way in which followers notice a failed leader.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_manifest::manifest::Role;

@@ -34,7 +34,7 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
         ..3 => "etcd has no quorum without it",
         _ => EXISTING_HOSTS,
     };
-    let all = [
+    let operations = [
         (
             "workers-replaced",
             "replacing all worker nodes",
@@ -59,7 +59,8 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
             member_reason.to_owned(),
         ),
     ];
-    all.into_iter()
+    operations
+        .into_iter()
         .filter(|(name, ..)| failures.iter().all(|it| it.scenario.name != *name))
         .map(|(_, what, why)| format!("{what} is not simulated, because {why}"))
         .chain(old_cluster_note(manifest))

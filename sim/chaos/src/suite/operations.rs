@@ -38,7 +38,7 @@ fn upgrades(manifest: &Manifest) -> Vec<Failure> {
     ]
 }
 
-/// Returns the next patch release. It upgrades nodes as a minor release does, and is allowed after every version.
+/// Returns the next patch release. Its upgrade works like that of a minor release, and is valid from any version.
 pub(crate) fn next_patch(kubernetes: &Kubernetes) -> Option<String> {
     let (minor, patch) = kubernetes.version.rsplit_once('.')?;
     let patch: u32 = patch.parse().ok()?;

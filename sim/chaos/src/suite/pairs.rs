@@ -35,7 +35,7 @@ fn two_locations(topology: &Topology, domains: &[FailureDomain], kind: DomainKin
             .iter()
             .filter(|it| it.nodes.is_disjoint(&one.nodes))
         {
-            let names = [one, other].map(|place| short_name(&place.name));
+            let names = [one, other].map(|domain| short_name(&domain.name));
             pairs.push(failure(
                 format!("{word}s-{}", names.join("-and-")),
                 format!("{word}s {} and {} lost", one.name, other.name),

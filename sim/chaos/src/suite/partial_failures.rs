@@ -24,7 +24,7 @@ pub(super) fn failures(domains: &[FailureDomain], resilience: &Resilience) -> Ve
     };
     let mut failures = Vec::new();
     for provider in &providers {
-        let failure = |kind: &str, what: &str, fault: Value| {
+        let failure = |kind: &str, state: &str, fault: Value| {
             let others = providers.iter().filter(|it| *it != provider);
             let faults = others.map(|other| {
                 let mut fault = fault.clone();
@@ -33,7 +33,7 @@ pub(super) fn failures(domains: &[FailureDomain], resilience: &Resilience) -> Ve
             });
             Failure {
                 name: format!("{kind}-{provider}"),
-                title: format!("provider {provider} {what}"),
+                title: format!("provider {provider} {state}"),
                 course,
                 faults: faults.collect(),
                 changes: Vec::new(),

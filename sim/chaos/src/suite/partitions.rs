@@ -1,4 +1,4 @@
-//! Network partitions between two providers, while a third provider reaches both. No objective covers them.
+//! Partitions between two providers, while a third reaches both. `resilience` cannot require surviving them.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_model::domains::{DomainKind, FailureDomain};

@@ -5,7 +5,7 @@ use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};
 use serde_json::{Value, json};
 
 /// How long the API fails.
-const OUTAGE: &str = "2m";
+const OUTAGE_DURATION: &str = "2m";
 
 pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
     let mut failures = Vec::new();
@@ -37,10 +37,10 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
         ];
         // Without a machine to create, only an API outage can matter.
         let count = if growth.is_some() { 3 } else { 1 };
-        for (short, title, mut fault) in api_failures.into_iter().take(count) {
-            fault["for"] = json!(OUTAGE);
+        for (prefix, title, mut fault) in api_failures.into_iter().take(count) {
+            fault["for"] = json!(OUTAGE_DURATION);
             failures.push(Failure {
-                name: format!("{short}-{name}"),
+                name: format!("{prefix}-{name}"),
                 title: match growth {
                     Some(_) => format!("{title} during a scale-up"),
                     None => title,
@@ -57,11 +57,11 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
 /// Returns a change that adds a worker or, if the provider has none, a load balancer. Another control plane node would
 /// change the quorum.
 fn scale_up(pools: &[&NodePool]) -> Option<Value> {
-    let with = |role: Role| {
+    let pool_with = |role: Role| {
         let mut pools = pools.iter();
         pools.find(|pool| pool.roles == [role])
     };
-    let pool = with(Role::Worker).or_else(|| with(Role::LoadBalancer))?;
+    let pool = pool_with(Role::Worker).or_else(|| pool_with(Role::LoadBalancer))?;
     let nodes = pool.node_range().0 + 1;
     Some(json!({"at": "5s", "resize": {"pool": pool.name, "nodes": nodes}}))
 }

@@ -17,7 +17,7 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         json!({"at": "5s", "replace": names})
     };
-    let moves = if cluster.workloads.iter().any(Workload::is_stateful) {
+    let data_suffix = if cluster.workloads.iter().any(Workload::is_stateful) {
         ", and their data moved"
     } else {
         ""
@@ -34,7 +34,7 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             cluster,
             &workers,
             "workers-replaced",
-            format!("all worker nodes replaced{moves}"),
+            format!("all worker nodes replaced{data_suffix}"),
             replace(&workers),
         ),
     ];
@@ -66,7 +66,7 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
     failures.into_iter().flatten().collect()
 }
 
-/// Whether clients would find new load balancers of this pool. Without a DNS record, they need the new address.
+/// Whether clients would find new load balancers of this pool. Without a DNS record, they know only the old address.
 fn has_dns_records(cluster: &Cluster, pool: &NodePool) -> bool {
     let mut balancers = cluster
         .load_balancers

@@ -1,6 +1,6 @@
 //! Converts a failure of the suite into the scenario that simulates it.
 
-use super::clients::users_of;
+use super::clients::clients_name;
 use super::objectives::Objectives;
 use super::{FailureDemand, SuiteFailure};
 use crate::run::longer_caching;
@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 /// The minimum time to observe clients, because they can notice a failure this late.
 const MIN_OBSERVATION: Span = Span::from_secs(120);
 
-/// A failure lasts this much longer than the objective, so that a miss is visible.
+/// A failure lasts this much longer than the recovery time objective, so that a miss is visible.
 const MARGIN: Span = Span::from_secs(60);
 
 /// The duration of a failure that need not be survived. Users count as served if no request fails during its last
@@ -28,12 +28,12 @@ pub(super) const REPAIR_LIMIT: Span = Span::from_secs(1_800);
 
 /// The share of a database's requests that must succeed during an upgrade. In any design, each switchover takes a
 /// second or two of a run that lasts minutes; a failover takes much longer.
-const WITH_SWITCHOVERS: Percent = Percent(950_000);
+const SWITCHOVER_SHARE: Percent = Percent(950_000);
 
 /// The seed limit for runs that move data, which take ten times as long as other runs.
 const MOVE_SEEDS: usize = 10;
 
-/// An advisory failure decides no check, so it gets few seeds.
+/// The seeds of a [`FailureCourse::Advisory`] failure. They are few, because such a failure decides no check.
 const ADVISORY_SEEDS: usize = 5;
 
 /// A failure, before it becomes a scenario.
@@ -69,13 +69,12 @@ pub(super) enum FailureCourse {
 
 /// What all scenarios of a suite have in common.
 pub(super) struct ScenarioParts<'a> {
-    pub(super) manifest: &'a str,
+    pub(super) manifest_path: &'a str,
     pub(super) cluster: &'a Cluster,
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
-    /// The time limit for the cluster to converge again.
-    pub(super) repair: Span,
+    pub(super) repair_limit: Span,
 }
 
 impl Failure {
@@ -118,12 +117,12 @@ impl ScenarioParts<'_> {
             must_survive,
             within: within + caching,
         };
-        let document = object(json!({
+        let document = without_defaults(json!({
             "apiVersion": "quorate.dev/v1",
             "kind": "Scenario",
             "name": failure.name,
             "title": failure.title,
-            "manifest": self.manifest,
+            "manifest": self.manifest_path,
             "seeds": match failure.course {
                 FailureCourse::Moved(_) => self.seeds.min(MOVE_SEEDS),
                 FailureCourse::Advisory => ADVISORY_SEEDS,
@@ -153,7 +152,7 @@ impl ScenarioParts<'_> {
                 json!({"name": "failure", "for": duration_text(OPTIONAL_DURATION + caching)})
             }
             FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::DataKept => {
-                json!({"name": "failure", "for": duration_text(self.repair), "until": "converged"})
+                json!({"name": "failure", "for": duration_text(self.repair_limit), "until": "converged"})
             }
             FailureCourse::Moved(limit) => {
                 json!({"name": "failure", "for": duration_text(limit), "until": "converged"})
@@ -167,7 +166,7 @@ impl ScenarioParts<'_> {
         // The orchestrator may converge before the pods are ready.
         let last = match failure.course {
             FailureCourse::Survived | FailureCourse::Optional => {
-                json!({"name": "back", "for": duration_text(self.repair), "until": "converged"})
+                json!({"name": "back", "for": duration_text(self.repair_limit), "until": "converged"})
             }
             FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
                 json!({"name": "after", "for": duration, "until": "working"})
@@ -178,7 +177,7 @@ impl ScenarioParts<'_> {
         vec![phase, last]
     }
 
-    /// `within`: how long a part of the cluster may be down.
+    /// `within` is how long a part of the cluster may be down.
     fn expectations(&self, failure: &Failure, within: Span, demand: FailureDemand) -> Vec<Value> {
         let workloads = &self.cluster.workloads;
         let drains = failure.changes.iter().any(|change| {
@@ -187,20 +186,20 @@ impl ScenarioParts<'_> {
                 .any(|it| change.get(it).is_some())
         });
         let switches_over = |one: &Workload| drains && one.is_database();
-        let share = |of: &Value| {
-            let mut own = workloads.iter().filter(|one| *of == users_of(one));
+        let share = |group: &Value| {
+            let mut own = workloads.iter().filter(|one| *group == clients_name(one));
             if own.any(|one| one.reaches(workloads, switches_over)) {
-                self.objectives.availability.min(WITH_SWITCHOVERS)
+                self.objectives.availability.min(SWITCHOVER_SHARE)
             } else {
                 self.objectives.availability
             }
         };
-        let for_clients = |of: &Value| match failure.course {
+        let for_clients = |group: &Value| match failure.course {
             FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
-                json!({"measure": "availability", "of": of, "atLeast": share(of).to_string()})
+                json!({"measure": "availability", "of": group, "atLeast": share(group).to_string()})
             }
             _ => {
-                json!({"measure": "recovery", "of": of, "in": "failure", "atMost": duration_text(demand.within)})
+                json!({"measure": "recovery", "of": group, "in": "failure", "atMost": duration_text(demand.within)})
             }
         };
         let mut expected: Vec<Value> = self
@@ -208,7 +207,7 @@ impl ScenarioParts<'_> {
             .iter()
             .map(|it| for_clients(&it["name"]))
             .collect();
-        let parts = [
+        let measures = [
             ("leaderless", true),
             ("workload-down", !workloads.is_empty()),
             // Other failures wait until everything works.
@@ -221,7 +220,7 @@ impl ScenarioParts<'_> {
                     ),
             ),
         ];
-        for (measure, _) in parts.into_iter().filter(|(_, exists)| *exists) {
+        for (measure, _) in measures.into_iter().filter(|(_, exists)| *exists) {
             expected.push(match failure.course {
                 FailureCourse::Survived | FailureCourse::Optional | FailureCourse::Advisory => {
                     json!({"measure": measure, "in": "failure", "atMost": duration_text(within)})
@@ -247,7 +246,7 @@ impl ScenarioParts<'_> {
 }
 
 /// Returns the fields of a document, without empty lists and `false` values.
-fn object(document: Value) -> Map<String, Value> {
+fn without_defaults(document: Value) -> Map<String, Value> {
     let Value::Object(mut fields) = document else {
         unreachable!("a scenario has fields")
     };

@@ -34,7 +34,7 @@ fn is_noticed(scenario: &Scenario, run: &RunOutcome) -> bool {
         || measured.any(|it| it.unit == MeasureUnit::Ms && it.value != Some(0))
 }
 
-/// Such a run takes as long as many other runs, and already repeats the same steps for each machine.
+/// Whether many machines are replaced. Such a run is slow, and already repeats the same steps for each machine.
 fn replaces_machines(scenario: &Scenario) -> bool {
     let mut changes = scenario.phases.iter().flat_map(|phase| &phase.changes);
     changes.any(|it| !it.replace.is_empty() || it.leave.is_some())
@@ -45,20 +45,22 @@ fn is_undecided(scenario: &Scenario, runs: &[RunOutcome]) -> bool {
     for outcome in runs.iter().flat_map(|run| &run.expectations) {
         outcomes.entry(&outcome.name).or_default().push(outcome);
     }
-    // One missed optional expectation decides that the failure is not survived, and no baseline lists such misses.
+    // A missed optional expectation already shows that the failure is not survived, and baseline files omit those.
     let is_excused = outcomes.values().flatten().any(|it| it.is_excused());
     let matters = |outcome: &ExpectationOutcome| {
         !is_excused
             || expectation_of(outcome, scenario).is_none_or(|at| scenario.expect[at].required)
     };
-    outcomes.retain(|_, all| matters(all[0]));
+    outcomes.retain(|_, group| matters(group[0]));
     picks_random_nodes(scenario)
         || runs.iter().any(|run| problems(run) != problems(&runs[0]))
-        || outcomes.values().any(|all| is_near_bound(scenario, all))
+        || outcomes
+            .values()
+            .any(|group| is_near_bound(scenario, group))
         || (!is_excused && has_unseen_risk(runs))
 }
 
-/// Whether each seed hits different, random nodes instead of those that the evaluator has chosen.
+/// Whether each seed hits different, random nodes instead of those whose loss is predicted to be worst.
 fn picks_random_nodes(scenario: &Scenario) -> bool {
     let faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
     let mut targets = faults.filter_map(|fault| fault.target.as_ref());

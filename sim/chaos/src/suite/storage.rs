@@ -5,7 +5,7 @@ use super::scenario::{Failure, FailureCourse};
 use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
 use quorate_manifest::time::Span;
 use quorate_model::topology::Topology;
-use quorate_world::obstacle::some_names;
+use quorate_world::obstacle::format_names;
 use quorate_world::storage::{COMPARE_SPEEDUP, COPY_RATE};
 use serde_json::{Value, json};
 
@@ -109,19 +109,19 @@ fn copy_time<'a>(cluster: &Cluster, workloads: impl Iterator<Item = &'a Workload
 
 /// Returns the reason why the suite does not move the workloads' data, or `None` if it does move it.
 pub(super) fn why_data_is_not_moved(cluster: &Cluster) -> Option<String> {
-    if let Some(copying) = total_copy_time(cluster) {
-        return (copying >= LONGEST_MOVE).then(|| {
+    if let Some(duration) = total_copy_time(cluster) {
+        return (duration >= LONGEST_MOVE).then(|| {
             format!(
                 "copying the data takes at least {} hours",
-                copying.as_secs() / 3_600
+                duration.as_secs() / 3_600
             )
         });
     }
-    let bound = cluster
+    let immovable = cluster
         .workloads
         .iter()
         .filter(|it| is_immovable(cluster, it));
-    let names = some_names(bound.map(|it| &it.name));
+    let names = format_names(immovable.map(|it| &it.name));
     Some(format!(
         "the suite does not move the local volumes of {names}"
     ))
@@ -138,10 +138,10 @@ pub(super) fn catch_up_time(cluster: &Cluster) -> Span {
 /// Returns the time limit for removing this many machines and moving their data. Returns `None` if the data would take
 /// too long or cannot move, as with a local volume without replicas.
 pub(super) fn removal_time_limit(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
-    let copying = if has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
-        total_copy_time(cluster).filter(|copying| *copying < LONGEST_MOVE)?
+    let duration = if has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
+        total_copy_time(cluster).filter(|duration| *duration < LONGEST_MOVE)?
     } else {
         Span::ZERO
     };
-    Some(copying.times(SLOWDOWN) + REMOVAL_LIMIT.times(machines + 1))
+    Some(duration.times(SLOWDOWN) + REMOVAL_LIMIT.times(machines + 1))
 }

@@ -1,5 +1,5 @@
 //! Chooses the runs of a search. Runs are grouped into blocks: the runs of a block share a world, and a run depends
-//! only on what earlier runs of its own block reached.
+//! only on the coverage points (`Sometimes` states) that earlier runs of its own block reached.
 //!
 //! Blocks therefore give the same runs on any number of threads and machines.
 
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 /// The runs per block. A single run would spend most of its time building its world.
 pub const RUNS_PER_BLOCK: u64 = 16;
 
-/// The number of runs with fresh seeds at the start of a block, before any run is varied.
+/// The number of runs with fresh seeds at the start of a block, before runs are derived from earlier ones.
 const FRESH_RUNS: u64 = 6;
 
 const WORLD_KINDS: usize = 9;
@@ -23,7 +23,7 @@ const WORLD_KINDS: usize = 9;
 #[derive(Debug, Clone)]
 pub struct SwarmBlock {
     number: u64,
-    /// The seed from an earlier search that this block varies, if any.
+    /// The seed from an earlier search that this block derives its runs from, if any.
     parent: Option<SwarmSeed>,
     /// The states reached so far, and the seeds that reached something new.
     corpus: SwarmCorpus,
@@ -69,23 +69,27 @@ impl SwarmBlock {
             VOLUME_WORLDS,
             SUBNET_WORLDS + with_subnets[pair / WORLD_KINDS % with_subnets.len()],
         ];
-        let own = self.number + 1 + kinds[pair % WORLD_KINDS];
-        parent.map_or(own, |parent| parent.world)
+        let own_world = self.number + 1 + kinds[pair % WORLD_KINDS];
+        parent.map_or(own_world, |parent| parent.world)
     }
 
     /// Returns the next run's one-based number in the whole search, and its seed.
     pub fn next_run(&mut self) -> (u64, SwarmSeed) {
         let run = self.number * RUNS_PER_BLOCK + self.runs_started + 1;
         let mut rng = Seed(run).stream("block", "swarm-varied");
-        let own = &self.corpus.seeds()[self.earlier_seeds..];
-        let varied = match (&self.parent, own.len() as u64) {
+        let own_seeds = &self.corpus.seeds()[self.earlier_seeds..];
+        let base = match (&self.parent, own_seeds.len() as u64) {
             (None, 0) => None,
             (None, _) if self.runs_started < FRESH_RUNS => None,
-            (None, all) => Some(&own[rng.below(all) as usize]),
+            (None, count) => Some(&own_seeds[rng.below(count) as usize]),
             // The extra index selects the parent itself.
-            (Some(parent), all) => Some(own.get(rng.below(all + 1) as usize).unwrap_or(parent)),
+            (Some(parent), count) => Some(
+                own_seeds
+                    .get(rng.below(count + 1) as usize)
+                    .unwrap_or(parent),
+            ),
         };
-        let seed = match varied {
+        let seed = match base {
             Some(seed) => seed.varied_by(run),
             None => SwarmSeed {
                 world: self.world(),

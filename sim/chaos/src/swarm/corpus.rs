@@ -1,4 +1,4 @@
-//! The corpus of a search: runs that reached a new state, and that the search varies.
+//! The corpus of a search: runs that reached a new state (a `Sometimes` coverage point), to derive more runs from.
 
 use super::SwarmSeed;
 use quorate_world::sometimes::Sometimes;
@@ -11,18 +11,18 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SwarmCorpus {
     seeds: Vec<SwarmSeed>,
-    known: BTreeSet<(Sometimes, Sometimes)>,
+    seen_pairs: BTreeSet<(Sometimes, Sometimes)>,
 }
 
 impl SwarmCorpus {
     /// Records a run. Returns `true`, and keeps its seed, if it reached something that no earlier run did.
     pub fn add(&mut self, seed: &SwarmSeed, reached: &BTreeSet<Sometimes>) -> bool {
-        let before = self.known.len();
+        let before = self.seen_pairs.len();
         for one in reached {
             let others = reached.range(*one..);
-            self.known.extend(others.map(|other| (*one, *other)));
+            self.seen_pairs.extend(others.map(|other| (*one, *other)));
         }
-        let is_new = self.known.len() > before;
+        let is_new = self.seen_pairs.len() > before;
         if is_new {
             self.seeds.push(seed.clone());
         }

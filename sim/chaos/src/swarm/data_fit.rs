@@ -33,10 +33,10 @@ pub(super) fn can_place_replicas(manifest: &Manifest) -> bool {
     };
     let resolved = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
     let nodes = resolved.map(|topology| topology.nodes).unwrap_or_default();
-    let nodes_where = |is: &dyn Fn(&NodePool) -> bool| {
+    let nodes_where = |is_match: &dyn Fn(&NodePool) -> bool| {
         let nodes = nodes
             .iter()
-            .filter(|node| is(&cluster.node_pools[node.pool]));
+            .filter(|node| is_match(&cluster.node_pools[node.pool]));
         nodes.collect::<Vec<_>>()
     };
     let storing = nodes_where(&|pool| cluster.stores_volumes(pool));

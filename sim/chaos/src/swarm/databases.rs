@@ -51,7 +51,7 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     }
 }
 
-/// Draws an operation: replacing the workers of one or all pools, leaving a provider, an upgrade or a reboot.
+/// Picks a random operation: replacing the workers of one or all pools, leaving a provider, an upgrade or a reboot.
 pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     let manifest = world.manifest();
     let pools = created_pools(manifest);
@@ -61,14 +61,14 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     if pools.is_empty() || !can_move || rng.chance(0.25) {
         return storage::routine(world, rng);
     }
-    let one = pools[rng.below(pools.len() as u64) as usize];
+    let chosen = pools[rng.below(pools.len() as u64) as usize];
     let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
-    let mut at_provider = manifest.spec.node_pools.iter();
-    let can_leave = at_provider
-        .all(|it| it.provider != one.provider || !it.roles.contains(&Role::LoadBalancer));
+    let mut all_pools = manifest.spec.node_pools.iter();
+    let can_leave = all_pools
+        .all(|it| it.provider != chosen.provider || !it.roles.contains(&Role::LoadBalancer));
     let change = match rng.below(4) {
-        0 => json!({"replace": [one.name]}),
-        1 if can_leave => json!({"leave": one.provider}),
+        0 => json!({"replace": [chosen.name]}),
+        1 if can_leave => json!({"leave": chosen.provider}),
         _ => json!({"replace": names}),
     };
     let mut routine = Routine::default();

@@ -1,4 +1,4 @@
-//! Worlds in a company's account: providers use existing subnets, and some worker pools have no public address.
+//! Search worlds in a company's account: providers use existing subnets, and some workers have no public address.
 
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};

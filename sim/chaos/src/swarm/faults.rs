@@ -15,7 +15,7 @@ use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use workers::{degraded_worker, lost_worker, unreachable_workers};
 
-/// Draws a fault without its times. Returns `None` if the cluster has no target for it.
+/// Draws (picks at random) a fault without its times. Returns `None` if the cluster has no target for it.
 type FaultKind = fn(&mut FaultDraws<'_>) -> Option<Value>;
 
 const KINDS: [FaultKind; 7] = [
@@ -97,14 +97,13 @@ pub(super) struct FaultDraws<'a> {
     pub(super) world: &'a SwarmWorld,
     pub(super) rng: SeededRng,
     kinds: Vec<FaultKind>,
-    /// Faults start within this time.
-    within: Span,
+    start_window: Span,
 }
 
 impl<'a> FaultDraws<'a> {
-    pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, within: Span) -> Self {
+    pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, start_window: Span) -> Self {
         let mut kinds: Vec<FaultKind> = Vec::new();
-        let all = if !is_changing(world.number) {
+        let available = if !is_changing(world.number) {
             KINDS
         } else if has_operator(world.number) {
             KINDS_WITH_OPERATOR
@@ -113,23 +112,22 @@ impl<'a> FaultDraws<'a> {
         } else {
             KINDS_IN_OPERATIONS
         };
-        for kind in all {
+        for kind in available {
             if rng.chance(0.5) {
                 kinds.push(kind);
             }
         }
         if kinds.is_empty() {
-            kinds.extend(all);
+            kinds.extend(available);
         }
         Self {
             world,
             rng,
             kinds,
-            within,
+            start_window,
         }
     }
 
-    /// Draws a fault of one of this run's kinds.
     pub(super) fn fault(&mut self) -> Option<Fault> {
         let drawn = self.below(self.kinds.len());
         let mut fault = self.kinds[drawn](self)?;
@@ -140,7 +138,7 @@ impl<'a> FaultDraws<'a> {
         if !ONE_OFF_VERBS.contains(&verb) && !is_persistent {
             fault["for"] = json!(self.duration());
         }
-        fault["at"] = json!(self.time());
+        fault["at"] = json!(self.start_time());
         if fault.get("every").is_none() && self.rng.chance(0.3) {
             self.add_condition(&mut fault);
         }
@@ -153,12 +151,10 @@ impl<'a> FaultDraws<'a> {
         fault["at"] = json!(Duration(Span::from_secs(self.rng.below(15))));
     }
 
-    /// Draws the start time of a fault.
-    pub(super) fn time(&mut self) -> Duration {
-        Duration(Span::from_secs(self.rng.below(self.within.as_secs())))
+    pub(super) fn start_time(&mut self) -> Duration {
+        Duration(Span::from_secs(self.rng.below(self.start_window.as_secs())))
     }
 
-    /// Draws the duration of a fault.
     pub(super) fn duration(&mut self) -> Duration {
         let typical = DURATIONS[self.below(DURATIONS.len())];
         Duration(Span::from_secs(typical / 2 + 1 + self.rng.below(typical)))
@@ -178,7 +174,7 @@ impl<'a> FaultDraws<'a> {
     }
 
     /// Draws a provider that creates machines.
-    pub(super) fn cloud(&mut self) -> Option<Value> {
+    pub(super) fn cloud_target(&mut self) -> Option<Value> {
         let providers = self.world.topology.manifest.spec.providers.iter();
         let clouds =
             providers.filter(|one| one.kind.has_machines() && one.kind != ProviderKind::Static);
@@ -223,16 +219,16 @@ fn control_plane(draws: &mut FaultDraws<'_>) -> Option<Value> {
 /// Draws a slowdown of the network between etcd members, of a disk, or of a provider's API.
 fn slowness(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let members = json!({"role": "control-plane"});
-    let add = |ms: u64| Duration(Span::from_ms(ms));
+    let delay = |ms: u64| Duration(Span::from_ms(ms));
     Some(match draws.below(3) {
-        0 => json!({"do": "net.delay", "where": members, "add": add(100 << draws.below(3))}),
+        0 => json!({"do": "net.delay", "where": members, "add": delay(100 << draws.below(3))}),
         1 => {
             let target = draws.target(Some(Role::ControlPlane))?;
             json!({"do": "disk.slow", "where": target, "factor": 20 << draws.below(6)})
         }
         _ => {
-            let add = add(5_000 << draws.below(7));
-            json!({"do": "provider.api-slow", "where": draws.cloud()?, "add": add})
+            let delay = delay(5_000 << draws.below(7));
+            json!({"do": "provider.api-slow", "where": draws.cloud_target()?, "add": delay})
         }
     })
 }
@@ -259,9 +255,9 @@ fn process(draws: &mut FaultDraws<'_>) -> Option<Value> {
 fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let among_members = draws.rng.chance(0.6);
     let mut fault = if among_members {
-        let one = draws.target(Some(Role::ControlPlane))?;
+        let member = draws.target(Some(Role::ControlPlane))?;
         let both_ways = draws.rng.chance(0.5);
-        json!({"between": [one, {"role": "control-plane"}], "symmetric": both_ways})
+        json!({"between": [member, {"role": "control-plane"}], "symmetric": both_ways})
     } else {
         json!({"where": draws.target(None)?})
     };
@@ -279,7 +275,7 @@ fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
 
 /// Draws a fault of the API of a provider that creates machines.
 fn provider_api(draws: &mut FaultDraws<'_>) -> Option<Value> {
-    let target = draws.cloud()?;
+    let target = draws.cloud_target()?;
     Some(match draws.below(6) {
         0 => json!({"do": "provider.outage", "where": target, "planes": ["control"]}),
         1 => json!({"do": "provider.api-throttle", "where": target, "rate": "20/m"}),
@@ -290,8 +286,8 @@ fn provider_api(draws: &mut FaultDraws<'_>) -> Option<Value> {
 }
 
 fn dns_outage(draws: &mut FaultDraws<'_>) -> Option<Value> {
-    let names = draws.world.topology.manifest.spec.dns.iter();
-    let providers: Vec<&str> = names.map(|dns| dns.provider.as_str()).collect();
+    let records = draws.world.topology.manifest.spec.dns.iter();
+    let providers: Vec<&str> = records.map(|dns| dns.provider.as_str()).collect();
     Some(json!({"do": "dns.outage", "where": {"provider": draws.pick(&providers)?}}))
 }
 
@@ -304,7 +300,7 @@ fn orchestrator(draws: &mut FaultDraws<'_>) -> Option<Value> {
     })
 }
 
-/// Draws the loss of a machine with its disk. Control plane nodes are excluded: see the module `rest`.
+/// Draws the loss of a machine with its disk. Control plane nodes are excluded, to protect the quorum: see `rest`.
 fn lost_machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let role = draws.pick(&[Role::Worker, Role::Worker, Role::LoadBalancer])?;
     let nodes = draws.world.topology.with_role(role);

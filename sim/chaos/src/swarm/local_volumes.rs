@@ -1,4 +1,4 @@
-//! Worlds with local volumes that no database replicates, which are copied to new workers while faults occur.
+//! Search worlds with local volumes that no database replicates, and that are copied to new workers under faults.
 
 use super::data_fit::fewest_workers;
 use crate::run::can_be_simulated;
@@ -24,7 +24,7 @@ pub(super) fn with_local_volumes(manifest: &Manifest) -> Manifest {
         let workload = json!({
             "name": name,
             "replicas": replicas,
-            // Without a spread constraint, the pods still have a node after a provider is left.
+            // Without a spread constraint, the pods still fit after the cluster has left a provider.
             "object": {"kind": "StatefulSet", "name": name, "pod": {"namespace": "default", "labels": {"app": name}}},
             "data": {"size": "2Gi", "writes": "50/s"},
         });

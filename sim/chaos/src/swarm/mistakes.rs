@@ -1,4 +1,4 @@
-//! Worlds with safeguards and standbys, in which the operator makes mistakes and logins break.
+//! Search worlds with safeguards and standbys, in which a human operator makes mistakes and logins break.
 
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, Role, Standbys};

@@ -12,61 +12,62 @@ use quorate_world::fault::{Fault, FaultCondition};
 use serde_json::{Value, json};
 
 /// The faults of a moment start within this time.
-const MOMENT: Span = Span::from_secs(2);
+const MOMENT_LENGTH: Span = Span::from_secs(2);
 
-/// How long a failing control plane node lives on: long enough to be NotReady, but less than the repair timeout.
+/// The range of the time until a failing control plane node is destroyed: NotReady, but before the repair timeout.
 const TIME_TO_LOSS: (Span, Span) = (Span::from_secs(60), Span::from_secs(100));
 
-/// Draws the faults of a run, which start within `within`.
+/// Draws the faults of a run, whose moment lies in the first `window`.
 pub(super) fn faults(
     world: &SwarmWorld,
     routine: &Routine,
-    within: Span,
+    window: Span,
     mut rng: SeededRng,
 ) -> Vec<Fault> {
     let (when, from) = match rng.below(4) {
         _ if routine.delay.is_some() => (
             Some(FaultCondition::Changing),
-            rng.between(Span::ZERO, within),
+            rng.between(Span::ZERO, window),
         ),
         0 | 1 if routine.changes_members => (Some(FaultCondition::LearnerInFlight), Span::ZERO),
         0 | 2 if !routine.changes.is_empty() => (Some(FaultCondition::Changing), Span::ZERO),
-        _ => (None, rng.between(Span::ZERO, within)),
+        _ => (None, rng.between(Span::ZERO, window)),
     };
-    let mut own = Vec::new();
+    let mut main_faults = Vec::new();
     if rng.chance(0.5) {
-        own.push(json!({"do": "orchestrator.crash"}));
+        main_faults.push(json!({"do": "orchestrator.crash"}));
     }
     if rng.chance(0.5) && can_lose_a_member(world) {
-        own.extend(lost_member(routine, &mut rng));
+        main_faults.extend(lost_member(routine, &mut rng));
     }
-    let others = rng.below(3).max(u64::from(own.is_empty()));
-    let mut faults: Vec<Fault> = own.iter().map(optional).collect();
-    let mut draws = FaultDraws::new(world, rng, MOMENT);
-    faults.extend((0..others).filter_map(|_| draws.fault()));
+    let other_count = rng.below(3).max(u64::from(main_faults.is_empty()));
+    let mut faults: Vec<Fault> = main_faults.iter().map(optional).collect();
+    let mut draws = FaultDraws::new(world, rng, MOMENT_LENGTH);
+    faults.extend((0..other_count).filter_map(|_| draws.fault()));
     for fault in faults.iter_mut().filter(|fault| fault.every.is_none()) {
-        let at = from + fault.at.0 + Span::from_ms(draws.rng.below(MOMENT.as_ms()));
+        let at = from + fault.at.0 + Span::from_ms(draws.rng.below(MOMENT_LENGTH.as_ms()));
         (fault.when, fault.at) = (when, Duration(Span::from_ms(at.as_ms())));
     }
     routine.faults.iter().map(optional).chain(faults).collect()
 }
 
-/// A control plane node is lost permanently, at once or after a time in which it does not work. The delayed loss needs
-/// a stable membership: an undesired member is removed as soon as it is unreachable, but could be needed later.
+/// A control plane node is lost permanently, at once or after its kubelet has hung. The delayed loss needs a stable
+/// membership: a member that the manifest drops is removed as soon as it is unreachable, but could be needed later.
 fn lost_member(routine: &Routine, rng: &mut SeededRng) -> Vec<Value> {
-    let one = |pick: &str| json!({"role": "control-plane", "pick": pick});
+    let target = |pick: &str| json!({"role": "control-plane", "pick": pick});
     if routine.changes_members || rng.chance(0.4) {
-        return vec![json!({"do": "node.destroy", "where": one("one")})];
+        return vec![json!({"do": "node.destroy", "where": target("one")})];
     }
     let at = Duration(Span::from_secs(
         rng.between(TIME_TO_LOSS.0, TIME_TO_LOSS.1).as_secs(),
     ));
     vec![
-        json!({"do": "process.pause", "process": "kubelet", "where": one("leader")}),
-        json!({"do": "node.destroy", "where": one("leader"), "at": at}),
+        json!({"do": "process.pause", "process": "kubelet", "where": target("leader")}),
+        json!({"do": "node.destroy", "where": target("leader"), "at": at}),
     ]
 }
 
+/// Decodes a fault, and marks it as optional: a run stays valid if the fault is never injected.
 pub(super) fn optional(fault: &Value) -> Fault {
     let fault = serde_json::from_value(fault.clone()).expect("a valid fault");
     Fault {

@@ -1,4 +1,4 @@
-//! Operations in changing worlds: the changes that a team makes to its cluster while faults occur.
+//! The operations of a search: the changes that a team makes to its cluster while faults occur.
 //!
 //! Each operation keeps the same providers, and enough nodes of each role to serve clients.
 
@@ -46,8 +46,8 @@ fn with_new_pool(
         name.clone_from(&new);
     }
     for balancer in &mut next.spec.load_balancers {
-        let roles = balancer.listeners.iter_mut();
-        let targets = roles.flat_map(|role| &mut role.target_pools);
+        let listeners = balancer.listeners.iter_mut();
+        let targets = listeners.flat_map(|role| &mut role.target_pools);
         for name in targets.chain(&mut balancer.pools) {
             if *name == old {
                 name.clone_from(&new);
@@ -64,8 +64,8 @@ pub(super) fn operation(world: &SwarmWorld, rng: &mut SeededRng) -> Option<Scena
         .keys()
         .map(|name| json!({"apply": name}));
     let upgrades = next_versions(world.manifest()).map(|version| json!({"upgrade": version}));
-    let mut all: Vec<Value> = applied.chain(upgrades).collect();
-    let change = pick(all.iter_mut().collect(), rng)?.take();
+    let mut choices: Vec<Value> = applied.chain(upgrades).collect();
+    let change = pick(choices.iter_mut().collect(), rng)?.take();
     Some(serde_json::from_value(change).expect("a valid change"))
 }
 

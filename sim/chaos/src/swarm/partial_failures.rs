@@ -1,4 +1,4 @@
-//! Runs that test automatic avoidance: degraded providers and nodes, flapping links, loss everywhere and busy CPUs.
+//! Runs that test the automatic avoidance of degraded providers and nodes: flapping links, packet loss, busy CPUs.
 
 use super::SwarmWorld;
 use super::moments::optional;
@@ -9,11 +9,11 @@ use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The length of the first phase: long enough for a flapping link to cause too many switches.
+/// The length of the first phase: long enough for a flapping link to make traffic switch paths too often.
 pub(super) const DURATION: Span = Span::from_secs(480);
 
 /// Faults start after this many seconds, when cluster startup can no longer explain an avoidance.
-const FIRST_FAULT: u64 = 30;
+const FIRST_FAULT_S: u64 = 30;
 
 /// Draws the faults of one run. There are none if the cluster has only one provider.
 pub(super) fn faults(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
@@ -90,12 +90,12 @@ fn symptom(rng: &mut SeededRng) -> Value {
 }
 
 fn period(rng: &mut SeededRng) -> Value {
-    json!({"at": seconds(FIRST_FAULT + rng.below(90)), "for": seconds(30 + rng.below(180))})
+    json!({"at": seconds(FIRST_FAULT_S + rng.below(90)), "for": seconds(30 + rng.below(180))})
 }
 
 fn flapping(rng: &mut SeededRng) -> Value {
     let (bad, good) = (3 + rng.below(30), 10 + rng.below(120));
-    json!({"at": seconds(FIRST_FAULT), "for": seconds(bad), "every": seconds(bad + good)})
+    json!({"at": seconds(FIRST_FAULT_S), "for": seconds(bad), "every": seconds(bad + good)})
 }
 
 fn seconds(count: u64) -> Duration {

@@ -24,23 +24,23 @@ use serde_json::{Value, json};
 /// An unreachable machine is replaced after this time. It is shorter than the default, to keep runs short.
 const REPAIR_TIMEOUT: &str = "3m";
 
-/// The time limit for serving clients again once the core has healed.
-const RECOVERY: &str = "30m";
+/// The time limit for serving clients again once the *core*, all but one lost failure domain, has healed.
+const RECOVERY_LIMIT: &str = "30m";
 
 /// The time limit for the cluster to converge once everything works.
-const REPAIR: &str = "2h";
+const REPAIR_LIMIT: &str = "2h";
 
 /// The maximum number of faults per run, excluding those from `persistent_outage`.
 const MAX_FAULTS: u64 = 7;
 
 /// Faults start within this time after an operation starts. Most operations have finished by then.
-const OPERATION: Span = Span::from_secs(180);
+const OPERATION_TIME: Span = Span::from_secs(180);
 
 /// The notice period of removals. About half of the wrong manifests are reverted before it ends.
 const NOTICE: &str = "90s";
 
 /// The operator's mistakes start within this time.
-const MISTAKES: Span = Span::from_secs(300);
+const MISTAKE_TIME: Span = Span::from_secs(300);
 
 /// What happens in one run.
 #[derive(Debug, Clone, PartialEq)]
@@ -75,8 +75,8 @@ impl SwarmPlan {
             return plan;
         }
         let duration = Span::from_secs(60 * (6 + rng.below(7)));
-        let has_rest = world.is_built && rng.chance(0.75);
-        let mut faults = if has_rest {
+        let has_outage = world.is_built && rng.chance(0.75);
+        let mut faults = if has_outage {
             persistent_outage(world, &mut rng)
         } else {
             Vec::new()
@@ -112,24 +112,24 @@ impl SwarmPlan {
         let members_stay = change.as_ref().is_none_or(|change| change.apply.is_none());
         let broken = broken_member(world, members_stay, &mut rng).filter(|_| rng.chance(0.4));
         let count = 1 + rng.below(MAX_FAULTS / 2 + 1);
-        let mut draws = FaultDraws::new(world, rng, OPERATION);
+        let mut draws = FaultDraws::new(world, rng, OPERATION_TIME);
         let others = (0..count).filter_map(|_| draws.fault());
         Self {
             duration,
-            within: OPERATION,
+            within: OPERATION_TIME,
             faults: broken.into_iter().chain(others).collect(),
             changes: change.into_iter().collect(),
         }
     }
 
     fn draw_mistakes(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let duration = MISTAKES + Span::from_secs(60 * (3 + rng.below(8)));
+        let duration = MISTAKE_TIME + Span::from_secs(60 * (3 + rng.below(8)));
         let change = operation(world, &mut rng).filter(|_| rng.chance(0.4));
         let count = 2 + rng.below(MAX_FAULTS - 1);
-        let mut draws = FaultDraws::new(world, rng, MISTAKES);
+        let mut draws = FaultDraws::new(world, rng, MISTAKE_TIME);
         Self {
             duration,
-            within: MISTAKES,
+            within: MISTAKE_TIME,
             faults: (0..count).filter_map(|_| draws.fault()).collect(),
             changes: change.into_iter().collect(),
         }
@@ -140,8 +140,8 @@ impl SwarmPlan {
         let routine = routine(world, &mut rng);
         Self {
             duration: duration + routine.delay.unwrap_or_default(),
-            within: OPERATION,
-            faults: moments::faults(world, &routine, OPERATION, rng),
+            within: OPERATION_TIME,
+            faults: moments::faults(world, &routine, OPERATION_TIME, rng),
             changes: routine.changes(),
         }
     }
@@ -149,11 +149,11 @@ impl SwarmPlan {
     fn draw_procedure(world: &SwarmWorld, mut rng: SeededRng) -> Self {
         let duration = Span::from_secs(60 * (8 + rng.below(8)));
         let routine = routine(world, &mut rng);
-        let waits = routine.delay.unwrap_or_default();
+        let delay = routine.delay.unwrap_or_default();
         Self {
-            duration: duration + waits,
-            within: OPERATION + waits,
-            faults: procedures::faults(world, &routine, OPERATION + waits, rng),
+            duration: duration + delay,
+            within: OPERATION_TIME + delay,
+            faults: procedures::faults(world, &routine, OPERATION_TIME + delay, rng),
             changes: routine.changes(),
         }
     }
@@ -167,7 +167,7 @@ impl SwarmPlan {
         };
         let count = 1 + rng.below(MAX_FAULTS - 2);
         let mut draws = FaultDraws::new(world, rng, MOVE_WINDOW);
-        let own = (0..count).filter_map(|_| draws.fault());
+        let drawn = (0..count).filter_map(|_| draws.fault());
         Self {
             duration,
             within: MOVE_WINDOW,
@@ -175,7 +175,7 @@ impl SwarmPlan {
                 .faults
                 .iter()
                 .map(moments::optional)
-                .chain(own)
+                .chain(drawn)
                 .collect(),
             changes: routine.changes(),
         }
@@ -201,11 +201,11 @@ impl SwarmPlan {
 
     /// Keeps the faults from `persistent_outage`, because the recovery of the core depends on them.
     fn vary_once(&mut self, draws: &mut FaultDraws<'_>) {
-        let variable = self.faults.iter().enumerate();
-        let variable = variable.filter(|(_, fault)| fault.lasts_until.is_none());
-        let variable: Vec<usize> = variable.map(|(at, _)| at).collect();
-        let drawn = variable
-            .get(draws.rng.below(variable.len() as u64) as usize)
+        let mutable = self.faults.iter().enumerate();
+        let mutable = mutable.filter(|(_, fault)| fault.lasts_until.is_none());
+        let mutable: Vec<usize> = mutable.map(|(at, _)| at).collect();
+        let drawn = mutable
+            .get(draws.rng.below(mutable.len() as u64) as usize)
             .copied();
         let (choice, Some(at)) = (draws.rng.below(6), drawn) else {
             return self.faults.extend(draws.fault());
@@ -213,7 +213,7 @@ impl SwarmPlan {
         let fault = &mut self.faults[at];
         match choice {
             0 => drop(self.faults.remove(at)),
-            1 => fault.at = draws.time(),
+            1 => fault.at = draws.start_time(),
             2 if fault.duration.is_some() => fault.duration = Some(draws.duration()),
             3 if fault.every.is_none() => {
                 fault.when = Some(FaultCondition::LearnerInFlight);
@@ -229,9 +229,9 @@ impl SwarmPlan {
             "name": "faults", "for": Duration(self.duration), "faults": faults, "changes": self.changes,
         })];
         if world.is_built {
-            phases.push(json!({"name": "core healed", "for": RECOVERY, "until": "served"}));
+            phases.push(json!({"name": "core healed", "for": RECOVERY_LIMIT, "until": "served"}));
         }
-        phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
+        phases.push(json!({"name": HEALED, "for": REPAIR_LIMIT, "until": "converged"}));
         if has_data(world.manifest()) || world.manifest().spec.storage.is_some() {
             // Faults may have destroyed a volume's last replica or Ceph's monitors, which no orchestrator can repair.
             phases[1]["changes"] = json!([{"restoreVolumes": true}]);
@@ -252,7 +252,7 @@ impl SwarmPlan {
             "kind": "Scenario",
             "name": "swarm",
             "title": "random faults, changes and variations of the manifest",
-            "manifest": world.path,
+            "manifest": world.manifest_path,
             "seeds": 1,
             "firstSeed": world.number,
             "start": if world.is_built { "built" } else { "empty" },
@@ -310,8 +310,10 @@ fn changes(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<ScenarioChange> {
 
 /// Removes faults and changes that are invalid for this manifest, such as a partition of a single etcd member.
 fn without_invalid_parts(mut scenario: Scenario, world: &SwarmWorld) -> Scenario {
-    let found = validate(&scenario, world.manifest());
-    let errors = found.iter().filter(|one| one.severity == Severity::Error);
+    let findings = validate(&scenario, world.manifest());
+    let errors = findings
+        .iter()
+        .filter(|one| one.severity == Severity::Error);
     let errors: Vec<&str> = errors.map(|one| one.path.as_str()).collect();
     if errors.is_empty() {
         return scenario;

@@ -1,5 +1,5 @@
-//! Faults between two changes of a procedure, and the operations that are specific to these runs. Faults at random
-//! times would nearly always occur while a procedure is waiting.
+//! Faults that interrupt a node procedure between two of its steps, and the operations that are specific to these runs.
+//! Faults at random times would nearly always occur while a procedure is waiting.
 
 use super::SwarmWorld;
 use super::faults::FaultDraws;
@@ -13,8 +13,8 @@ use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Upper bounds for the interrupted step. Operations make between ten and a few hundred changes.
-const STEPS: [u64; 4] = [12, 40, 120, 360];
+/// Upper bounds for the number of the interrupted step. An operation has between ten and a few hundred steps.
+const STEP_LIMITS: [u64; 4] = [12, 40, 120, 360];
 
 /// Returns the manifests with changed Kubernetes settings that runs may apply. Their names appear in timelines.
 pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> {
@@ -23,7 +23,7 @@ pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> 
         "scheduler": {"extraArgs": {"v": "2"}},
         "kubelet": {"podPidsLimit": 4096},
     });
-    let all = [
+    let variants = [
         ("other settings", settings),
         (
             "another name of the API",
@@ -42,37 +42,37 @@ pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> 
         next.spec.kubernetes = Some(serde_json::from_value(settings).ok()?);
         (next != *manifest && can_be_simulated(&next)).then(|| (name.to_owned(), next))
     };
-    all.into_iter().filter_map(changed).collect()
+    variants.into_iter().filter_map(changed).collect()
 }
 
-fn merge(into: &mut Value, fields: Value) {
+fn merge(target: &mut Value, fields: Value) {
     match fields {
-        Value::Object(fields) if into.is_object() => {
+        Value::Object(fields) if target.is_object() => {
             for (name, value) in fields {
-                merge(&mut into[name], value);
+                merge(&mut target[name], value);
             }
         }
-        value => *into = value,
+        value => *target = value,
     }
 }
 
-/// Draws the faults of a run: up to three interruptions, and up to two other faults that start within `within`.
+/// Draws the faults of a run: up to three interruptions, and up to two other faults that start within `window`.
 pub(super) fn faults(
     world: &SwarmWorld,
     routine: &Routine,
-    within: Span,
+    window: Span,
     mut rng: SeededRng,
 ) -> Vec<Fault> {
     let mut faults: Vec<Fault> = routine.faults.iter().map(optional).collect();
     for _ in 0..=rng.below(3) {
         let verb = ["procedure.crash", "procedure.reboot"][rng.below(2) as usize];
-        let max_step = STEPS[rng.below(STEPS.len() as u64) as usize];
+        let max_step = STEP_LIMITS[rng.below(STEP_LIMITS.len() as u64) as usize];
         faults.push(optional(
             &json!({"do": verb, "step": 1 + rng.below(max_step)}),
         ));
     }
-    let others = rng.below(3);
-    let mut draws = FaultDraws::new(world, rng, within);
-    faults.extend((0..others).filter_map(|_| draws.fault()));
+    let other_count = rng.below(3);
+    let mut draws = FaultDraws::new(world, rng, window);
+    faults.extend((0..other_count).filter_map(|_| draws.fault()));
     faults
 }

@@ -16,7 +16,7 @@ use serde_json::json;
 pub(super) const HEALED: &str = "healed";
 
 /// A persistent outage starts within this time, before the orchestrator has given up on any other machine. Otherwise
-/// the members that it removed and the permanently lost members could together be a majority.
+/// the etcd members that the orchestrator removed and those lost permanently could together be a majority.
 const BROKEN_WITHIN: Span = Span::from_secs(120);
 
 /// Returns the largest kind of failure domain, up to the objectives' `survive`, whose loss the cluster survives.
@@ -37,11 +37,11 @@ pub(super) fn survived_domain(manifest: &Manifest) -> Option<Domain> {
 pub(super) fn persistent_outage(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     let nodes = &world.topology.nodes;
     let drawn = nodes.get(rng.below(nodes.len() as u64) as usize);
-    let Some((node, domain)) = drawn.zip(world.survives) else {
+    let Some((node, domain)) = drawn.zip(world.survived_domain) else {
         return Vec::new();
     };
-    let mut sizes = [domain, Domain::Node].into_iter();
-    let Some(lost) = sizes.find(|size| leaves_a_core(world, node, *size)) else {
+    let mut kinds = [domain, Domain::Node].into_iter();
+    let Some(lost) = kinds.find(|size| survives_loss(world, node, *size)) else {
         return Vec::new();
     };
     let at = Duration(Span::from_secs(rng.below(BROKEN_WITHIN.as_secs())));
@@ -90,14 +90,14 @@ pub(super) fn broken_member(
     if !can_lose_a_member(world) {
         return None;
     }
-    let one = |pick: &str| json!({"role": "control-plane", "pick": pick});
+    let target = |pick: &str| json!({"role": "control-plane", "pick": pick});
     let mut fault = match rng.below(3) {
         0 if members_stay => {
-            let between = [one("leader"), one("all")];
+            let between = [target("leader"), target("all")];
             json!({"do": "net.partition", "between": between, "symmetric": false})
         }
-        0 | 1 => json!({"do": "node.destroy", "where": one("leader")}),
-        _ => json!({"do": "node.destroy", "where": one("one")}),
+        0 | 1 => json!({"do": "node.destroy", "where": target("leader")}),
+        _ => json!({"do": "node.destroy", "where": target("one")}),
     };
     fault["at"] = json!(Duration(Span::from_secs(
         rng.below(BROKEN_WITHIN.as_secs())
@@ -110,12 +110,12 @@ pub(super) fn broken_member(
 /// Whether the cluster has control plane nodes, and can survive the loss of any one until it is replaced.
 pub(super) fn can_lose_a_member(world: &SwarmWorld) -> bool {
     let mut members = world.topology.with_role(Role::ControlPlane).peekable();
-    members.peek().and(world.survives).is_some()
-        && members.all(|node| node.existing.is_none() && leaves_a_core(world, node, Domain::Node))
+    members.peek().and(world.survived_domain).is_some()
+        && members.all(|node| node.existing.is_none() && survives_loss(world, node, Domain::Node))
 }
 
 /// Whether a quorum, half of each load balancer's nodes and a worker remain without the failure domain of `node`.
-fn leaves_a_core(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
+fn survives_loss(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
     let lost = node.domain(size);
     let is_lost = |node: &Node| node.domain(size) == lost;
     let topology = &world.topology;

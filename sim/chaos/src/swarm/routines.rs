@@ -23,11 +23,11 @@ pub(super) const FIRST_HOST_REMOVED: &str = "a list without its first host";
 /// This change cannot be rolled back in one step.
 pub(super) const ENCRYPTION: &str = "encrypted Secrets";
 
-/// From this time on, CAs that were issued ten minutes earlier are replaced. A cluster is initialised in its first five
-/// minutes.
+/// The `caIssuedAfter` date: from this time on, CAs that were issued ten minutes earlier are replaced. A cluster is
+/// initialised in its first five minutes.
 const CAS_DUE: Date = Date(15 * 60);
 
-/// The CAs may not be due until this long after the start of a run.
+/// The longest time from the start of a run until the CAs are due for replacement.
 const UNTIL_DUE: Span = Span::from_secs(8 * 60);
 
 /// An operation and the faults that trigger it, in the format of a scenario.
@@ -88,25 +88,25 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
         .next_manifests
         .iter()
         .filter(|(name, _)| *name != OLD_MANIFEST);
-    let mut all: Vec<Routine> = next
+    let mut routines: Vec<Routine> = next
         .map(|(name, next)| apply_routine(world, name, next, rng))
         .collect();
-    all.extend(next_versions(world.manifest()).map(|version| Routine {
+    routines.extend(next_versions(world.manifest()).map(|version| Routine {
         changes: vec![json!({"upgrade": version})],
         ..Routine::default()
     }));
     let members = json!({"role": "control-plane"});
-    all.push(Routine {
+    routines.push(Routine {
         faults: vec![
             json!({"do": "certificate.expire", "process": "kube-apiserver", "where": members}),
         ],
         ..Routine::default()
     });
-    all.push(Routine::default());
-    if rng.chance(0.4) && all.iter().any(|one| one.changes_members) {
-        all.retain(|one| one.changes_members);
+    routines.push(Routine::default());
+    if rng.chance(0.4) && routines.iter().any(|one| one.changes_members) {
+        routines.retain(|one| one.changes_members);
     }
-    all.swap_remove(rng.below(all.len() as u64) as usize)
+    routines.swap_remove(rng.below(routines.len() as u64) as usize)
 }
 
 fn apply_routine(world: &SwarmWorld, name: &str, next: &Manifest, rng: &mut SeededRng) -> Routine {

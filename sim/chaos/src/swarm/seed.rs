@@ -6,7 +6,7 @@ use std::str::FromStr;
 /// The seed of a run. `5.77.79` means world 5, with faults drawn from seed 77 and then varied with seed 79.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SwarmSeed {
-    /// The number of the world, which is also the seed of its run.
+    /// The number of the world (a variation of the cluster), which is also the seed of the simulation.
     pub world: u64,
     /// The seed of the faults.
     pub faults: u64,

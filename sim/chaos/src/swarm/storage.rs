@@ -19,10 +19,12 @@ pub(super) const MOVE_WINDOW: Span = Span::from_secs(600);
 /// Drops the faults that destroy workers during a persistent outage, if clients need data. A cluster is designed for
 /// only one of these losses: after both, the remaining volume replicas may not be a majority.
 pub(super) fn without_second_loss<'a>(world: &SwarmWorld, faults: &'a [Fault]) -> Vec<&'a Fault> {
-    let all = &world.manifest().spec.workloads;
-    let mut used = all.iter().filter(|workload| workload.traffic.is_some());
+    let workloads = &world.manifest().spec.workloads;
+    let mut with_users = workloads
+        .iter()
+        .filter(|workload| workload.traffic.is_some());
     let is_at_risk = faults.iter().any(|fault| fault.lasts_until.is_some())
-        && used.any(|workload| workload.reaches(all, Workload::is_stateful));
+        && with_users.any(|workload| workload.reaches(workloads, Workload::is_stateful));
     let workers = world.topology.with_role(Role::Worker);
     let workers: Vec<String> = workers.map(|node| world.label(node)).collect();
     let is_second_loss = |fault: &&Fault| {
@@ -48,30 +50,30 @@ pub(super) fn created_pools(manifest: &Manifest) -> Vec<&NodePool> {
 pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     let manifest = world.manifest();
     let pools = created_pools(manifest);
-    let mut all: Vec<Option<Value>> = vec![None];
-    all.extend(next_versions(manifest).map(|version| Some(json!({"upgrade": version}))));
-    let others = world.next_manifests.iter().filter(|(name, next)| {
+    let mut choices: Vec<Option<Value>> = vec![None];
+    choices.extend(next_versions(manifest).map(|version| Some(json!({"upgrade": version}))));
+    let manifests = world.next_manifests.iter().filter(|(name, next)| {
         *name == OPEN_WINDOW
             || created_pools(next) != pools
             || host_count(next) < host_count(manifest)
     });
-    let others = others.filter(|(name, _)| *name != FIRST_HOST_REMOVED);
-    all.extend(others.map(|(name, _)| Some(json!({"apply": name}))));
+    let manifests = manifests.filter(|(name, _)| *name != FIRST_HOST_REMOVED);
+    choices.extend(manifests.map(|(name, _)| Some(json!({"apply": name}))));
     if can_place_replicas(manifest) && !pools.is_empty() {
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         let one = names[rng.below(names.len() as u64) as usize];
-        all.extend(
+        choices.extend(
             [json!([one]), json!(names), json!(names)].map(|it| Some(json!({"replace": it}))),
         );
     }
     for pool in &pools {
         let nodes = pool.node_range().0.div_ceil(2);
         if nodes < pool.node_range().0 && can_shrink(manifest, &pool.name, nodes) {
-            all.push(Some(json!({"resize": {"pool": pool.name, "nodes": nodes}})));
+            choices.push(Some(json!({"resize": {"pool": pool.name, "nodes": nodes}})));
         }
     }
     let mut routine = Routine::default();
-    let Some(change) = all.swap_remove(rng.below(all.len() as u64) as usize) else {
+    let Some(change) = choices.swap_remove(rng.below(choices.len() as u64) as usize) else {
         return routine;
     };
     if change["apply"] == OPEN_WINDOW {

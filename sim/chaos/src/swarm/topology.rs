@@ -19,7 +19,7 @@ const VARIATIONS: [Variation; 6] = [
     extra_nodes_in_upgrades,
 ];
 
-/// The variations that affect how an operation proceeds. A changing world applies each one independently at random.
+/// The variations that affect how an operation proceeds. A world with operations applies each one at random.
 const FOR_OPERATIONS: [Variation; 4] = [
     other_quorum,
     newest_etcd,
@@ -37,8 +37,11 @@ pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut vary = |variation: Variation, rng: &mut SeededRng| {
         let mut next = varied.clone();
         variation(&mut next, rng);
-        let keeps = |test: fn(&Manifest) -> bool| test(&next) >= test(&varied);
-        if can_be_simulated(&next) && keeps(can_place_replicas) && keeps(keeps_replicas_apart) {
+        let preserves = |test: fn(&Manifest) -> bool| test(&next) >= test(&varied);
+        if can_be_simulated(&next)
+            && preserves(can_place_replicas)
+            && preserves(keeps_replicas_apart)
+        {
             varied = next;
         }
     };

@@ -35,7 +35,7 @@ fn addons_are_installed_after_a_crash_at_any_of_their_entries() {
         seed: Seed(1),
         mode: Mode::Keep { interval },
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     world.start_orchestrator();
     let mut calm = world.clone();

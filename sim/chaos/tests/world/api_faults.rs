@@ -42,7 +42,7 @@ pub(crate) fn world(seed: u64, mode: Mode) -> SimWorld {
         seed: Seed(seed),
         mode,
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     })
 }
 

@@ -167,7 +167,7 @@ fn built_at_aws(seed: u64) -> SimWorld {
         seed: Seed(seed),
         mode: Mode::Keep { interval },
         repair_timeout: secs(300),
-        restart: secs(5),
+        restart_delay: secs(5),
     });
     world.start_orchestrator();
     let limit = world.now() + secs(4 * 3_600);

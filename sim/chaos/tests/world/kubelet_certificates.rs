@@ -37,7 +37,7 @@ fn world(settings: &str) -> SimWorld {
         seed: Seed(1),
         mode: Mode::Apply,
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     })
 }
 

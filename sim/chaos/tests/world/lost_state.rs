@@ -27,7 +27,7 @@ fn grown_cluster_is_adopted_without_changes() {
         seed: Seed(1),
         mode: Mode::Keep { interval },
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     let settled = |world: &mut SimWorld| {
         world.run_until(LIMIT, |world| world.converged_at().is_some());

@@ -41,7 +41,7 @@ fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
         seed: Seed(seed),
         mode: KEEP,
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     world.start_orchestrator();
     world.run(Time(OPENS.0 - 60 * 1_000_000_000));

@@ -79,7 +79,7 @@ fn clone_of_a_world_continues_its_procedures() {
         seed: Seed(1),
         mode: Mode::Apply,
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     world.start_orchestrator();
     let mut cloned = world.clone();

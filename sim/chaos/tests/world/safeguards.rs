@@ -34,7 +34,7 @@ fn protected_world() -> SimWorld {
         seed: Seed(1),
         mode: Mode::Keep { interval },
         repair_timeout: Span::from_secs(300),
-        restart: Span::from_secs(5),
+        restart_delay: Span::from_secs(5),
     });
     world.set_safeguards(Safeguards {
         notice: Span::from_secs(300),

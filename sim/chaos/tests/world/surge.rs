@@ -38,7 +38,7 @@ fn pools_grow_for_an_upgrade_and_shrink_after_it() {
                 interval: Span::from_secs(30),
             },
             repair_timeout: Span::from_secs(300),
-            restart: Span::from_secs(5),
+            restart_delay: Span::from_secs(5),
         });
         world.start_orchestrator();
         world.run_until(LIMIT, |world| world.converged_at().is_some());

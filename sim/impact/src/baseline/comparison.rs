@@ -38,15 +38,15 @@ impl Baseline {
         let mut result = Comparison::default();
         let findings = self.worst_of(findings);
         for finding in findings.iter().cloned() {
-            let known = self.entries_of(&finding);
-            if let Some(entry) = self.accepting(&finding) {
+            let entries = self.entries_of(&finding);
+            if let Some(entry) = self.accepting_entry(&finding) {
                 result.accepted.push(Entry {
                     finding,
                     ..entry.clone()
                 });
-            } else if known.iter().any(|it| it.finding.covers(&finding)) {
+            } else if entries.iter().any(|it| it.finding.covers(&finding)) {
                 result.without_reason.push(finding);
-            } else if let Some(entry) = known.last() {
+            } else if let Some(entry) = entries.last() {
                 let accepted_recovery = entry.finding.recovery;
                 result.worse.push(Worse {
                     finding,
@@ -63,9 +63,9 @@ impl Baseline {
         result
     }
 
-    fn accepting(&self, finding: &GateFinding) -> Option<&Entry> {
-        let mut known = self.entries_of(finding).iter();
-        known.find(|it| it.finding.covers(finding) && !it.reason.is_empty())
+    fn accepting_entry(&self, finding: &GateFinding) -> Option<&Entry> {
+        let mut entries = self.entries_of(finding).iter();
+        entries.find(|it| it.finding.covers(finding) && !it.reason.is_empty())
     }
 }
 
@@ -80,7 +80,11 @@ impl Comparison {
     #[must_use]
     pub fn reason(&self, finding: &GateFinding) -> Option<&str> {
         let baseline = self.baseline.as_ref()?;
-        Some(&baseline.accepting(&baseline.stable(finding))?.reason)
+        Some(
+            &baseline
+                .accepting_entry(&baseline.stabilize(finding))?
+                .reason,
+        )
     }
 
     /// Whether a baseline accepts every finding and has no stale entry.

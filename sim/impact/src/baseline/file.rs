@@ -167,17 +167,17 @@ fn text_of<'a>(node: &'a YamlNode, name: &str) -> Result<&'a str, BaselineError>
 }
 
 fn check_fields(node: &YamlNode, names: &[&str]) -> Result<(), BaselineError> {
-    let known = names.join("`, `");
+    let field_list = names.join("`, `");
     let YamlValue::Mapping(fields) = &node.value else {
         return error_at(
             node.span.line,
-            format!("an entry must have the fields `{known}`"),
+            format!("an entry must have the fields `{field_list}`"),
         );
     };
     match fields.iter().find(|it| !names.contains(&it.key.as_str())) {
         Some(other) => error_at(
             other.key_span.line,
-            format!("there is no field `{}`; use `{known}`", other.key),
+            format!("there is no field `{}`; use `{field_list}`", other.key),
         ),
         None => Ok(()),
     }

@@ -1,4 +1,4 @@
-//! The nodes that a pool can add, modeled on its existing nodes.
+//! Node shapes: the kinds of nodes that a pool can add, modeled on its existing nodes.
 
 use crate::domain::LossKind;
 use crate::evaluator::NodeShape;
@@ -20,9 +20,9 @@ const TRANSIENT_TAINTS: [&str; 4] = [
 ];
 
 pub(super) fn capacity(node: &Node) -> ResourceList {
-    let mut all = node.placement.allocatable.clone();
-    all.0.extend(node.capacity.0.clone());
-    all.with("nodes", 1)
+    let mut resources = node.placement.allocatable.clone();
+    resources.0.extend(node.capacity.0.clone());
+    resources.with("nodes", 1)
 }
 
 /// Returns the shape of a new node like the existing node `id`.
@@ -30,11 +30,11 @@ pub(crate) fn shape_like(model: &Model<'_>, id: usize) -> NodeShape {
     shape(model, id, model.nodes[id])
 }
 
-/// Returns the shape of a new node like `like`, with the DaemonSet pods of the node `id`.
-fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
+/// Returns the shape of a new node like `sample`, with the DaemonSet pods of the node `id`.
+fn shape(model: &Model<'_>, id: usize, sample: &Node) -> NodeShape {
     let mut node = model
         .volume_limits
-        .node(like.placement.clone(), &like.placement.name);
+        .node(sample.placement.clone(), &sample.placement.name);
     let (name, hostname) = (
         std::mem::take(&mut node.name),
         node.labels.remove(label::HOSTNAME),
@@ -54,10 +54,10 @@ fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
     let kinds = LossKind::ALL.into_iter().filter(|it| *it > LossKind::Node);
     NodeShape {
         node,
-        capacity: capacity(like),
+        capacity: capacity(sample),
         daemons: daemons.map(|pod| model.scheduled(*pod)).collect(),
         domains: kinds
-            .filter_map(|kind| Some(kind.loss_name(kind.label_of(like)?)))
+            .filter_map(|kind| Some(kind.loss_name(kind.label_of(sample)?)))
             .collect(),
         uncertainty: None,
     }
@@ -86,7 +86,7 @@ fn kind_of(node: &Node) -> impl Ord + use<> {
 }
 
 /// Returns the shapes of a pool's existing nodes, in their current zones.
-pub(super) fn present(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape> {
+pub(super) fn existing(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape> {
     samples(model, nodes)
         .into_iter()
         .map(|id| shape_like(model, id))
@@ -138,13 +138,13 @@ pub(super) fn for_karpenter(
 ) -> Vec<NodeShape> {
     let mut shapes = in_every_zone(model, nodes);
     let spot = LossKind::Spot.loss_name("nodes");
-    for mut other in shapes.clone() {
-        if other.domains.remove(&spot) {
-            other
+    for mut variant in shapes.clone() {
+        if variant.domains.remove(&spot) {
+            variant
                 .node
                 .labels
                 .insert(CAPACITY_TYPE.to_owned(), "on-demand".to_owned());
-            shapes.push(other);
+            shapes.push(variant);
         }
     }
     let varied = [label::ZONE, ZONE_ID, CAPACITY_TYPE];

@@ -19,7 +19,7 @@ pub(super) struct Awaited<'e> {
     /// The component's own ready pods, if it runs in the cluster.
     pods: Option<&'e [Pod]>,
     supports: &'e [Support],
-    /// The predicate of a sentence about the component, if it does not recover.
+    /// If the component does not recover, the end of a sentence that says why, such as "stays down".
     why_down: String,
     is_deadlocked: bool,
 }
@@ -62,13 +62,13 @@ impl Evaluator {
 
     /// Returns the lost pods that replacements have to wait for.
     pub(crate) fn awaited_pods(&self, is_lost: impl Fn(&Pod) -> bool) -> Vec<Pod> {
-        let mut found = Vec::new();
+        let mut lost = Vec::new();
         for awaited in self.awaited() {
             for (pods, _) in awaited.groups().filter(|it| has_too_few(*it, &is_lost)) {
-                found.extend(pods.iter().copied().filter(&is_lost));
+                lost.extend(pods.iter().copied().filter(&is_lost));
             }
         }
-        found
+        lost
     }
 
     /// Whether a webhook goes down, judging by the state before any replacement is scheduled.
@@ -124,18 +124,25 @@ impl<'e> Awaited<'e> {
     /// Returns the effect of the component's own outcome on a replacement pod, if that pod waits for the component.
     pub(super) fn delay(
         &self,
-        own: &PodOutcome,
+        recovery: &PodOutcome,
         pod: Pod,
         behavior: &Behavior,
         new_pods: &BTreeMap<Pod, ReplacementPod>,
     ) -> Option<PodOutcome> {
-        let new = &new_pods[&pod];
-        let after =
-            |who: &str, lead| self.after(own, who, CauseKind::Unschedulable, |ready| ready + lead);
+        let new_pod = &new_pods[&pod];
+        let after = |who: &str, lead| {
+            self.after(recovery, who, CauseKind::Unschedulable, |ready| {
+                ready + lead
+            })
+        };
         match self.role {
-            Role::Webhook(webhook) => self.admission(webhook, own, pod, new_pods),
-            Role::Autoscaler(pool) => (new.pool == Some(pool))
-                .then(|| after("it needs a new node, but the autoscaler", new.ready_after)),
+            Role::Webhook(webhook) => self.admission(webhook, recovery, pod, new_pods),
+            Role::Autoscaler(pool) => (new_pod.pool == Some(pool)).then(|| {
+                after(
+                    "it needs a new node, but the autoscaler",
+                    new_pod.ready_after,
+                )
+            }),
             Role::Attacher(at) => {
                 let is_needed = behavior.attachers.contains(&at);
                 is_needed.then(|| {
@@ -146,25 +153,27 @@ impl<'e> Awaited<'e> {
                 })
             }
             Role::Registry(registry) => {
-                let is_always = *registry.templates.get(&pod.template)?;
+                let always_pulls = *registry.templates.get(&pod.template)?;
                 let who = format!("its image is in the registry {}, which", registry.host);
                 let retried = |back: Span| {
-                    back + (back - new.earliest).min(LONGEST_PULL_BACKOFF) + behavior.start
+                    back + (back - new_pod.earliest).min(LONGEST_PULL_BACKOFF) + behavior.start
                 };
-                Some(match self.after(own, &who, CauseKind::Registry, retried) {
-                    PodOutcome::Never(_, why) if !is_always => PodOutcome::Unknown(format!(
-                        "it starts only if its new node has the image: {why}"
-                    )),
-                    pod_outcome => pod_outcome,
-                })
+                Some(
+                    match self.after(recovery, &who, CauseKind::Registry, retried) {
+                        PodOutcome::Never(_, why) if !always_pulls => PodOutcome::Unknown(format!(
+                            "it starts only if its new node has the image: {why}"
+                        )),
+                        pod_outcome => pod_outcome,
+                    },
+                )
             }
         }
     }
 
-    /// Derives the outcome of a waiting pod from the component's `own` outcome. `who` is the start of the reason.
+    /// Derives the outcome of a waiting pod from the component's `recovery`. `who` is the start of the reason.
     fn after(
         &self,
-        own: &PodOutcome,
+        recovery: &PodOutcome,
         who: &str,
         kind: CauseKind,
         ready: impl FnOnce(Span) -> Span,
@@ -174,7 +183,7 @@ impl<'e> Awaited<'e> {
         } else {
             kind
         };
-        match own {
+        match recovery {
             PodOutcome::Never(..) => PodOutcome::Never(kind, format!("{who} {}", self.why_down)),
             PodOutcome::Unknown(_) => PodOutcome::Unknown(format!("{who} may stay down")),
             back => back.clone().map_time(ready),
@@ -184,7 +193,7 @@ impl<'e> Awaited<'e> {
     fn admission(
         &self,
         webhook: &BlockingWebhook,
-        own: &PodOutcome,
+        recovery: &PodOutcome,
         pod: Pod,
         new_pods: &BTreeMap<Pod, ReplacementPod>,
     ) -> Option<PodOutcome> {
@@ -206,10 +215,10 @@ impl<'e> Awaited<'e> {
             let refused = back - new.earliest;
             (back + refused).min(new.created + next_retry(refused + LEASE_SKEW))
         };
-        Some(match own {
-            PodOutcome::Recovers(_) | PodOutcome::Likely(..) => {
-                own.clone().map_time(|back| retried(back) + new.ready_after)
-            }
+        Some(match recovery {
+            PodOutcome::Recovers(_) | PodOutcome::Likely(..) => recovery
+                .clone()
+                .map_time(|back| retried(back) + new.ready_after),
             PodOutcome::Never(..) if is_certain => PodOutcome::Never(
                 CauseKind::Webhook,
                 format!(

@@ -21,7 +21,7 @@ impl Evaluator {
         if loss.is_frozen || loss.is_drain {
             return;
         }
-        let changed = loss
+        let changed_at = loss
             .deleted
             .values()
             .copied()
@@ -33,26 +33,26 @@ impl Evaluator {
                 && cluster.state(node) == NodeState::Present
             {
                 cluster.bind(pod, node);
-                outcome.unblocked.insert(pod, changed + LONGEST_BACKOFF);
+                outcome.unblocked.insert(pod, changed_at + LONGEST_BACKOFF);
             } else {
                 refused.insert(pod.template);
             }
         }
     }
 
-    /// Lets each unblocked pod stand in for the sibling with the worst outcome.
+    /// Lets each unblocked pod replace the pod of its workload that has the worst outcome.
     pub(super) fn stand_in(&self, outcome: &mut LossOutcome) {
         for blocked in &self.blocked {
             let lost = blocked
                 .siblings
                 .iter()
                 .filter_map(|pod| Some((outcome.pod_outcomes.get(pod)?, *pod)));
-            if let Some(bound) = outcome.unblocked.get(&blocked.pod)
+            if let Some(bound_at) = outcome.unblocked.get(&blocked.pod)
                 && let Some((worst, sibling)) = lost.max()
             {
                 let behavior = &self.behaviors[sibling.template.0];
                 let pod_outcome = behavior
-                    .ready_at(*bound + behavior.start)
+                    .ready_at(*bound_at + behavior.start)
                     .min(worst.clone());
                 outcome.pod_outcomes.insert(sibling, pod_outcome);
             }

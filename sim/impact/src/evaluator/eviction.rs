@@ -43,7 +43,7 @@ impl Evaluator {
             zones[zone].not_ready += 1;
         }
         let is_all_down = all_zones_down(zones.iter().copied());
-        let mut tainted = vec![0; zones.len()];
+        let mut taint_counts = vec![0; zones.len()];
         let delay = |node: &usize| {
             let Some(zone) = self.zone_of[*node] else {
                 return Ok(Span::ZERO);
@@ -57,9 +57,13 @@ impl Evaluator {
                     "Kubernetes evicts no pod while {down} of the {nodes} nodes of a zone are lost"
                 )
             })?;
-            tainted[zone] += 1;
-            let last = down - self.zones[zone].not_ready;
-            let order = if loss.is_ordered { tainted[zone] } else { last };
+            taint_counts[zone] += 1;
+            let lost_count = down - self.zones[zone].not_ready;
+            let order = if loss.is_ordered {
+                taint_counts[zone]
+            } else {
+                lost_count
+            };
             Ok(interval.times(order as u64 - 1))
         };
         loss.nodes.iter().map(delay).collect()
@@ -198,7 +202,7 @@ impl Evaluator {
         loss: &Loss<'_>,
         timing: Departure,
     ) -> Result<Span, PodOutcome> {
-        let attached = |why| Err(PodOutcome::Never(CauseKind::NodeNotDeleted, why));
+        let stays_attached = |why| Err(PodOutcome::Never(CauseKind::NodeNotDeleted, why));
         match (volume, timing.gone) {
             (VolumeMove::Immediate, _) => Ok(Span::ZERO),
             (VolumeMove::Local, _) => Err(PodOutcome::Never(
@@ -208,10 +212,10 @@ impl Evaluator {
             (_, Some(gone)) if loss.is_drain => Ok(gone),
             (VolumeMove::After(delay), _) => Ok(timing.evicted + *delay),
             (VolumeMove::ForceDetach(_), Some(gone)) => Ok(gone + self.timers.force_detach),
-            (VolumeMove::ForceDetach(name), None) => attached(format!(
+            (VolumeMove::ForceDetach(name), None) => stays_attached(format!(
                 "its volume {name} stays attached until the lost Node is deleted"
             )),
-            (VolumeMove::Stuck(name), _) => attached(format!(
+            (VolumeMove::Stuck(name), _) => stays_attached(format!(
                 "its volume {name} stays attached, because force detach is disabled"
             )),
         }

@@ -51,10 +51,10 @@ impl Headroom {
 }
 
 impl NodeShape {
-    /// Adds a node of this shape with its DaemonSet pods. `number` makes its name unique.
-    pub fn add_to(&self, cluster: &mut Cluster, number: usize) -> NodeId {
+    /// Adds a node of this shape with its DaemonSet pods. `serial` makes its name unique.
+    pub fn add_to(&self, cluster: &mut Cluster, serial: usize) -> NodeId {
         let mut node = self.node.clone();
-        node.name = format!("new node {number}");
+        node.name = format!("new node {serial}");
         node.labels
             .insert(label::HOSTNAME.to_owned(), node.name.clone());
         let id = cluster.add_node(node);
@@ -136,14 +136,14 @@ impl Evaluator {
         outcome.added_nodes += added.len();
     }
 
-    /// Returns the nodes that can be created during this loss, certain ones first, then the fastest.
+    /// Returns the nodes that can be created during this loss: first those without uncertainty, then the fastest.
     fn offers(&self, loss: &Loss<'_>, outcome: &LossOutcome) -> Vec<Offer<'_>> {
         let nodes = self.zones.iter().map(|it| it.nodes).sum::<usize>() - loss.deleted.len();
         let unready = self.zones.iter().map(|it| it.not_ready).sum::<usize>();
         let unready = unready + loss.nodes.len() - loss.deleted.len();
         let is_healthy =
             unready <= TOLERATED_UNREADY || unready * 100 <= nodes * TOLERATED_UNREADY_PERCENT;
-        let runs = |pod: &Pod| {
+        let is_running = |pod: &Pod| {
             !matches!(outcome.pod_outcomes.get(pod), Some(PodOutcome::Never(..)))
                 && !outcome.scheduled.pending.contains(pod)
         };
@@ -152,7 +152,7 @@ impl Evaluator {
                 && pool
                     .autoscaler
                     .as_ref()
-                    .is_none_or(|it| it.iter().any(runs))
+                    .is_none_or(|it| it.iter().any(is_running))
         });
         let all = pools.flat_map(|(at, pool)| pool.shapes.iter().map(move |shape| (at, shape)));
         let mut offers: Vec<_> = all

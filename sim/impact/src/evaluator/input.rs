@@ -1,4 +1,4 @@
-//! The evaluator's input besides the scheduler's state. It is built from a dump or from a design.
+//! The evaluator's input besides the scheduler's state. It is built from a dump or from a *design*: a manifest.
 
 use super::pod_outcome::PodOutcome;
 use super::token_bucket::RateLimits;
@@ -31,8 +31,8 @@ pub struct Evaluator {
     /// The pods that are created only when their predecessors in a set are ready, each with the index of the set and
     /// the pod's ordinal.
     pub ordinals: BTreeMap<Pod, (usize, u32)>,
-    /// The start times of pods, in seconds, and their budgets before the loss, as far as they are known.
-    pub standings: BTreeMap<Pod, Protection>,
+    /// What protects each pod from preemption, if known: its start time in seconds, and its budget before the loss.
+    pub protections: BTreeMap<Pod, Protection>,
     /// The pending pods that a loss can unblock.
     pub blocked: Vec<BlockedPod>,
 }
@@ -42,7 +42,7 @@ pub struct Evaluator {
 pub struct BlockedPod {
     /// The pending pod, which gets no outcome.
     pub pod: Pod,
-    /// The running pods that it can stand in for.
+    /// The running pods of its workload, whose loss it can make up for.
     pub siblings: Vec<Pod>,
 }
 
@@ -130,7 +130,7 @@ pub struct BlockingWebhook {
     pub supports: Vec<Support>,
 }
 
-/// Pods that a webhook, a controller or a registry needs.
+/// A dependency of a webhook, a controller or a registry: a set of pods, of which it needs some.
 #[derive(Debug, Clone)]
 pub struct Support {
     /// A title such as `cluster DNS`.
@@ -193,7 +193,7 @@ pub struct NodeShape {
     pub capacity: ResourceList,
     /// The DaemonSet pods that use capacity on the node.
     pub daemons: Vec<Pod>,
-    /// The names of the losses during which the node cannot be created.
+    /// The names of the losses, such as `zone-eu-west-1a`, during which the node cannot be created.
     pub domains: BTreeSet<String>,
     /// Why the pool may be unable to add the node.
     pub uncertainty: Option<String>,
@@ -223,7 +223,7 @@ pub struct Loss<'a> {
     pub pending: &'a [Pod],
     /// Pods that are scheduled after all other pods that are created at the same time.
     pub scheduled_last: BTreeSet<Pod>,
-    /// Pods on any node whose outcome is at best this one, such as pods whose data is lost.
+    /// Pods on any node, each with the best outcome that it can have, such as pods whose data is lost.
     pub doomed: Vec<(Pod, PodOutcome)>,
     /// The seed of the scheduler's choices.
     pub seed: u64,

@@ -19,7 +19,7 @@ pub struct LossOutcome {
     /// The number of nodes that were added.
     pub added_nodes: usize,
     pub(super) new_pods: BTreeMap<Pod, ReplacementPod>,
-    /// When pods that were pending before get a node.
+    /// The pods that were pending before the loss, each with the time at which it gets a node.
     pub(super) unblocked: BTreeMap<Pod, Span>,
 }
 
@@ -55,7 +55,7 @@ pub(super) struct ReplacementPod {
     pub(super) ready_after: Span,
     /// The pool that adds its node.
     pub(super) pool: Option<usize>,
-    /// The only replacement that can have preempted the old pod.
+    /// The replacement that preempted the old pod, if only one can have done so.
     pub(super) preemptor: Option<Pod>,
 }
 
@@ -86,16 +86,16 @@ impl LossOutcome {
 
     /// Merges an outcome into the pod's current outcome, keeping the worse. The first reason for `Never` is kept.
     pub(super) fn worsen(&mut self, pod: Pod, outcome: PodOutcome) {
-        let known = self
+        let current = self
             .pod_outcomes
             .entry(pod)
             .or_insert(PodOutcome::Recovers(Span::ZERO));
-        if !matches!(known, PodOutcome::Never(..)) {
-            *known = outcome.and(known.clone());
+        if !matches!(current, PodOutcome::Never(..)) {
+            *current = outcome.and(current.clone());
         }
     }
 
-    /// Starts a replacement whose node has capacity for it `wait` after its creation.
+    /// Records when a replacement is ready, given that its node has capacity `wait` after its creation.
     pub(super) fn start(&mut self, pod: Pod, behavior: &Behavior, wait: Span) {
         let Some(new) = self.new_pods.get_mut(&pod) else {
             return;

@@ -57,11 +57,11 @@ impl Evaluator {
                 pods += cluster.pods_on(NodeId(*node)).len();
             }
         }
-        // A cloud controller that has to recover first finds all nodes NotReady.
+        // If the cloud controller must recover first, all nodes are NotReady by then, so none has a head start.
         let prompt = loss.not_ready_after + self.timers.monitor;
         let is_prompt = loss.deleted.values().all(|at| *at <= prompt);
-        let all = self.marking_time(waits.len(), pods).times(is_prompt.into());
-        waits.into_iter().map(|wait| all - wait).collect()
+        let total = self.marking_time(waits.len(), pods).times(is_prompt.into());
+        waits.into_iter().map(|wait| total - wait).collect()
     }
 
     /// Delays the replacements by the rate limits. A drain is not throttled: the evicting tool sets its pace.

@@ -37,7 +37,7 @@ impl Evaluator {
             });
         }
         let pods = loss.pending.iter().copied().chain(pods);
-        let mut scheduled = cluster.schedule_by(pods, seed, &self.standings_after(outcome, seed));
+        let mut scheduled = cluster.schedule_by(pods, seed, &self.protections_after(outcome, seed));
         let freed = self.replace_victims(cluster, &scheduled.preempted, outcome);
         scheduled.bound.retain(|(pod, node)| {
             let behavior = &self.behaviors[pod.template.0];
@@ -71,36 +71,36 @@ impl Evaluator {
         outcome.scheduled = scheduled;
     }
 
-    /// Returns how long pods of ordered StatefulSets wait for their predecessors, if that certainly puts them behind
-    /// other pods. Those other pods can also be late: by one garbage collection, or because of a webhook.
+    /// Returns how long pods of ordered StatefulSets wait for their predecessors. Omits waits that may not put a pod
+    /// behind the others, which can also be late: by one garbage collection, or because of a webhook.
     fn creation_delays(&self, outcome: &LossOutcome) -> BTreeMap<Pod, Span> {
         let mut delays = BTreeMap::<Pod, Span>::new();
         if self.loses_a_webhook(outcome) {
             return delays;
         }
-        for (before, pod) in self.successions(outcome.new_pods.keys()) {
-            let behavior = &self.behaviors[before.template.0];
-            let earlier = delays.get(&before).copied().unwrap_or_default();
+        for (previous, pod) in self.successions(outcome.new_pods.keys()) {
+            let behavior = &self.behaviors[previous.template.0];
+            let earlier = delays.get(&previous).copied().unwrap_or_default();
             delays.insert(pod, earlier + behavior.start + behavior.min_ready);
         }
         delays.retain(|_, delay| *delay > self.timers.pod_gc);
         delays
     }
 
-    /// Returns each pod's standing after the loss: lost pods use up their budgets, and their replacements are the
-    /// youngest pods. The seed orders pods that started in the same second.
-    fn standings_after(&self, outcome: &LossOutcome, seed: u64) -> impl Fn(Pod) -> Protection {
+    /// Returns each pod's protection from preemption after the loss: lost pods use up their budgets, and their
+    /// replacements are the youngest pods. The seed orders pods that started in the same second.
+    fn protections_after(&self, outcome: &LossOutcome, seed: u64) -> impl Fn(Pod) -> Protection {
         let not_replaced = outcome
             .pod_outcomes
             .keys()
             .filter(|it| !outcome.new_pods.contains_key(it));
         let lost = not_replaced.chain(outcome.new_pods.keys());
         let mut used = BTreeMap::<usize, usize>::new();
-        for (budget, _) in lost.filter_map(|pod| self.standings.get(pod)?.budget) {
+        for (budget, _) in lost.filter_map(|pod| self.protections.get(pod)?.budget) {
             *used.entry(budget).or_default() += 1;
         }
         move |pod| {
-            let Some(before) = self.standings.get(&pod) else {
+            let Some(before) = self.protections.get(&pod) else {
                 let is_new = outcome.unblocked.contains_key(&pod);
                 return Protection {
                     started: if is_new { u64::MAX } else { 0 },
@@ -121,7 +121,7 @@ impl Evaluator {
         }
     }
 
-    /// Recreates the preempted pods. Returns for each node how long they take to terminate.
+    /// Recreates the preempted pods. Returns for each node how long its preempted pods take to terminate.
     fn replace_victims(
         &self,
         cluster: &Cluster,
@@ -141,8 +141,8 @@ impl Evaluator {
         let mut freed = BTreeMap::new();
         for (pod, node) in victims {
             let behavior = &self.behaviors[pod.template.0];
-            let after = freed.entry(*node).or_insert(Span::ZERO);
-            *after = behavior.grace.max(*after);
+            let grace = freed.entry(*node).or_insert(Span::ZERO);
+            *grace = behavior.grace.max(*grace);
             if unblocked.contains_key(pod) {
                 outcome.unblocked.remove(pod);
                 continue;
@@ -169,7 +169,7 @@ impl Evaluator {
             let Some(new) = outcome.new_pods.get(&pod) else {
                 continue;
             };
-            let how = if new.from.is_some() {
+            let prefix = if new.from.is_some() {
                 ""
             } else {
                 "it is preempted, and "
@@ -184,7 +184,7 @@ impl Evaluator {
                     Some(_) => cluster.explain(pod.template).to_string(),
                     None => "no node is left".to_owned(),
                 });
-            let cause = format!("{how}no node can run a replacement pod ({why})");
+            let cause = format!("{prefix}no node can run a replacement pod ({why})");
             outcome.worsen(pod, PodOutcome::Never(CauseKind::Unschedulable, cause));
             outcome.waiting.push((pod, why.clone()));
         }

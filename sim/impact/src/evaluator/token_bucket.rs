@@ -43,20 +43,20 @@ impl RateLimit {
     /// Simulates the queue. Each pod has an arrival time and a number of requests, and queues again for each round.
     pub(super) fn queue(self, mut pods: Vec<(Span, u64)>, rounds: u64) -> Queue {
         pods.sort_unstable();
-        let turns = pods.iter().enumerate();
-        let turns = turns.map(|(id, (at, _))| Reverse((*at, id, rounds)));
-        let mut turns: BinaryHeap<_> = turns.collect();
-        let (mut refilled, mut left) = (Span::ZERO, Vec::new());
-        while let Some(Reverse((at, id, rounds))) = turns.pop() {
+        let events = pods.iter().enumerate();
+        let events = events.map(|(id, (at, _))| Reverse((*at, id, rounds)));
+        let mut events: BinaryHeap<_> = events.collect();
+        let (mut refilled, mut exits) = (Span::ZERO, Vec::new());
+        while let Some(Reverse((at, id, rounds))) = events.pop() {
             refilled = refilled.max(at) + self.interval.times(pods[id].1);
             let sent = at.max(refilled - self.interval.times(self.burst));
             if rounds > 1 {
-                turns.push(Reverse((sent, id, rounds - 1)));
+                events.push(Reverse((sent, id, rounds - 1)));
             } else {
-                left.push(sent);
+                exits.push(sent);
             }
         }
-        Queue(pods.iter().map(|it| it.0).zip(left).collect())
+        Queue(pods.iter().map(|it| it.0).zip(exits).collect())
     }
 
     /// Simulates the queue of a periodic loop, which handles the pods that are due when a pass starts. A pod that just

@@ -79,10 +79,10 @@ impl Evaluator {
         let new_pods = std::mem::take(&mut outcome.new_pods);
         for pod in new_pods.keys() {
             let behavior = &self.behaviors[pod.template.0];
-            for (one, state) in awaited.iter().zip(states) {
+            for (component, state) in awaited.iter().zip(states) {
                 if let Some(pod_outcome) = state
                     .as_ref()
-                    .and_then(|it| one.delay(it, *pod, behavior, &new_pods))
+                    .and_then(|it| component.delay(it, *pod, behavior, &new_pods))
                 {
                     outcome.worsen(*pod, pod_outcome);
                 }
@@ -93,24 +93,24 @@ impl Evaluator {
         self.stand_in(outcome);
     }
 
-    /// Pairs each of these pods that is in an ordered StatefulSet with the next of them in the same set.
+    /// Returns pairs of consecutive `pods`, by ordinal, that belong to the same ordered StatefulSet.
     pub(crate) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
         let pods = pods.filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
         let mut pods: Vec<_> = pods.collect();
         pods.sort_unstable();
         let pairs = pods.iter().zip(pods.iter().skip(1));
         pairs
-            .filter_map(|(((set, _), before), ((same, _), pod))| {
-                (set == same).then_some((*before, *pod))
+            .filter_map(|(((set, _), previous), ((next_set, _), pod))| {
+                (set == next_set).then_some((*previous, *pod))
             })
             .collect()
     }
 
     fn wait_for_predecessors(&self, outcome: &mut LossOutcome) {
-        for (before, pod) in &self.successions(outcome.pod_outcomes.keys()) {
+        for (previous, pod) in &self.successions(outcome.pod_outcomes.keys()) {
             if let Some(new) = outcome.new_pods.get(pod) {
-                let wait = self.behaviors[before.template.0].min_ready + new.ready_after;
-                let pod_outcome = outcome.pod_outcomes[before]
+                let wait = self.behaviors[previous.template.0].min_ready + new.ready_after;
+                let pod_outcome = outcome.pod_outcomes[previous]
                     .clone()
                     .map_time(|ready| ready + wait);
                 outcome.worsen(*pod, pod_outcome);

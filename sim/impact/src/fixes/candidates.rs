@@ -1,4 +1,4 @@
-//! Chooses the objects to patch for a hit, and the advice to give if no patch helps.
+//! Chooses the objects to patch for a [`Hit`] (the outage of one subject), and the advice to give if no patch helps.
 
 use super::patch::{Patch, PatchTarget};
 use super::workload::{Candidate, Patchable};
@@ -19,7 +19,7 @@ pub(super) struct Finder<'a> {
     /// The workloads by their titles, each with one of its pods.
     workloads: BTreeMap<String, (ControllerKey, &'a PodSpec)>,
     /// The topology key to spread pods over.
-    topology: &'static str,
+    topology_key: &'static str,
 }
 
 impl<'a> Finder<'a> {
@@ -45,7 +45,7 @@ impl<'a> Finder<'a> {
             objects,
             assessment,
             workloads: workloads.collect(),
-            topology: if by_zone {
+            topology_key: if by_zone {
                 label::ZONE
             } else {
                 label::HOSTNAME
@@ -78,12 +78,12 @@ impl<'a> Finder<'a> {
             .map(|it| &it.0)
             .filter(|it| seen.insert(*it));
         let patchable = keys.filter_map(|key| Patchable::new(self.objects, key).ok());
-        let mut all: Vec<Candidate> = patchable
-            .flat_map(|it| it.candidates(self.topology))
+        let mut candidates: Vec<Candidate> = patchable
+            .flat_map(|it| it.candidates(self.topology_key))
             .collect();
-        all.extend(self.exemption(&webhooks));
-        all.extend(self.looser_budget(hit));
-        all
+        candidates.extend(self.exemption(&webhooks));
+        candidates.extend(self.looser_budget(hit));
+        candidates
     }
 
     /// Returns the advice to give if no candidate passes.
@@ -101,7 +101,7 @@ impl<'a> Finder<'a> {
             }
             None => "No safe patch is known.".to_owned(),
         };
-        let what = match hit.cause_kind {
+        let remedy = match hit.cause_kind {
             CauseKind::ControlPlane => {
                 "Add control plane nodes, or spread the control plane across more failure domains."
             }
@@ -129,19 +129,19 @@ impl<'a> Finder<'a> {
             CauseKind::DrainBlocked => "Add a replica, or let the budget allow one eviction.",
             _ => "Add replicas or spread them, in the way that the application supports.",
         };
-        format!("{why} {what}")
+        format!("{why} {remedy}")
     }
 
-    /// Finds the workload of a subject. For a Service or a budget, that is the first workload that it selects.
+    /// Finds the workload of a subject such as `Service shop/web`. For a Service or budget, the first that it selects.
     fn workload(&self, subject: &str) -> Option<&(ControllerKey, &'a PodSpec)> {
         self.workloads.get(subject).or_else(|| {
-            let (name, pod) = self.selected(subject)?.next()?;
+            let (name, pod) = self.selected_pods(subject)?.next()?;
             let (kind, name) = owners(self.objects, name, pod).1;
             self.workloads.get(&format!("{} {name}", kind?))
         })
     }
 
-    fn selected(
+    fn selected_pods(
         &self,
         subject: &str,
     ) -> Option<impl Iterator<Item = (&'a Name, &'a Pod)> + use<'a>> {
@@ -164,15 +164,15 @@ impl<'a> Finder<'a> {
     }
 
     fn selects_one_pod(&self, hit: &Hit) -> bool {
-        self.selected(&hit.subject)
+        self.selected_pods(&hit.subject)
             .is_some_and(|it| it.count() == 1)
     }
 
     fn operator(&self, kind: &OwnerKind, spec: &PodSpec) -> Option<&(ControllerKey, &'a PodSpec)> {
-        let row = software::recognize(Some(kind), spec).find(|it| !it.operator.is_empty())?;
+        let program = software::recognize(Some(kind), spec).find(|it| !it.operator.is_empty())?;
         self.workloads
             .values()
-            .find(|(key, pod)| row.is_operator(&key.1.name, pod))
+            .find(|(key, pod)| program.is_operator(&key.1.name, pod))
     }
 
     /// Returns the webhooks that fail closed and are down during the loss of this hit.
@@ -222,7 +222,7 @@ impl<'a> Finder<'a> {
     fn looser_budget(&self, hit: &Hit) -> Option<Candidate> {
         let (_, name) =
             parse_subject(&hit.subject).filter(|_| hit.cause_kind == CauseKind::DrainBlocked)?;
-        let is_stateless = self.selected(&hit.subject)?.all(|(_, pod)| {
+        let is_stateless = self.selected_pods(&hit.subject)?.all(|(_, pod)| {
             pod.owner
                 .as_ref()
                 .is_some_and(|it| it.kind == OwnerKind::ReplicaSet)
@@ -230,7 +230,7 @@ impl<'a> Finder<'a> {
                 && pod.spec.host_paths.is_empty()
                 && !software::is_data_store(&pod.spec)
         });
-        // A looser budget also stops being a requirement, which must not count as a fix.
+        // A budget is also a requirement for ready pods. Loosening it must not count as a fix for missing those.
         let mut hits = self
             .assessment
             .losses

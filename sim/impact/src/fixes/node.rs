@@ -8,19 +8,19 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The name of the added node. No real node has an underscore.
-const NAME: &str = "one_more";
+const ADDED_NODE: &str = "one_more";
 
 /// Returns the largest worker node of each pool and zone, starting with the zones that have the fewest nodes.
 pub(super) fn samples(objects: &Objects) -> Vec<&Node> {
     let can_grow = |it: &&Node| it.is_ready && !it.is_fargate() && !it.is_control_plane();
     let mut nodes = Vec::from_iter(objects.nodes.values().filter(can_grow));
-    let mut sizes = BTreeMap::<_, usize>::new();
+    let mut zone_sizes = BTreeMap::<_, usize>::new();
     for node in &nodes {
-        *sizes.entry(node.zone()).or_default() += 1;
+        *zone_sizes.entry(node.zone()).or_default() += 1;
     }
     nodes.sort_by_key(|&it| {
         (
-            sizes[&it.zone()],
+            zone_sizes[&it.zone()],
             it.zone(),
             it.pool(),
             Reverse(it.placement.allocatable.get(ResourceList::MEMORY)),
@@ -41,25 +41,28 @@ pub(super) fn add_like(objects: &mut Objects, sample: &Node) {
         placement: shape_like(&model, id).node,
         ..sample.clone()
     };
-    NAME.clone_into(&mut node.placement.name);
+    ADDED_NODE.clone_into(&mut node.placement.name);
     node.placement
         .labels
-        .insert(label::HOSTNAME.to_owned(), NAME.to_owned());
+        .insert(label::HOSTNAME.to_owned(), ADDED_NODE.to_owned());
     let pods = model.pods_on[id].iter().map(|it| &model.pods[*it]);
     let daemons = pods
         .filter(|it| it.owner_kind() == Some(&OwnerKind::DaemonSet))
         .map(|it| {
             let pod = Pod {
-                node: Some(NAME.to_owned()),
+                node: Some(ADDED_NODE.to_owned()),
                 ..it.object.clone()
             };
-            (it.name.sibling(&format!("{}-{NAME}", it.name.name)), pod)
+            (
+                it.name.sibling(&format!("{}-{ADDED_NODE}", it.name.name)),
+                pod,
+            )
         });
     let daemons = Vec::from_iter(daemons);
     objects.pods.extend(daemons);
-    objects.nodes.insert(NAME.to_owned(), node);
+    objects.nodes.insert(ADDED_NODE.to_owned(), node);
     if let Some(limits) = objects.volume_limits.get(name).cloned() {
-        objects.volume_limits.insert(NAME.to_owned(), limits);
+        objects.volume_limits.insert(ADDED_NODE.to_owned(), limits);
     }
 }
 

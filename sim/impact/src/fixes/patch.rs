@@ -1,4 +1,4 @@
-//! Patches in the format of `kubectl patch`. A trial applies the same text that users see.
+//! Patches in the format of `kubectl patch`. They are tested by applying the same text that users see.
 
 use super::yaml;
 use crate::overlay::{ControllerKey, roll_out};
@@ -178,20 +178,22 @@ fn patch_controller(controller: &mut Controller, spec: &Value) -> Option<()> {
     let Some(fields) = spec["template"]["spec"].as_object() else {
         return Some(());
     };
-    let read = pod_from_json(spec["template"].to_string().as_bytes())
+    let parsed = pod_from_json(spec["template"].to_string().as_bytes())
         .ok()?
         .spec;
     let template = &mut Arc::make_mut(&mut controller.pod).template;
     for (name, value) in fields {
         match name.as_str() {
-            "topologySpreadConstraints" => template.spread.clone_from(&read.template.spread),
-            "tolerations" => template.tolerations.clone_from(&read.template.tolerations),
+            "topologySpreadConstraints" => template.spread.clone_from(&parsed.template.spread),
+            "tolerations" => template
+                .tolerations
+                .clone_from(&parsed.template.tolerations),
             "nodeSelector" => template
                 .node_selector
                 .retain(|key, _| value.get(key) != Some(&Value::Null)),
             "affinity" => template
                 .node_affinity
-                .clone_from(&read.template.node_affinity),
+                .clone_from(&parsed.template.node_affinity),
             _ => return None,
         }
     }

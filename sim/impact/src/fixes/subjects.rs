@@ -1,10 +1,10 @@
-//! Selects the subjects that get a fix, and their order.
+//! Selects the subjects (workloads, Services and budgets) that get a fix, and their order.
 
 use crate::result::{Assessment, Hit, LossVerdict};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Returns one hit for each subject that does not survive a required loss, largest blast radius first.
+/// Returns one outage for each subject that does not survive a required loss, largest blast radius first.
 ///
 /// `includes_shared` appends the subjects that recover in time but certainly take others down, as cluster DNS does.
 pub(super) fn hits_to_fix(assessment: &Assessment, includes_shared: bool) -> Vec<&Hit> {

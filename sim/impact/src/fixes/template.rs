@@ -6,7 +6,7 @@ use quorate_placement::{
 use serde_json::{Map, Value, json};
 
 /// How long a patched pod stays on a lost node, in seconds.
-pub(super) const TOLERATION: u64 = 30;
+pub(super) const TOLERATION_S: u64 = 30;
 
 /// Fields of a pod's spec.
 pub(super) type Fields = Map<String, Value>;
@@ -63,7 +63,7 @@ pub(super) fn spread(
 pub(super) fn short_tolerations(pod: &PodTemplate) -> Fields {
     let keys = [label::UNREACHABLE, label::NOT_READY];
     let short = keys.map(|key| Toleration {
-        seconds: Some(TOLERATION),
+        seconds: Some(TOLERATION_S),
         ..Toleration::exists(key, TaintEffect::NoExecute)
     });
     let others = pod
@@ -91,11 +91,11 @@ pub(super) fn unpinned(pod: &PodTemplate) -> Fields {
         for term in terms.iter_mut() {
             term.match_expressions.retain(|it| !is_location(&it.key));
         }
-        let is_free = terms
+        let matches_all = terms
             .iter()
             .any(|it| it.match_expressions.is_empty() && it.match_fields.is_empty());
         if pod.node_affinity.as_ref() != Some(&affinity) {
-            let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": (!is_free).then_some(affinity)});
+            let required = json!({"requiredDuringSchedulingIgnoredDuringExecution": (!matches_all).then_some(affinity)});
             fields.insert("affinity".to_owned(), json!({"nodeAffinity": required}));
         }
     }

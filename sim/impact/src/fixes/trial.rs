@@ -31,9 +31,9 @@ pub(super) struct Trial {
 
 /// The effects of the required losses.
 struct State {
-    /// The worst verdict and downtime, by subject and kind of loss.
+    /// The worst verdict and downtime in seconds, by subject (such as `Deployment shop/web`) and kind of loss.
     worst: BTreeMap<String, BTreeMap<LossKind, (LossVerdict, u64)>>,
-    blocking: BTreeSet<String>,
+    blocking_budgets: BTreeSet<String>,
 }
 
 impl<'a> FixTrials<'a> {
@@ -42,14 +42,14 @@ impl<'a> FixTrials<'a> {
         options: &LossOptions,
         assessment: &Assessment,
     ) -> Self {
-        let mut all = LossOptions {
+        let mut widened = LossOptions {
             only: Vec::new(),
             ..options.clone()
         };
         // A patch for one failure must not make the other failures worse.
-        let whole = (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &all));
-        let assessment = whole.as_ref().unwrap_or(assessment);
-        all.only.extend(
+        let full = (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &widened));
+        let assessment = full.as_ref().unwrap_or(assessment);
+        widened.only.extend(
             assessment
                 .losses
                 .iter()
@@ -59,7 +59,7 @@ impl<'a> FixTrials<'a> {
         Self {
             objects: Cow::Borrowed(objects),
             patches: BTreeSet::new(),
-            options: all,
+            options: widened,
             state: State::of(assessment),
         }
     }
@@ -125,17 +125,17 @@ impl State {
         for loss in assessment.losses.iter().filter(|it| it.required) {
             for hit in &loss.hits {
                 let impact = (hit.verdict, hit.seconds());
-                let known = worst
+                let current = worst
                     .entry(hit.subject.clone())
                     .or_default()
                     .entry(loss.kind)
                     .or_insert(impact);
-                *known = impact.max(*known);
+                *current = impact.max(*current);
             }
         }
         Self {
             worst,
-            blocking: assessment
+            blocking_budgets: assessment
                 .blocked_drains
                 .iter()
                 .map(|it| it.budget.clone())
@@ -144,7 +144,7 @@ impl State {
     }
 
     fn is_worse_than(&self, before: &Self) -> bool {
-        let is_hurt = self.worst.iter().any(|(subject, kinds)| {
+        let is_worse = self.worst.iter().any(|(subject, kinds)| {
             let mut failing = kinds
                 .iter()
                 .filter(|(_, impact)| impact.0 != LossVerdict::Survives);
@@ -152,6 +152,6 @@ impl State {
                 before.worst.get(subject).and_then(|it| it.get(kind)) < Some(impact)
             })
         });
-        is_hurt || !self.blocking.is_subset(&before.blocking)
+        is_worse || !self.blocking_budgets.is_subset(&before.blocking_budgets)
     }
 }

@@ -1,7 +1,7 @@
 //! The patches that can be applied to one workload without risk to its data.
 
 use super::patch::{KEDA_PREFIX, Patch, PatchTarget};
-use super::template::{Fields, TOLERATION, short_tolerations, spread, unpinned};
+use super::template::{Fields, TOLERATION_S, short_tolerations, spread, unpinned};
 use crate::overlay::{ControllerKey, autoscaler_of};
 use quorate_kubernetes::{Controller, Objects, OwnerKind, software};
 use quorate_placement::label;
@@ -78,20 +78,20 @@ impl<'a> Patchable<'a> {
             .claims
             .iter()
             .map(|it| self.objects.volume_of(&self.key.1.sibling(it)));
-        let shares =
+        let is_shareable =
             pod.inline_disk.is_none() && volumes.all(|it| it.is_some_and(|it| it.is_shared));
         let is_single_writer =
             controller.replicas < 2 && (controller.recreates || self.has_volumes());
         self.key.0 != OwnerKind::StatefulSet
             && !software::is_data_store(pod)
-            && shares
+            && is_shareable
             && !is_single_writer
     }
 
     /// Returns the candidates, most promising first. `topology` is the topology key to spread pods over.
     pub(super) fn candidates(&self, topology: &str) -> Vec<Candidate> {
         let (pod, replicas) = (&self.controller.pod.template, self.controller.replicas);
-        let (mut found, unpin) = (Vec::new(), unpinned(pod));
+        let (mut candidates, unpinning) = (Vec::new(), unpinned(pod));
         let can_overlap = self.can_overlap();
         if let Some(selector) = &self.controller.selector {
             let (revision, can_spread) = match self.key.0 {
@@ -107,13 +107,13 @@ impl<'a> Patchable<'a> {
             };
             let minor = self.objects.nodes.values().filter_map(|it| it.minor).max();
             let mut fields = spread(pod, selector, topology, revision, minor.unwrap_or(u32::MAX));
-            fields.extend(unpin.clone());
-            let over = if topology == label::ZONE {
+            fields.extend(unpinning.clone());
+            let domains = if topology == label::ZONE {
                 "zones"
             } else {
                 "nodes"
             };
-            let also = if unpin.is_empty() {
+            let also = if unpinning.is_empty() {
                 ""
             } else {
                 ", and remove the rule that selects their zone or node"
@@ -125,31 +125,31 @@ impl<'a> Patchable<'a> {
             ];
             counts.dedup();
             counts.retain(|it| can_spread && *it > 1 && (can_overlap || *it == replicas));
-            found.extend(counts.into_iter().filter_map(|count| {
+            candidates.extend(counts.into_iter().filter_map(|count| {
                 let name = &self.key.1;
                 let summary = match replicas {
-                    _ if count == replicas => format!("Spread the pods of {name} across {over}{also}."),
-                    1 => format!("If {name} can run more than once, spread {count} replicas across {over}{also}."),
-                    _ => format!("Spread {count} replicas of {name} across {over}{also}."),
+                    _ if count == replicas => format!("Spread the pods of {name} across {domains}{also}."),
+                    1 => format!("If {name} can run more than once, spread {count} replicas across {domains}{also}."),
+                    _ => format!("Spread {count} replicas of {name} across {domains}{also}."),
                 };
                 self.candidate(summary, count, &fields)
             }));
         }
-        if !unpin.is_empty() && (can_overlap || !self.has_volumes()) {
+        if !unpinning.is_empty() && (can_overlap || !self.has_volumes()) {
             let summary = format!(
                 "Remove the rule that selects the zone or node of {}.",
                 self.key.1
             );
-            found.extend(self.candidate(summary, replicas, &unpin));
+            candidates.extend(self.candidate(summary, replicas, &unpinning));
         }
         if can_overlap {
             let summary = format!(
-                "Evict the pods of {} from a lost node after {TOLERATION}s.",
+                "Evict the pods of {} from a lost node after {TOLERATION_S}s.",
                 self.key.1
             );
-            found.extend(self.candidate(summary, replicas, &short_tolerations(pod)));
+            candidates.extend(self.candidate(summary, replicas, &short_tolerations(pod)));
         }
-        found
+        candidates
     }
 
     fn candidate(&self, summary: String, replicas: u32, fields: &Fields) -> Option<Candidate> {

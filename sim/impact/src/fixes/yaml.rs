@@ -8,16 +8,16 @@ pub(super) fn lines(value: &Value) -> Vec<String> {
         it.as_object().is_some_and(|it| !it.is_empty())
             || it.as_array().is_some_and(|it| !it.is_empty())
     };
-    let mut all = Vec::new();
+    let mut output = Vec::new();
     match value {
         Value::Object(fields) if is_block(value) => {
             for (key, field) in fields {
                 let (key, inner) = (scalar(key), lines(field));
                 if is_block(field) {
-                    all.push(format!("{key}:"));
-                    all.extend(inner.iter().map(|it| format!("  {it}")));
+                    output.push(format!("{key}:"));
+                    output.extend(inner.iter().map(|it| format!("  {it}")));
                 } else {
-                    all.push(format!("{key}: {}", inner.concat()));
+                    output.push(format!("{key}: {}", inner.concat()));
                 }
             }
         }
@@ -26,13 +26,13 @@ pub(super) fn lines(value: &Value) -> Vec<String> {
                 .iter()
                 .flat_map(|it| lines(it).into_iter().enumerate())
             {
-                all.push(format!("{} {line}", if at == 0 { '-' } else { ' ' }));
+                output.push(format!("{} {line}", if at == 0 { '-' } else { ' ' }));
             }
         }
-        Value::String(text) => all.push(scalar(text)),
-        other => all.push(other.to_string()),
+        Value::String(text) => output.push(scalar(text)),
+        other => output.push(other.to_string()),
     }
-    all
+    output
 }
 
 /// Renders a string, in quotes unless every version of YAML reads it as this text without them.

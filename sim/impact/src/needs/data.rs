@@ -17,17 +17,17 @@ pub(super) enum Storage {
 }
 
 impl Storage {
-    /// Classifies the storage of these pods. `is_required` is the user's declaration about the data.
+    /// Classifies the storage of these pods. `data_matters` is the user's declaration about the data, if any.
     pub(super) fn of(
         model: &Model<'_>,
         pods: &[usize],
-        is_required: Option<bool>,
+        data_matters: Option<bool>,
         is_replicated: bool,
     ) -> Self {
         let is_at_risk = !pods
             .iter()
             .any(|it| software::has_persistent_volume(model.spec(*it)))
-            && is_required.unwrap_or_else(|| is_database_server(model, pods[0]));
+            && data_matters.unwrap_or_else(|| is_database_server(model, pods[0]));
         match (is_at_risk, is_replicated) {
             (false, _) => Self::Persistent,
             (true, false) => Self::InPods,
@@ -36,7 +36,7 @@ impl Storage {
     }
 }
 
-/// Clients and backup tasks use the image of a database too, but nothing connects to them.
+/// Whether a pod serves a database. Clients and backup tasks use the same image, but nothing connects to them.
 fn is_database_server(model: &Model<'_>, id: usize) -> bool {
     let (pod, spec) = (&model.pods[id], model.spec(id));
     let is_selected = || {

@@ -21,15 +21,15 @@ use crate::model::Model;
 use crate::options::LossOptions;
 use builder::Builder;
 
-/// Builds the graph, and returns it with the needs that it adds to the `evaluated` ones.
+/// Builds the graph. Also returns the needs (required pod counts) that the graph adds to the `existing` ones.
 pub(super) fn build(
     model: &Model<'_>,
     groups: &Groups,
     options: &LossOptions,
     ignored: &Ignored,
-    evaluated: &[Need],
+    existing: &[Need],
 ) -> (Graph, Vec<Need>) {
-    let mut builder = Builder::new(model, groups, options, evaluated);
+    let mut builder = Builder::new(model, groups, options, existing);
     builder.add_workload_edges();
     builder.add_entry_points(ignored);
     builder.finish()

@@ -9,7 +9,7 @@ use quorate_kubernetes::software::{self, Declared, Needed, Software};
 use quorate_kubernetes::{Name, OwnerKind, PodSpec};
 use quorate_manifest::text::count_text;
 
-/// The kind in the title of a group that is not known software.
+/// The kind in the title of a group that is not in the table of known software.
 pub(super) const GROUP: &str = "Group";
 
 pub(super) struct Group {
@@ -25,7 +25,7 @@ pub(super) struct Group {
     pub(super) members: usize,
     /// The ready pods of the operator that performs the group's failover.
     pub(super) operator: Option<Vec<usize>>,
-    /// For each pod of an overlay that could not be scheduled, the reason.
+    /// For each pod of a proposed change (`--overlay`) that could not be scheduled, the reason.
     pub(super) unplaced: Vec<String>,
     pub(super) is_ignored: bool,
     pub(super) is_ephemeral: bool,
@@ -70,8 +70,8 @@ impl Group {
     }
 
     /// Merges in declarations from a source of higher precedence.
-    pub(super) fn declare(&mut self, stronger: &Declared) {
-        self.declared = stronger.or(&self.declared);
+    pub(super) fn declare(&mut self, overrides: &Declared) {
+        self.declared = overrides.or(&self.declared);
         if let Some(is_ephemeral) = self.declared.ephemeral {
             (self.is_ephemeral, self.is_needed) = (is_ephemeral, !is_ephemeral);
         } else if self.declared.needs.is_some() {
@@ -95,7 +95,7 @@ impl Group {
         format!("{} {}", self.kind, self.name)
     }
 
-    /// Whether neither the table of known software nor the user says what the group needs.
+    /// Whether neither the table of known software nor the user says how many pods the group needs.
     pub(super) fn is_plain(&self) -> bool {
         self.software.is_none() && self.declared.needs.is_none() && !self.is_ephemeral
     }
@@ -142,9 +142,9 @@ impl Group {
         let workloads = self.workloads.iter().map(|it| &model.workloads[*it]);
         let mut pods: Vec<usize> = workloads.flat_map(|it| model.serving(&it.pods)).collect();
         pods.sort_unstable();
-        let own = self.needs().map_or(1, |it| it.of(self.members)).max(1);
-        if own > pods.len() {
-            let what = format!("needs {}", count_text(own, "ready pod"));
+        let minimum = self.needs().map_or(1, |it| it.of(self.members)).max(1);
+        if minimum > pods.len() {
+            let what = format!("needs {}", count_text(minimum, "ready pod"));
             let why = format!("it has only {} even before the failure", pods.len());
             return Need {
                 pods,
@@ -158,14 +158,14 @@ impl Group {
             .filter(|_| self.declared.needs.is_none() && kind != Some(&OwnerKind::DaemonSet));
         let needed = share
             .map_or(0, |it| Needed::Percent(it).of(pods.len()))
-            .max(own);
+            .max(minimum);
         let is_replicated = self.needs().is_some() || self.is_cluster();
         let peers = self.peers.iter().map(|it| &model.workloads[*it].pods);
         Need {
             subject: self.title(),
             line: self.line,
             leader: self.leader(model, &pods),
-            rule: self.rule(model, &pods, needed == own, options),
+            rule: self.rule(model, &pods, needed == minimum, options),
             storage: Storage::of(model, &pods, self.declared.data_required, is_replicated),
             peers: peers.flat_map(|it| model.serving(it)).collect(),
             pods,
@@ -175,16 +175,16 @@ impl Group {
         }
     }
 
-    /// `is_own` is true if no flag requires more pods than the group itself needs.
+    /// How outages are decided. `is_minimum` is true unless `--min-available` requires more than the group needs.
     fn rule(
         &self,
         model: &Model<'_>,
         pods: &[usize],
-        is_own: bool,
+        is_minimum: bool,
         options: &LossOptions,
     ) -> OutageRule {
         match self.needs() {
-            Some(Needed::Majority) if is_own => {
+            Some(Needed::Majority) if is_minimum => {
                 let members = self
                     .software
                     .map(|it| format!("{} {}", it.name, it.members));
@@ -200,13 +200,13 @@ impl Group {
         {
             return OutageRule::MaybeShard { shards, rto };
         }
-        let is_set = match self.workloads[..] {
+        let is_stateful = match self.workloads[..] {
             [_] => model.pods[pods[0]]
                 .owner_kind()
                 .is_some_and(software::is_stateful),
             _ => pods.iter().any(|it| data::may_have_data(model, *it)),
         };
-        if is_set && members > 1 {
+        if is_stateful && members > 1 {
             OutageRule::MaybeMajority { members, rto }
         } else {
             OutageRule::Count

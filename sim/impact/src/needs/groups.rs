@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 pub(super) struct Groups {
     pub(super) all: Vec<Group>,
-    /// For each workload, the group of its first role.
+    /// For each workload, the index of its group. A workload with several roles has the group of the first.
     pub(super) of_workload: Vec<usize>,
 }
 
@@ -31,23 +31,23 @@ impl Groups {
             let spec = bound
                 .or(pending.first().map(|it| &*it.spec))
                 .unwrap_or(&no_pod);
-            let mut rows: Vec<_> = software::recognize(workload.kind.as_ref(), spec)
+            let mut programs: Vec<_> = software::recognize(workload.kind.as_ref(), spec)
                 .map(Some)
                 .collect();
-            rows.resize(rows.len().max(1), None);
-            for row in rows {
+            programs.resize(programs.len().max(1), None);
+            for program in programs {
                 let mut group = Group::of(model, id, spec, options);
-                group.software = row;
-                group.members = members(model, workload, pending.len());
+                group.software = program;
+                group.members = member_count(model, workload, pending.len());
                 group.unplaced = pending
                     .iter()
                     .filter_map(|it| it.unplaced.clone())
                     .collect();
                 group.is_ignored = ignored.matches(&group.kind, &group.name);
-                group.operator = row.filter(|it| !it.operator.is_empty()).map(|row| {
+                group.operator = program.filter(|it| !it.operator.is_empty()).map(|program| {
                     operators
-                        .entry(row.name)
-                        .or_insert_with(|| operator(model, row))
+                        .entry(program.name)
+                        .or_insert_with(|| operator_pods(model, program))
                         .clone()
                 });
                 let mut at = groups.all.len();
@@ -57,7 +57,7 @@ impl Groups {
                     group.name = name;
                     group.is_ignored |= ignored.matches(kind, &group.name);
                     group.declare(&options.requirements.of(kind, &group.name));
-                    let role = row.map(|it| it.members);
+                    let role = program.map(|it| it.members);
                     at = *clusters.entry((group.title(), role)).or_insert(at);
                 } else if let Some(Peers::Possible(others)) = peers {
                     group.peers.clone_from(others);
@@ -88,8 +88,11 @@ fn shared_name(
     peers: Option<&Peers<'_>>,
 ) -> Option<(&'static str, Name)> {
     let cluster = || {
-        let row = group.software?;
-        Some((row.name, spec.template.labels.get(row.cluster_label?)?))
+        let program = group.software?;
+        Some((
+            program.name,
+            spec.template.labels.get(program.cluster_label?)?,
+        ))
     };
     let (kind, name) = match (&group.declared.group, peers) {
         (Some(name), _) => (GROUP, name),
@@ -101,26 +104,26 @@ fn shared_name(
 
 /// Returns the pods without a node, by workload.
 fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
-    let mut found = BTreeMap::<_, Vec<_>>::new();
+    let mut by_workload = BTreeMap::<_, Vec<_>>::new();
     for (name, pod) in &model.objects.pods {
         let has_node = pod
             .node
             .as_ref()
             .is_some_and(|it| model.objects.nodes.contains_key(it));
         if !has_node && !pod.is_finished {
-            found
+            by_workload
                 .entry(owners(model.objects, name, pod).1)
                 .or_default()
                 .push(pod);
         }
     }
-    found
+    by_workload
 }
 
-fn members(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> usize {
+fn member_count(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> usize {
     let is_stateful = workload.kind.as_ref().is_some_and(software::is_stateful);
-    let counts = |id: &&usize| is_stateful || !model.pods[**id].object.is_terminating;
-    let seen = workload.pods.iter().filter(counts).count() + pending;
+    let is_counted = |id: &&usize| is_stateful || !model.pods[**id].object.is_terminating;
+    let seen = workload.pods.iter().filter(is_counted).count() + pending;
     match workload.object.filter(|it| it.has_replicas) {
         Some(object) if is_stateful && object.replicas > 0 => seen.max(object.replicas as usize),
         Some(object) => object.replicas as usize,
@@ -128,7 +131,7 @@ fn members(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> u
     }
 }
 
-fn operator(model: &Model<'_>, software: &Software) -> Vec<usize> {
+fn operator_pods(model: &Model<'_>, software: &Software) -> Vec<usize> {
     let deployments = model
         .workloads
         .iter()

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(super) struct Missing {
-    /// The unmet needs of changes that cannot be rolled out, or that were only appended to a dump.
+    /// The unmet requirements of changes that cannot be rolled out, or that were appended to a dump without pods.
     pub(super) needs: Vec<Need>,
     /// Workloads of the cluster that have no pod at all.
     pub(super) down: Vec<String>,
@@ -86,23 +86,23 @@ pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Mis
 fn differs(model: &Model<'_>, workload: &ModelWorkload<'_>, object: &Controller) -> bool {
     let desired = &object.pod.template;
     let is_alike = |pod: &usize| {
-        let own = &model.spec(*pod).template;
+        let actual = &model.spec(*pod).template;
         desired
             .node_selector
             .iter()
-            .all(|(key, value)| own.node_selector.get(key) == Some(value))
+            .all(|(key, value)| actual.node_selector.get(key) == Some(value))
             && desired
                 .requests
                 .0
                 .iter()
-                .all(|(name, amount)| own.requests.get(name) >= *amount)
+                .all(|(name, amount)| actual.requests.get(name) >= *amount)
             && desired
                 .tolerations
                 .iter()
-                .all(|it| own.tolerations.contains(it))
-            && desired.spread.len() <= own.spread.len()
-            && desired.pod_anti_affinity.required.len() <= own.pod_anti_affinity.required.len()
-            && (desired.node_affinity.is_none() || desired.node_affinity == own.node_affinity)
+                .all(|it| actual.tolerations.contains(it))
+            && desired.spread.len() <= actual.spread.len()
+            && desired.pod_anti_affinity.required.len() <= actual.pod_anti_affinity.required.len()
+            && (desired.node_affinity.is_none() || desired.node_affinity == actual.node_affinity)
     };
     let pods = model.serving(&workload.pods);
     let shrinks = object.has_replicas && pods.len() > object.replicas as usize;

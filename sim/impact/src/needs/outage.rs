@@ -1,4 +1,5 @@
-//! Determines when a need is met again, given the outcomes of its pods.
+//! Determines when a *need* is met again, given the outcomes of its pods. A need is the number of pods that a *subject*
+//! (a workload, Service or budget) requires.
 
 use super::data::{Replicas, Storage};
 use crate::evaluator::{CauseKind, PodOutcome};
@@ -33,9 +34,9 @@ pub(super) enum OutageRule {
     Count,
     /// The needed pods are a majority of these members, such as `3 RabbitMQ members`.
     Majority(String),
-    /// The subject may need a majority of its members within the objective.
+    /// The subject may need a majority of its members, so the outcome is unknown unless that is back within `rto`.
     MaybeMajority { members: usize, rto: Span },
-    /// The subject may need, within the objective, a shard whose replicas are all lost.
+    /// Like `MaybeMajority`, for a shard whose replicas may all be lost.
     MaybeShard { shards: Replicas, rto: Span },
     /// The subject selects pods by a role label that one of their siblings may take over.
     Role { siblings: Vec<usize>, rto: Span },
@@ -53,7 +54,7 @@ pub(super) struct Leader {
 
 #[derive(Clone)]
 pub(crate) struct Outage {
-    /// The predicate of a sentence about the subject.
+    /// What happens to the subject, such as "loses its only pod".
     pub(crate) what: String,
     pub(crate) outcome: PodOutcome,
 }
@@ -124,16 +125,16 @@ impl Need {
         let uncertainty = self
             .possible_data_loss(outcome_of)
             .or_else(|| self.uncertainty(outcome_of));
-        let all = [uncertainty, failover, self.shortage(outcome_of)];
+        let outages = [uncertainty, failover, self.shortage(outcome_of)];
         // A recovery that is certainly too late is worse than any unknown outcome.
-        let is_certain = |it: &Outage| match self.rule {
+        let is_surely_late = |it: &Outage| match self.rule {
             OutageRule::MaybeMajority { rto, .. } | OutageRule::MaybeShard { rto, .. } => {
                 matches!(it.outcome, PodOutcome::Recovers(time) if time > rto)
             }
             _ => false,
         };
-        all.into_iter().flatten().reduce(|one, other| {
-            if is_certain(&other) {
+        outages.into_iter().flatten().reduce(|one, other| {
+            if is_surely_late(&other) {
                 return other;
             }
             let what = if other.outcome >= one.outcome {

@@ -35,7 +35,7 @@ pub(super) struct Unmatched {
 }
 
 impl Unmatched {
-    /// `names` has the kinds and names of the groups.
+    /// `names` has the kinds and names of the workload groups.
     pub(super) fn of<'m>(
         model: &'m Model<'_>,
         mut names: Vec<(&'m str, &'m Name)>,
@@ -56,13 +56,13 @@ impl Unmatched {
                 .keys()
                 .map(|(kind, name)| (kind.name(), name)),
         );
-        let mut found = Self::default();
+        let mut unmatched = Self::default();
         for pattern in requirements.patterns() {
             if let Some(hint) = hint(pattern, &names).filter(|_| is_for_no_controller(pattern)) {
                 let subject = format!("the requirements for `{pattern}`");
                 let why = format!("The requirements for `{pattern}` match no workload{hint}");
-                found.cautions.push(format!("{why}."));
-                found.requirements.push(NotUnderstood {
+                unmatched.cautions.push(format!("{why}."));
+                unmatched.requirements.push(NotUnderstood {
                     subject,
                     why,
                     line: 0,
@@ -75,10 +75,10 @@ impl Unmatched {
         for pattern in &ignored.0 {
             if let Some(hint) = hint(pattern, &names).filter(|_| is_for_no_controller(pattern)) {
                 let caution = format!("`--ignore {pattern}` matches nothing{hint}.");
-                found.cautions.push(caution);
+                unmatched.cautions.push(caution);
             }
         }
-        found
+        unmatched
     }
 }
 

@@ -43,10 +43,10 @@ pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
         }
     }
     links.sort_by_key(|it| it.service.is_none());
-    let mut found = BTreeMap::new();
+    let mut peers = BTreeMap::new();
     for link in links {
         let mut alike = BTreeMap::<&Likeness<'_>, Vec<usize>>::new();
-        for id in link.workloads.iter().filter(|it| !found.contains_key(*it)) {
+        for id in link.workloads.iter().filter(|it| !peers.contains_key(*it)) {
             if let Some(likeness) = candidates.get(id) {
                 alike.entry(likeness).or_default().push(*id);
             }
@@ -54,16 +54,16 @@ pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
         for (likeness, ids) in alike.into_iter().filter(|it| it.1.len() > 1) {
             if likeness.has_data {
                 let others = |own: &usize| ids.iter().copied().filter(|it| it != own).collect();
-                found.extend(ids.iter().map(|id| (*id, Peers::Possible(others(id)))));
+                peers.extend(ids.iter().map(|id| (*id, Peers::Possible(others(id)))));
             } else if let Some(service) = link.service
                 && ids.len() == link.workloads.len()
                 && have_own_zones(model, &ids)
             {
-                found.extend(ids.iter().map(|id| (*id, Peers::Replicas(service))));
+                peers.extend(ids.iter().map(|id| (*id, Peers::Replicas(service))));
             }
         }
     }
-    found
+    peers
 }
 
 /// Returns `None` if the workload does not look like one member of an application.

@@ -13,7 +13,7 @@ use quorate_placement::LabelSelector;
 use std::collections::BTreeSet;
 
 /// The labels by which a selector picks one particular member.
-const IDENTITY: [&str; 4] = [
+const MEMBER_LABELS: [&str; 4] = [
     "statefulset.kubernetes.io/pod-name",
     "apps.kubernetes.io/pod-index",
     "strimzi.io/pod-name",
@@ -84,7 +84,7 @@ pub(super) fn needs(
     services.chain(budgets).collect()
 }
 
-/// Returns the groups with ready pods behind a Service, and the Service's own need unless theirs already cover it.
+/// Returns the workload groups with ready pods behind a Service, and its own need unless theirs already cover it.
 pub(super) fn backends(
     model: &Model<'_>,
     groups: &Groups,
@@ -170,17 +170,17 @@ impl<'m, 'a> Selection<'m, 'a> {
             .any(|it| is_match(it))
     }
 
-    /// Whether the selector matches a part of a software cluster whose own need already determines its availability.
+    /// Whether the selector matches part of a replicated system whose own need already determines its availability.
     fn is_covered(&self, is_headless: bool) -> bool {
-        let mut rows = self.groups.iter().map(|it| it.software);
-        let is_member = rows.all(|row| {
-            let label = row.and_then(|it| it.member_label);
+        let mut programs = self.groups.iter().map(|it| it.software);
+        let is_member = programs.all(|program| {
+            let label = program.and_then(|it| it.member_label);
             self.has_key(|it| Some(it) == label)
         });
         self.groups.iter().all(|it| it.is_cluster())
             && (is_headless
                 || is_member
-                || self.has_key(|it| IDENTITY.contains(&it) || software::is_role_label(it))
+                || self.has_key(|it| MEMBER_LABELS.contains(&it) || software::is_role_label(it))
                 || self.role_siblings().is_some())
     }
 
@@ -199,7 +199,8 @@ impl<'m, 'a> Selection<'m, 'a> {
             Some(controller) => self.selector.matches(&controller.pod.template.labels),
             None => first.object.owner.as_ref()?.kind.is_like_replica_set(),
         };
-        if is_in_template || self.groups.len() > 1 || self.has_key(|it| IDENTITY.contains(&it)) {
+        if is_in_template || self.groups.len() > 1 || self.has_key(|it| MEMBER_LABELS.contains(&it))
+        {
             return None;
         }
         let siblings = self

@@ -1,4 +1,4 @@
-//! Subjects for baselines that stay the same when a pod, a node or a revision is replaced.
+//! Stable workload names for baseline files: they stay the same when a pod, a node or a revision is replaced.
 
 use super::groups::Groups;
 use crate::model::{Model, ModelWorkload};
@@ -7,12 +7,12 @@ use quorate_placement::label;
 use std::collections::BTreeMap;
 
 /// The length of the suffix that the API server appends to a `generateName`.
-const RANDOM_SUFFIX: usize = 5;
+const SUFFIX_LEN: usize = 5;
 
 /// The minimum number of digits of the timestamp in the name of a CronJob's Job.
 const TIME_DIGITS: usize = 8;
 
-/// Maps the title of each workload to the stable subject that replaces it.
+/// Maps the title of each workload to the stable name that replaces it.
 ///
 /// A baseline entry for a member applies to its group, because earlier releases evaluated each member alone. A group
 /// that the user declares inherits no entries.
@@ -39,8 +39,8 @@ fn stem<'w>(model: &Model<'_>, workload: &'w ModelWorkload<'_>) -> Option<&'w st
         Some(object) => object.has_generated_name,
         None => is_bare && pod.object.has_generated_name,
     };
-    if is_generated && workload.name.name.len() > RANDOM_SUFFIX {
-        return title.get(..title.len() - RANDOM_SUFFIX);
+    if is_generated && workload.name.name.len() > SUFFIX_LEN {
+        return title.get(..title.len() - SUFFIX_LEN);
     }
     let unnumbered = title.trim_end_matches(|it: char| it.is_ascii_digit());
     let is_revision = match workload.kind {

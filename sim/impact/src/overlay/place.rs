@@ -114,11 +114,11 @@ fn register(model: &Model<'_>, cluster: &mut Cluster, created: &[NewPod]) -> Vec
 }
 
 fn node_name(model: &Model<'_>, node: NodeId) -> String {
-    let known = model.nodes.get(node.0).map(|it| it.placement.name.clone());
-    known.unwrap_or_else(|| format!("added_{}", node.0 + 1))
+    let existing = model.nodes.get(node.0).map(|it| it.placement.name.clone());
+    existing.unwrap_or_else(|| format!("added_{}", node.0 + 1))
 }
 
-/// Schedules pods. Adds only nodes that pools can certainly add or, if `is_uncertain`, only the other nodes.
+/// Schedules pods. Pools add only the nodes that they can certainly add or, if `is_uncertain`, only uncertain ones.
 fn schedule(
     model: &Model<'_>,
     cluster: &mut Cluster,
@@ -197,15 +197,15 @@ impl Decisions {
 
     fn add_node(&mut self, model: &Model<'_>, cluster: &Cluster, id: NodeId) {
         let (shape, name) = (cluster.node(id), node_name(model, id));
-        let shared = |it: &Node| {
+        let common_labels = |it: &Node| {
             it.placement
                 .labels
                 .iter()
                 .filter(|(key, value)| shape.labels.get(*key) == Some(*value))
                 .count()
         };
-        let like = model.nodes.iter().max_by_key(|it| shared(it));
-        let mut node = Node::clone(like.expect("a pool grows by copying one of its nodes"));
+        let sample = model.nodes.iter().max_by_key(|it| common_labels(it));
+        let mut node = Node::clone(sample.expect("a pool grows by copying one of its nodes"));
         node.is_ready = true;
         node.placement = placement::Node::clone(shape);
         node.placement.name.clone_from(&name);
@@ -213,12 +213,12 @@ impl Decisions {
             .labels
             .insert(label::HOSTNAME.to_owned(), name.clone());
         self.nodes.push(node);
-        let known = cluster
+        let pods = cluster
             .pods_on(id)
             .iter()
             .filter_map(|it| model.pods.get(it.pod.id));
         for daemon in
-            known.filter(|it| model.workloads[it.workload].kind == Some(OwnerKind::DaemonSet))
+            pods.filter(|it| model.workloads[it.workload].kind == Some(OwnerKind::DaemonSet))
         {
             let pod = Pod {
                 node: Some(name.clone()),

@@ -41,40 +41,41 @@ pub(super) fn replace(
         .collect();
     old.sort_by_key(|(_, pod)| (pod.is_terminating, !pod.is_ready));
     let old_spec = objects.controllers.get(key).map(|it| Arc::clone(&it.pod));
-    let stays = old_spec
+    let can_stay = old_spec
         .as_ref()
-        .is_some_and(|it| rules(it) == rules(&new.pod));
-    let first = old.first().map(|it| &it.1);
-    let spec = admitted(objects, new, first, key);
+        .is_some_and(|it| scoring_inputs(it) == scoring_inputs(&new.pod));
+    let sample_pod = old.first().map(|it| &it.1);
+    let spec = admitted_spec(objects, new, sample_pod, key);
     let uncertainty = new_unknown_rule(objects, old_spec.as_deref(), &new.pod);
-    let slots = slots(objects, &key.0, new);
+    let suffixes = name_suffixes(objects, &key.0, new);
     let uncertainty = charge_quotas(objects, &spec, new.replicas, &old).or(uncertainty);
     let (shared, owner) = (Arc::new(spec), owner(objects, key, new));
 
     let mut created = Vec::new();
-    for (at, slot) in slots.into_iter().enumerate() {
-        let name = key.1.sibling(&format!("{}-{slot}", owner.name));
+    for (at, suffix) in suffixes.into_iter().enumerate() {
+        let name = key.1.sibling(&format!("{}-{suffix}", owner.name));
         let (mut spec, mut predecessor) = (Arc::clone(&shared), old.get(at).map(|it| &it.1));
         if key.0 == OwnerKind::StatefulSet {
             predecessor = old.iter().find(|it| it.0 == name).map(|it| &it.1);
-            let own = Arc::make_mut(&mut spec);
-            inherit_role(own, &new.pod, predecessor, old_spec.as_deref());
-            own.template.labels.insert(
+            let own_spec = Arc::make_mut(&mut spec);
+            inherit_role(own_spec, &new.pod, predecessor, old_spec.as_deref());
+            own_spec.template.labels.insert(
                 "statefulset.kubernetes.io/pod-name".to_owned(),
                 name.name.clone(),
             );
-            own.template
+            own_spec
+                .template
                 .labels
-                .insert("apps.kubernetes.io/pod-index".to_owned(), slot.clone());
-            own.claims.extend(claims(objects, new, &name));
+                .insert("apps.kubernetes.io/pod-index".to_owned(), suffix.clone());
+            own_spec.claims.extend(claims(objects, new, &name));
         }
         let target = match (
             &spec.pinned_node,
             predecessor.and_then(|it| it.node.clone()),
         ) {
-            _ if key.0 == OwnerKind::DaemonSet => PodTarget::Daemon(slot),
+            _ if key.0 == OwnerKind::DaemonSet => PodTarget::Daemon(suffix),
             (Some(node), _) => PodTarget::Pinned(node.clone()),
-            (None, Some(node)) if stays => PodTarget::Stay(node),
+            (None, Some(node)) if can_stay => PodTarget::Stay(node),
             _ => PodTarget::Anywhere,
         };
         // Longer probe delays are added to the observed startup time.
@@ -99,7 +100,7 @@ pub(super) fn replace(
 }
 
 /// Returns the name suffix of each pod: its ordinal, or its node for a DaemonSet.
-fn slots(objects: &Objects, kind: &OwnerKind, new: &Controller) -> Vec<String> {
+fn name_suffixes(objects: &Objects, kind: &OwnerKind, new: &Controller) -> Vec<String> {
     if *kind == OwnerKind::DaemonSet {
         let nodes = objects
             .nodes
@@ -125,16 +126,16 @@ fn claims(objects: &mut Objects, new: &Controller, pod: &Name) -> Vec<String> {
     names.collect()
 }
 
-/// Returns a new scheduling rule that is not understood, because of which the pods may not start at all.
-fn new_unknown_rule(objects: &Objects, before: Option<&PodSpec>, new: &PodSpec) -> Option<String> {
-    let known = before
+/// Returns a scheduling rule that only the new spec has and that is not understood. It may keep the pods pending.
+fn new_unknown_rule(objects: &Objects, old: Option<&PodSpec>, new: &PodSpec) -> Option<String> {
+    let old_rules = old
         .map(|it| objects.resolve(it).unknown_rules)
         .unwrap_or_default();
     objects
         .resolve(new)
         .unknown_rules
         .into_iter()
-        .find(|it| !known.contains(it))
+        .find(|it| !old_rules.contains(it))
 }
 
 /// Charges ResourceQuotas for the new pods instead of the old ones. Returns a reason if a quota is exceeded.
@@ -151,7 +152,7 @@ fn charge_quotas(
         .filter(|it| it.0.namespace == spec.template.namespace)
     {
         for (resource, hard) in &quota.hard.0 {
-            let amount = |it: &PodSpec| {
+            let usage = |it: &PodSpec| {
                 it.template
                     .requests
                     .get(resource)
@@ -160,8 +161,8 @@ fn charge_quotas(
             let before = quota.used.get(resource);
             let others = old
                 .iter()
-                .fold(before, |sum, it| sum.saturating_sub(amount(&it.1.spec)));
-            let after = others.saturating_add(amount(spec).saturating_mul(replicas.into()));
+                .fold(before, |sum, it| sum.saturating_sub(usage(&it.1.spec)));
+            let after = others.saturating_add(usage(spec).saturating_mul(replicas.into()));
             quota.used.0.insert(resource.clone(), after);
             if after > before.max(*hard) {
                 uncertainty = Some(format!("its pods exceed the ResourceQuota {name}"));
@@ -172,7 +173,7 @@ fn charge_quotas(
 }
 
 /// Returns the parts of a spec that decide which of the fitting nodes the scheduler prefers.
-fn rules(spec: &PodSpec) -> PodTemplate {
+fn scoring_inputs(spec: &PodSpec) -> PodTemplate {
     PodTemplate {
         labels: Labels::new(),
         tolerations: Vec::new(),
@@ -182,17 +183,17 @@ fn rules(spec: &PodSpec) -> PodTemplate {
 
 /// Returns the direct owner of the new pods. A Deployment or a Rollout gets a new ReplicaSet.
 fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) -> OwnerReference {
-    let own = OwnerReference {
+    let controller = OwnerReference {
         kind: kind.clone(),
         name: name.name.clone(),
     };
     if !matches!(kind, OwnerKind::Deployment | OwnerKind::Other(_)) {
-        return own;
+        return controller;
     }
     // No real object has a space in its name.
     let name = name.sibling(&format!("{} of {kind}", name.name));
     let mut replica_set = new.clone();
-    replica_set.owner = Some(own);
+    replica_set.owner = Some(controller);
     objects
         .controllers
         .insert((OwnerKind::ReplicaSet, name.clone()), replica_set);
@@ -203,7 +204,7 @@ fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) 
 }
 
 /// Returns the new template with what admission has added to a running pod, such as a sidecar's requests.
-fn admitted(
+fn admitted_spec(
     objects: &Objects,
     new: &Controller,
     running: Option<&Pod>,
@@ -220,44 +221,47 @@ fn admitted(
     let Some(running) = running else {
         return spec;
     };
-    let direct = running
+    let owner_key = running
         .owner
         .as_ref()
         .map(|it| (it.kind.clone(), key.1.sibling(&it.name)));
-    let creator = direct.and_then(|it| objects.controllers.get(&it));
+    let creator = owner_key.and_then(|it| objects.controllers.get(&it));
     let Some(creator) = creator.or(objects.controllers.get(key)) else {
         return spec;
     };
-    let (before, seen) = (
+    let (original, observed) = (
         objects.resolve(&creator.pod).template,
         &running.spec.template,
     );
     let declared = objects
         .controllers
         .get(key)
-        .map_or(&before, |it| &it.pod.template);
+        .map_or(&original, |it| &it.pod.template);
     let template = &mut spec.template;
-    add_missing(&mut template.labels, &seen.labels, |key| {
+    add_missing(&mut template.labels, &observed.labels, |key| {
         !declared.labels.contains_key(key)
     });
-    add_missing(&mut template.node_selector, &seen.node_selector, |key| {
-        !before.node_selector.contains_key(key)
-    });
+    add_missing(
+        &mut template.node_selector,
+        &observed.node_selector,
+        |key| !original.node_selector.contains_key(key),
+    );
     template.tolerations.extend(
-        seen.tolerations
+        observed
+            .tolerations
             .iter()
-            .filter(|it| !before.tolerations.contains(it))
+            .filter(|it| !original.tolerations.contains(it))
             .cloned(),
     );
-    if before.node_affinity.is_none()
+    if original.node_affinity.is_none()
         && template.node_affinity.is_none()
         && key.0 != OwnerKind::DaemonSet
     {
-        template.node_affinity.clone_from(&seen.node_affinity);
+        template.node_affinity.clone_from(&observed.node_affinity);
     }
-    for (resource, amount) in &seen.requests.0 {
-        let own = template.requests.0.entry(resource.clone()).or_default();
-        *own = own.saturating_add(amount.saturating_sub(before.requests.get(resource)));
+    for (resource, amount) in &observed.requests.0 {
+        let request = template.requests.0.entry(resource.clone()).or_default();
+        *request = request.saturating_add(amount.saturating_sub(original.requests.get(resource)));
     }
     spec
 }
@@ -265,15 +269,15 @@ fn admitted(
 /// Gives a StatefulSet member the role labels of its predecessor. A new member has no role.
 fn inherit_role(
     spec: &mut PodSpec,
-    new: &PodSpec,
+    new_spec: &PodSpec,
     predecessor: Option<&Pod>,
-    before: Option<&PodSpec>,
+    old_spec: Option<&PodSpec>,
 ) {
     let labels = &mut spec.template.labels;
-    labels.clone_from(&new.template.labels);
+    labels.clone_from(&new_spec.template.labels);
     if let Some(pod) = predecessor {
         let is_added = |key: &str| {
-            before.map_or(is_role_label(key), |it| {
+            old_spec.map_or(is_role_label(key), |it| {
                 !it.template.labels.contains_key(key)
             })
         };
@@ -281,8 +285,8 @@ fn inherit_role(
     }
 }
 
-fn add_missing(labels: &mut Labels, seen: &Labels, is_added: impl Fn(&str) -> bool) {
-    for (key, value) in seen.iter().filter(|it| is_added(it.0)) {
+fn add_missing(labels: &mut Labels, observed: &Labels, is_added: impl Fn(&str) -> bool) {
+    for (key, value) in observed.iter().filter(|it| is_added(it.0)) {
         labels.entry(key.clone()).or_insert_with(|| value.clone());
     }
 }

@@ -1,4 +1,4 @@
-//! The objects of a change whose effect on the cluster is not known.
+//! Finds the objects of an overlay (a proposed change to a dump) whose effect on the cluster is unknown.
 
 use crate::model::Model;
 use crate::result::NotUnderstood;
@@ -6,8 +6,8 @@ use quorate_kubernetes::{Name, Objects, OwnerKind};
 
 pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
     let mut found = Vec::new();
-    let mut add = |subject: String, line, what: &str| {
-        let why = format!("{subject} of the overlay {what}");
+    let mut add = |subject: String, line, problem: &str| {
+        let why = format!("{subject} of the overlay {problem}");
         found.push(NotUnderstood {
             subject,
             why,
@@ -17,16 +17,16 @@ pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
     };
     // `helm template` often leaves the namespace out, which turns an update into a second workload.
     for (key @ (kind, name), controller) in &change.controllers {
-        let mut known = dump.controllers.keys();
+        let mut existing = dump.controllers.keys();
         if name.namespace == "default"
             && !dump.controllers.contains_key(key)
-            && let Some((_, other)) = known.find(|it| it.0 == *kind && it.1.name == name.name)
+            && let Some((_, other)) = existing.find(|it| it.0 == *kind && it.1.name == name.name)
         {
-            let what = format!(
+            let problem = format!(
                 "is new; if it should update {other}, pass `--overlay-namespace {}`",
                 other.namespace
             );
-            add(format!("{kind} {name}"), controller.line, &what);
+            add(format!("{kind} {name}"), controller.line, &problem);
         }
     }
     for (name, pod) in change.pods.iter().filter(|it| !it.1.spec.runs_once) {
@@ -39,7 +39,7 @@ pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
     for ((kind, name), custom) in &change.custom {
         if custom
             .replicas
-            .is_some_and(|it| it as usize != pods_of(dump, kind, name))
+            .is_some_and(|it| it as usize != count_pods(dump, kind, name))
         {
             add(
                 format!("{kind} {name}"),
@@ -69,7 +69,7 @@ pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
 }
 
 /// Counts the pods that a custom resource owns, directly or through a Deployment or a StatefulSet.
-fn pods_of(dump: &Objects, kind: &OwnerKind, name: &Name) -> usize {
+fn count_pods(dump: &Objects, kind: &OwnerKind, name: &Name) -> usize {
     let pods = dump
         .pods
         .iter()

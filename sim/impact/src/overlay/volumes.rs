@@ -5,13 +5,13 @@ use quorate_placement::{Node, NodeSelector, label};
 use std::sync::Arc;
 
 /// Binds each new claim of a scheduled pod to a new volume, modeled on an existing volume of its StorageClass.
-pub(super) fn provision(objects: &mut Objects, name: &Name) {
-    let pod = objects.pods.get(name);
+pub(super) fn provision(objects: &mut Objects, pod_name: &Name) {
+    let pod = objects.pods.get(pod_name);
     let Some((spec, node)) = pod.and_then(|it| Some((Arc::clone(&it.spec), it.node.clone()?)))
     else {
         return;
     };
-    for key in spec.claims.iter().map(|it| name.sibling(it)) {
+    for key in spec.claims.iter().map(|it| pod_name.sibling(it)) {
         let Some(mut claim) = objects
             .claims
             .get(&key)
@@ -21,7 +21,7 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
             continue;
         };
         let node = &objects.nodes[&node].placement;
-        let volume = like_another(objects, &claim, node).unwrap_or_else(|| {
+        let volume = copy_example(objects, &claim, node).unwrap_or_else(|| {
             let zone = node.labels.get(label::ZONE).filter(|_| !claim.is_shared());
             PersistentVolume {
                 affinity: zone.map(|it| NodeSelector::label(label::ZONE, it)),
@@ -30,8 +30,8 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
                 ..PersistentVolume::default()
             }
         });
-        if example(objects, &claim).is_none()
-            && let Some(pod) = objects.pods.get_mut(name)
+        if example_volume(objects, &claim).is_none()
+            && let Some(pod) = objects.pods.get_mut(pod_name)
         {
             let why = "no volume in the dump shows which nodes can reach its new volume";
             Arc::make_mut(&mut pod.spec)
@@ -44,7 +44,7 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
     }
 }
 
-fn example<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a PersistentVolume> {
+fn example_volume<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a PersistentVolume> {
     let default = objects
         .storage_classes
         .iter()
@@ -61,17 +61,17 @@ fn example<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a PersistentVolu
     names.find_map(|it| objects.volumes.get(it))
 }
 
-fn like_another(objects: &Objects, claim: &Claim, node: &Node) -> Option<PersistentVolume> {
-    let mut volume = example(objects, claim)?.clone();
+fn copy_example(objects: &Objects, claim: &Claim, node: &Node) -> Option<PersistentVolume> {
+    let mut volume = example_volume(objects, claim)?.clone();
     for term in volume
         .affinity
         .iter_mut()
         .flat_map(|it| &mut it.node_selector_terms)
     {
         for condition in &mut term.match_expressions {
-            let own = node.labels.get(&condition.key);
-            if let Some(own) = own.filter(|it| !condition.values.contains(it)) {
-                condition.values = vec![own.clone()];
+            let node_value = node.labels.get(&condition.key);
+            if let Some(node_value) = node_value.filter(|it| !condition.values.contains(it)) {
+                condition.values = vec![node_value.clone()];
             }
         }
         for condition in &mut term.match_fields {

@@ -37,7 +37,7 @@ impl NodeGroup {
 pub(super) struct OldNodes<'a> {
     objects: &'a Objects,
     /// The keys of the user's own labels that any workload selects.
-    selected: BTreeSet<String>,
+    selected_keys: BTreeSet<String>,
     is_all_arm: bool,
     /// Whether the new cluster needs both architectures.
     is_mixed: bool,
@@ -49,16 +49,19 @@ fn is_arm(labels: &Labels) -> bool {
 
 /// The CPU and memory of all nodes that run workloads.
 pub(super) fn worker_capacity(objects: &Objects) -> Resources {
-    let mut all = Resources::default();
+    let mut total = Resources::default();
     for node in objects.nodes.values() {
         let mut taints = node.placement.taints.iter();
         if !taints.any(|it| is_control_plane_key(&it.key)) {
-            let has = |resource| node.capacity.get(resource);
-            all.cpu.0 = all.cpu.0.saturating_add(has(ResourceList::CPU));
-            all.memory.0 = all.memory.0.saturating_add(has(ResourceList::MEMORY));
+            let capacity = |resource| node.capacity.get(resource);
+            total.cpu.0 = total.cpu.0.saturating_add(capacity(ResourceList::CPU));
+            total.memory.0 = total
+                .memory
+                .0
+                .saturating_add(capacity(ResourceList::MEMORY));
         }
     }
-    all
+    total
 }
 
 /// Labels that satisfy a pod's node selector and one term of its node affinity, taken from `node` if possible.
@@ -69,8 +72,8 @@ fn required_labels(pod: &PodTemplate, node: Option<&Node>) -> Labels {
             .iter()
             .flat_map(|it| &it.node_selector_terms)
     };
-    let met = terms().find(|term| node.is_some_and(|it| term.matches(&it.name, &it.labels)));
-    let rules = met
+    let matching = terms().find(|term| node.is_some_and(|it| term.matches(&it.name, &it.labels)));
+    let rules = matching
         .or(terms().next())
         .into_iter()
         .flat_map(|it| &it.match_expressions);
@@ -92,7 +95,7 @@ impl<'a> OldNodes<'a> {
             .flat_map(|it| required_labels(&it.declared_spec().template, None).into_keys());
         let mut nodes = Self {
             objects,
-            selected: keys.filter(|it| is_user_defined(it)).collect(),
+            selected_keys: keys.filter(|it| is_user_defined(it)).collect(),
             is_all_arm: !objects.nodes.is_empty()
                 && objects
                     .nodes
@@ -105,14 +108,14 @@ impl<'a> OldNodes<'a> {
         nodes
     }
 
-    pub(super) fn general(&self) -> NodeGroup {
+    pub(super) fn default_group(&self) -> NodeGroup {
         NodeGroup {
             is_arm: self.is_all_arm,
             ..NodeGroup::default()
         }
     }
 
-    /// A dump does not show which architectures an image supports, so a workload keeps an architecture that it runs on.
+    /// Whether to pin a workload to its current architecture. A dump does not show which ones its images support.
     pub(super) fn needs_architecture(&self, workload: &MovingWorkload<'_>) -> bool {
         self.is_mixed
             && !required_labels(&workload.declared_spec().template, None).contains_key(label::ARCH)
@@ -126,7 +129,7 @@ impl<'a> OldNodes<'a> {
         let node = nodes.min_by_key(|it| is_arm(&it.placement.labels));
         let pod = &workload.declared_spec().template;
         let required = required_labels(pod, node);
-        let is_selective = required.keys().any(|it| is_user_defined(it));
+        let needs_user_label = required.keys().any(|it| is_user_defined(it));
         let mut labels = node
             .map(|it| it.placement.labels.clone())
             .unwrap_or_default();
@@ -136,14 +139,15 @@ impl<'a> OldNodes<'a> {
             has_gpus: workload.spec.template.requests.get(GPU) > 0,
             ..NodeGroup::default()
         };
-        if is_selective {
+        if needs_user_label {
             labels.retain(|key, _| {
-                is_user_defined(key) && (self.selected.contains(key) || required.contains_key(key))
+                is_user_defined(key)
+                    && (self.selected_keys.contains(key) || required.contains_key(key))
             });
             group.labels = labels;
         }
         // The pods of the storage system tolerate no taints, so volumes cannot be mounted on tainted nodes.
-        if (is_selective || group.has_gpus) && !workload.has_claims() {
+        if (needs_user_label || group.has_gpus) && !workload.has_claims() {
             let taints = node.into_iter().flat_map(|it| &it.placement.taints);
             group.taints = taints
                 .filter(|it| is_user_defined(&it.key) && it.is_tolerated(&pod.tolerations))

@@ -38,7 +38,7 @@ pub(super) fn workload_spec(
         .kind
         .as_ref()
         .filter(|_| workload.controller.is_some());
-    let own = &items.get(
+    let old_spec = &items.get(
         &kind.map(ToString::to_string).unwrap_or_default(),
         &workload.name,
     )["spec"];
@@ -46,9 +46,9 @@ pub(super) fn workload_spec(
         Some(it) => {
             &items.get(&it.kind.to_string(), &workload.name.sibling(&it.name))["spec"]["template"]
         }
-        None => own
+        None => old_spec
             .pointer("/jobTemplate/spec/template")
-            .unwrap_or(&own["template"]),
+            .unwrap_or(&old_spec["template"]),
     };
     let running = workload
         .pods
@@ -79,7 +79,7 @@ pub(super) fn workload_spec(
     ] {
         // The selector of a ReplicationController has another format.
         let is_flat = field == "selector" && kind == Some(&OwnerKind::ReplicationController);
-        if let Some(value) = own.get(field).filter(|_| !is_flat) {
+        if let Some(value) = old_spec.get(field).filter(|_| !is_flat) {
             spec[field] = value.clone();
         }
     }
@@ -105,7 +105,7 @@ pub(super) fn workload_spec(
     spec
 }
 
-/// Only a running pod shows what admission adds to the template, such as sidecar containers.
+/// Returns the template, completed from a running pod, which alone shows what admission adds, such as sidecars.
 fn pod_spec(workload: &MovingWorkload<'_>, template: &Value, running: Option<&Value>) -> Value {
     let mut pod = template.clone();
     match running {

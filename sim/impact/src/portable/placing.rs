@@ -9,19 +9,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 impl PortableWorkloads {
     /// Requires that the pods of these workloads are spread evenly over the values of a node label.
-    pub fn spread(&mut self, workloads: &BTreeSet<ObjectKey>, key: &str) {
+    pub fn spread(&mut self, workloads: &BTreeSet<ObjectKey>, label: &str) {
         let change = "Add the topology spread constraint that the workloads file has";
         self.change_specs(workloads, change, |spec| {
             let template = &mut spec["template"];
             let constraint = json!({
                 "maxSkew": 1,
-                "topologyKey": key,
+                "topologyKey": label,
                 "whenUnsatisfiable": "DoNotSchedule",
                 "nodeTaintsPolicy": "Honor",
                 "labelSelector": {"matchLabels": template["metadata"]["labels"]},
             });
             let (pod, field) = (&mut template["spec"], "topologySpreadConstraints");
-            retain(pod, field, |it| it["topologyKey"] != key);
+            retain(pod, field, |it| it["topologyKey"] != label);
             match &mut pod[field] {
                 Value::Array(all) => all.push(constraint),
                 none => *none = json!([constraint]),
@@ -35,9 +35,9 @@ impl PortableWorkloads {
         let others = self.members.iter();
         let others =
             others.filter(|(key, _)| key[0] != "DaemonSet" && !self.databases.contains_key(*key));
-        let shared: BTreeSet<usize> = others.map(|it| *it.1).collect();
+        let shared_groups: BTreeSet<usize> = others.map(|it| *it.1).collect();
         let mut moved: BTreeSet<ObjectKey> = self.databases.keys().cloned().collect();
-        moved.retain(|it| shared.contains(&self.members[it]));
+        moved.retain(|it| shared_groups.contains(&self.members[it]));
         let mut new_groups = BTreeMap::new();
         for key in &moved {
             let old = self.members[key];

@@ -9,11 +9,11 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 fn selects(
-    name: &Name,
+    owner: &Name,
     selector: Option<&LabelSelector>,
     workloads: &[MovingWorkload<'_>],
 ) -> bool {
-    selector.is_some_and(|selector| workloads.iter().any(|it| it.is_selected(name, selector)))
+    selector.is_some_and(|selector| workloads.iter().any(|it| it.is_selected(owner, selector)))
 }
 
 pub(super) fn related_objects(
@@ -32,7 +32,7 @@ pub(super) fn related_objects(
     };
     let mut related = Vec::new();
     for ((kind, name), item) in &items.0 {
-        let mut neighbors = moving
+        let mut in_namespace = moving
             .iter()
             .filter(|it| it.name.namespace == name.namespace);
         let moves = match kind.as_str() {
@@ -40,16 +40,16 @@ pub(super) fn related_objects(
             | "PriorityClass"
             | "MutatingWebhookConfiguration"
             | "ValidatingWebhookConfiguration" => true,
-            "LimitRange" | "ResourceQuota" => neighbors.next().is_some(),
+            "LimitRange" | "ResourceQuota" => in_namespace.next().is_some(),
             "PersistentVolumeClaim" => {
-                neighbors.any(|it| it.declared_spec().claims.contains(&name.name))
+                in_namespace.any(|it| it.declared_spec().claims.contains(&name.name))
             }
             "Service" => !stays(name),
             "PodDisruptionBudget" => {
                 let budget = objects.budgets.get(name);
                 let selector = budget.and_then(|it| it.selector.as_ref());
-                // An operator's own budgets select roles that no template has, and delay no drain.
-                neighbors.any(|it| {
+                // An operator's own budgets select role labels that no pod template has, and they delay no drain.
+                in_namespace.any(|it| {
                     selector.is_some_and(|selector| it.is_selected(name, selector))
                         && !it.software().iter().any(|row| row.releases_budget)
                 })
@@ -80,7 +80,7 @@ pub(super) fn related_objects(
 }
 
 /// Returns notes on the Services and claims that have no counterpart in the new cluster yet.
-pub(super) fn remarks<'a>(
+pub(super) fn notes<'a>(
     objects: &'a Objects,
     moving: &[MovingWorkload<'_>],
 ) -> Vec<(&'static str, &'a Name)> {

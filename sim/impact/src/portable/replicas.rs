@@ -4,9 +4,9 @@ use super::workload::MovingWorkload;
 use quorate_kubernetes::software::{Needed, Software, is_data_store};
 use quorate_kubernetes::{OwnerKind, Unknown, UnknownReason};
 
-const DEPLOYMENT: &str =
+const MAKE_DEPLOYMENT: &str =
     "Make them Deployments, because a StatefulSet keeps its pod on a lost node";
-const SECOND_REPLICA: &str =
+const ADD_REPLICA: &str =
     "Add a second replica, because a StatefulSet keeps its pod on a lost node";
 
 /// Changes a StatefulSet with one pod and no volume so that it recovers by itself, and returns the change.
@@ -25,19 +25,19 @@ pub(super) fn survive_node_loss(workload: &mut MovingWorkload<'_>) -> Option<&'s
     match workload.software().as_slice() {
         [] if !has_operator && !is_data_store(workload.spec) => {
             workload.becomes_deployment = true;
-            Some(DEPLOYMENT)
+            Some(MAKE_DEPLOYMENT)
         }
         // The pods of this software work independently of each other.
         [only] if only.needs == Some(Needed::Pods(1)) && only.failover.is_none() => {
             workload.replicas = 2;
-            Some(SECOND_REPLICA)
+            Some(ADD_REPLICA)
         }
         _ => None,
     }
 }
 
 /// Returns the software of a workload in which each pod stores all data, and a lost primary is replaced.
-pub(super) fn database(workload: &MovingWorkload<'_>) -> Option<&'static Software> {
+pub(super) fn database_software(workload: &MovingWorkload<'_>) -> Option<&'static Software> {
     let has_replicas =
         workload.new_kind() == "StatefulSet" && workload.replicas > 1 && workload.has_claims();
     let mut rows = workload.software().into_iter();
@@ -51,9 +51,9 @@ pub(super) fn database(workload: &MovingWorkload<'_>) -> Option<&'static Softwar
 pub(super) fn operator(
     database: &MovingWorkload<'_>,
     software: &Software,
-    all: &[MovingWorkload<'_>],
+    workloads: &[MovingWorkload<'_>],
 ) -> Result<Option<usize>, Unknown> {
-    let found = all.iter().position(|it| {
+    let found = workloads.iter().position(|it| {
         it.new_kind() == "Deployment"
             && !it.is_task()
             && software.is_operator(&it.name.name, it.spec)

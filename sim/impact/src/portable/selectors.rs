@@ -8,7 +8,7 @@ use serde_json::Value;
 
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 
-const ROLE: &str = "node-role.kubernetes.io/";
+const ROLE_PREFIX: &str = "node-role.kubernetes.io/";
 const CONTROL_PLANE_ROLES: [&str; 4] = ["control-plane", "controlplane", "etcd", "master"];
 const WORKER_ROLES: [&str; 2] = ["node", "worker"];
 
@@ -21,7 +21,8 @@ pub(super) fn current_key(key: &str) -> &str {
 }
 
 fn is_role(key: &str, roles: &[&str]) -> bool {
-    key.strip_prefix(ROLE).is_some_and(|it| roles.contains(&it))
+    key.strip_prefix(ROLE_PREFIX)
+        .is_some_and(|it| roles.contains(&it))
 }
 
 /// Whether the key of a label or taint marks a control plane node.
@@ -55,13 +56,13 @@ fn can_require(workload: &MovingWorkload<'_>, key: &str, allows_empty: bool) -> 
     }
 }
 
-/// Removes the rules that only the old cluster's nodes can satisfy. Returns whether a removed rule has a key that is
-/// not a tied label (`is_tied_label`), because nothing else reports such a rule.
+/// Removes the rules that only the old cluster's nodes can satisfy. Returns whether the caller must report that: rules
+/// on the old platform's own labels (`is_tied_label`) are reported elsewhere, but other rules are not.
 pub(super) fn untie(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
-    let mut is_changed = false;
+    let mut must_report = false;
     let mut keeps = |key: &str, allows_empty: bool| {
         let is_kept = can_require(workload, key, allows_empty);
-        is_changed |= !is_kept && !is_tied_label(key);
+        must_report |= !is_kept && !is_tied_label(key);
         is_kept
     };
     if let Some(Value::Object(selector)) = pod.get_mut("nodeSelector") {
@@ -78,7 +79,7 @@ pub(super) fn untie(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
     if let Some(affinity) = pod.pointer_mut("/affinity/nodeAffinity") {
         untie_affinity(affinity, &mut keeps);
     }
-    is_changed
+    must_report
 }
 
 fn untie_affinity(affinity: &mut Value, keeps: &mut impl FnMut(&str, bool) -> bool) {

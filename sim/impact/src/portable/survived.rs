@@ -1,4 +1,4 @@
-//! The losses that the old cluster survives, so that a design can be compared with it.
+//! The losses of failure domains that the old cluster survives, so that a new cluster's design can be compared with it.
 
 use crate::assess::assess;
 use crate::domain::LossKind;
@@ -9,7 +9,7 @@ use quorate_kubernetes::Objects;
 use quorate_manifest::manifest::{Domain, Resilience};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What recovers within the default RTO after every loss of each kind.
+/// The workloads that recover within the default RTO after every loss, for each kind of failure domain.
 #[derive(Debug, Default)]
 pub struct SurvivedLosses {
     /// Whether everything recovers after the loss of any node.
@@ -18,7 +18,7 @@ pub struct SurvivedLosses {
     pub workloads: BTreeMap<Domain, BTreeSet<String>>,
 }
 
-/// An incomplete dump makes a verdict unknown, which must not hide that a design is weaker than the old cluster.
+/// Ignores an unknown verdict, which an incomplete dump causes and which must not hide that a design is weaker.
 fn probably_recovers(hit: &Hit) -> bool {
     let is_in_time = |seconds| seconds <= Resilience::DEFAULT_RTO.as_secs();
     match hit.verdict {
@@ -41,11 +41,11 @@ impl SurvivedLosses {
             (LossKind::Region, Domain::Region),
             (LossKind::Provider, Domain::Provider),
         ] {
-            let own: Vec<&LossResult> = losses.iter().filter(|it| it.kind == kind).collect();
-            if own.len() < 2 {
+            let of_kind: Vec<&LossResult> = losses.iter().filter(|it| it.kind == kind).collect();
+            if of_kind.len() < 2 {
                 continue;
             }
-            let hits = own.iter().flat_map(|it| &it.hits);
+            let hits = of_kind.iter().flat_map(|it| &it.hits);
             let hits = hits.filter(|it| !probably_recovers(it));
             let down: BTreeSet<&String> = hits.map(|it| &it.subject).collect();
             survived.survives_any_node |= kind == LossKind::Node && down.is_empty();

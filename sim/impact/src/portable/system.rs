@@ -1,4 +1,4 @@
-//! Recognizes the components of the old platform. Anything that is not recognized moves.
+//! Recognizes the components of the old platform. All other workloads move to the new cluster.
 
 use super::workload::MovingWorkload;
 use quorate_kubernetes::{Name, OwnerKind};
@@ -19,7 +19,7 @@ const OPENSHIFT_ADD_ONS: &str =
     "openshift-gitops openshift-logging openshift-operators openshift-pipelines";
 
 /// The labels of the add-ons that GKE and AKS manage.
-const MANAGED: [&str; 2] = [
+const MANAGED_LABELS: [&str; 2] = [
     "addonmanager.kubernetes.io/mode",
     "kubernetes.azure.com/managedby",
 ];
@@ -35,9 +35,11 @@ pub(super) fn is_system_name(Name { namespace, name }: &Name) -> bool {
 }
 
 pub(super) fn is_system_workload(workload: &MovingWorkload<'_>) -> bool {
-    let is_managed = workload
-        .controller
-        .is_some_and(|it| MANAGED.iter().any(|key| it.labels.contains_key(*key)));
+    let is_managed = workload.controller.is_some_and(|it| {
+        MANAGED_LABELS
+            .iter()
+            .any(|key| it.labels.contains_key(*key))
+    });
     is_system_name(&workload.name)
         || (workload.name.namespace == "kube-system"
             && (is_managed || workload.kind == Some(OwnerKind::Node)))

@@ -71,11 +71,11 @@ pub(super) struct MovingWorkload<'a> {
 
 impl<'a> MovingWorkload<'a> {
     pub(super) fn all(objects: &'a Objects, at_maximum: bool) -> Vec<Self> {
-        let mut found = BTreeMap::<WorkloadKey, Vec<(&Name, &Pod)>>::new();
+        let mut by_workload = BTreeMap::<WorkloadKey, Vec<(&Name, &Pod)>>::new();
         for ((kind, name), controller) in &objects.controllers {
             let is_revision = kind.is_like_replica_set() && controller.owner.is_some();
             if !is_revision && *kind != OwnerKind::Job {
-                found.insert((Some(kind.clone()), name.clone()), Vec::new());
+                by_workload.insert((Some(kind.clone()), name.clone()), Vec::new());
             }
         }
         for (name, pod) in objects
@@ -90,38 +90,40 @@ impl<'a> MovingWorkload<'a> {
                 }
                 _ => key,
             };
-            found.entry(key).or_default().push((name, pod));
+            by_workload.entry(key).or_default().push((name, pod));
         }
-        let all = found.into_iter().filter_map(|((kind, name), mut pods)| {
-            pods.sort_by_key(|(_, pod)| std::cmp::Reverse(requests(&pod.spec)));
-            let controller = kind
-                .clone()
-                .and_then(|it| objects.controllers.get(&(it, name.clone())));
-            let largest = pods.first().map(|&(_, pod)| &*pod.spec);
-            let current = match (controller, &kind) {
-                (_, Some(OwnerKind::DaemonSet)) => 1,
-                (Some(it), Some(OwnerKind::CronJob)) => it.replicas.max(pods.len() as u32),
-                (None, _) | (_, Some(OwnerKind::Job)) => pods.len() as u32,
-                (Some(it), _) => it.replicas,
-            };
-            let autoscaler = objects.autoscalers.iter().find(|(own, it)| {
-                Some(&it.target.kind) == kind.as_ref()
-                    && own.namespace == name.namespace
-                    && it.target.name == name.name
+        let all = by_workload
+            .into_iter()
+            .filter_map(|((kind, name), mut pods)| {
+                pods.sort_by_key(|(_, pod)| std::cmp::Reverse(requests(&pod.spec)));
+                let controller = kind
+                    .clone()
+                    .and_then(|it| objects.controllers.get(&(it, name.clone())));
+                let largest = pods.first().map(|&(_, pod)| &*pod.spec);
+                let current = match (controller, &kind) {
+                    (_, Some(OwnerKind::DaemonSet)) => 1,
+                    (Some(it), Some(OwnerKind::CronJob)) => it.replicas.max(pods.len() as u32),
+                    (None, _) | (_, Some(OwnerKind::Job)) => pods.len() as u32,
+                    (Some(it), _) => it.replicas,
+                };
+                let autoscaler = objects.autoscalers.iter().find(|(own, it)| {
+                    Some(&it.target.kind) == kind.as_ref()
+                        && own.namespace == name.namespace
+                        && it.target.name == name.name
+                });
+                let (min, max) = autoscaler.map_or((0, 0), |(_, it)| (it.min.max(1), it.max));
+                let replicas = current.max(if at_maximum { max } else { min });
+                Some(Self {
+                    spec: largest.or(controller.map(|it| &*it.pod))?,
+                    can_grow: max > replicas,
+                    becomes_deployment: false,
+                    kind,
+                    name,
+                    controller,
+                    pods,
+                    replicas,
+                })
             });
-            let (min, max) = autoscaler.map_or((0, 0), |(_, it)| (it.min.max(1), it.max));
-            let replicas = current.max(if at_maximum { max } else { min });
-            Some(Self {
-                spec: largest.or(controller.map(|it| &*it.pod))?,
-                can_grow: max > replicas,
-                becomes_deployment: false,
-                kind,
-                name,
-                controller,
-                pods,
-                replicas,
-            })
-        });
         all.collect()
     }
 
@@ -159,17 +161,18 @@ impl<'a> MovingWorkload<'a> {
         }
     }
 
-    /// Whether the selector of the object `by` matches the workload's template or one of its pods.
-    pub(super) fn is_selected(&self, by: &Name, selector: &LabelSelector) -> bool {
+    /// Whether the selector of the object `owner` matches the workload's template or one of its pods.
+    pub(super) fn is_selected(&self, owner: &Name, selector: &LabelSelector) -> bool {
         let mut specs = self
             .pods
             .iter()
             .map(|(_, pod)| &*pod.spec)
             .chain([self.declared_spec()]);
-        by.namespace == self.name.namespace && specs.any(|it| selector.matches(&it.template.labels))
+        owner.namespace == self.name.namespace
+            && specs.any(|it| selector.matches(&it.template.labels))
     }
 
-    /// Reports a workload that may not replace lost pods. Its exported object does, and no verdict can rely on that.
+    /// Reports a workload that may not replace lost pods. Its export replaces them, but no verdict can rely on that.
     pub(super) fn missing_controller(&self) -> Option<Unknown> {
         let is_replaced = match &self.kind {
             None | Some(OwnerKind::Node) => false,

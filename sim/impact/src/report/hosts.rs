@@ -1,7 +1,7 @@
-//! The report for each entry point, and for the dependencies behind it.
+//! The report for each entry point (a host name or a LoadBalancer Service), and for the dependencies behind it.
 
 use super::tables::{recovery_cell, verdict_cell};
-use super::words::{short, tone};
+use super::words::{tone, without_kind};
 use crate::dependency::{Certainty, ChainStep};
 use crate::domain::LossKind;
 use crate::result::{Assessment, HostOutage, LossResult, LossVerdict};
@@ -12,7 +12,7 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// The impact of the required failures on one entry point.
+/// The impact on one entry point of the required failures, which are those that the cluster must survive.
 #[derive(Serialize)]
 pub struct HostReport<'a> {
     /// `shop.example.com`, or `LoadBalancer shop/web`.
@@ -53,19 +53,21 @@ pub(super) fn by_host(assessment: &Assessment) -> Vec<HostReport<'_>> {
         }
     }
     let hosts = assessment.hosts.iter().map(|host| {
-        let mut all = outages.remove(host.as_str()).unwrap_or_default();
-        all.sort_by_key(|(loss, outage)| Reverse(severity(loss, outage)));
-        let decided = all
+        let mut host_outages = outages.remove(host.as_str()).unwrap_or_default();
+        host_outages.sort_by_key(|(loss, outage)| Reverse(severity(loss, outage)));
+        let certain = host_outages
             .iter()
             .filter(|it| !it.1.is_inferred)
             .map(|it| it.1.verdict);
-        let alike = all.iter().filter(|it| rank(it.1) == rank(all[0].1));
+        let equally_bad = host_outages
+            .iter()
+            .filter(|it| rank(it.1) == rank(host_outages[0].1));
         HostReport {
             host,
-            verdict: decided.max().unwrap_or(LossVerdict::Survives),
-            failures: alike.map(|it| it.0.name.as_str()).collect(),
-            outage: all.first().map(|it| it.1),
-            loss: all.first().map(|it| it.0),
+            verdict: certain.max().unwrap_or(LossVerdict::Survives),
+            failures: equally_bad.map(|it| it.0.name.as_str()).collect(),
+            outage: host_outages.first().map(|it| it.1),
+            loss: host_outages.first().map(|it| it.0),
         }
     });
     let mut hosts: Vec<_> = hosts.collect();
@@ -166,13 +168,13 @@ impl HostReport<'_> {
             0 => loss.title.clone(),
             more => format!("{} (+{more})", loss.title),
         };
-        let last = outage.chain.last().map_or("", |it| &it.subject);
+        let root_cause = outage.chain.last().map_or("", |it| &it.subject);
         vec![
             TableCell::text(self.host),
             TableCell::text(failure),
             survives,
             recovery_cell(outage.back_after_seconds, outage.verdict),
-            TableCell::text(short(last)),
+            TableCell::text(without_kind(root_cause)),
         ]
     }
 }
@@ -196,7 +198,7 @@ pub(super) fn host_table(hosts: &[HostReport<'_>]) -> PageTable {
 pub(super) fn worst_hosts(hosts: &[HostReport<'_>], limit: usize) -> Vec<PageBlock> {
     let (down, up) = hosts.split_at(hosts.partition_point(|it| it.outage.is_some()));
     let (shown, more) = down.split_at(limit.min(down.len()));
-    let rest = match (shown.len(), more.len(), up.len()) {
+    let footer = match (shown.len(), more.len(), up.len()) {
         (_, 0, 0) => None,
         (0, 0, 1) => Some(format!(
             "{} stays up in every required failure.",
@@ -211,7 +213,10 @@ pub(super) fn worst_hosts(hosts: &[HostReport<'_>], limit: usize) -> Vec<PageBlo
         )),
     };
     let table = (!shown.is_empty()).then(|| PageBlock::Table(host_table(shown)));
-    table.into_iter().chain(rest.map(PageBlock::Text)).collect()
+    table
+        .into_iter()
+        .chain(footer.map(PageBlock::Text))
+        .collect()
 }
 
 /// Renders the table of all hosts, and the dependency chains of the first `limit` hosts.

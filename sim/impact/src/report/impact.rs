@@ -21,7 +21,7 @@ pub struct WorkloadReport<'a> {
     pub subject: &'a str,
     /// The impacts, worst first. Never empty.
     pub impacts: Vec<Impact<'a>>,
-    /// A fix, if the workload does not survive a required failure.
+    /// A fix, if the workload does not survive a failure that it is required to survive.
     pub fix: Option<&'a Fix>,
 }
 
@@ -51,7 +51,7 @@ pub struct Impact<'a> {
     pub(super) pods_left: Option<usize>,
     pub(super) pods_at_end: usize,
     pub(super) phases: Option<RecoveryPhases>,
-    /// The entry points that the workload's outage takes down. `dependents` has the workloads.
+    /// The entry points that the workload's outage takes down. The workloads that it takes down are in `dependents`.
     #[serde(skip)]
     pub(super) hosts: Vec<&'a HostOutage>,
     pub(super) dependents: Option<&'a Dependents>,
@@ -64,8 +64,8 @@ pub struct Impact<'a> {
 pub(super) enum Urgency {
     NotRequired,
     Survives,
-    /// The workload survives, but ends with fewer pods, takes others down until it recovers, or survives only if the
-    /// cloud treats lost Nodes as assumed.
+    /// The workload survives, but ends with fewer pods, takes others down until it recovers, or survives only under the
+    /// assumption that was made about whether the cloud deletes lost Nodes.
     Fragile,
     Accepted,
     Unknown,
@@ -166,16 +166,16 @@ impl<'a> Impact<'a> {
     /// Of two equal outages, the one that a smaller failure causes is worse, because it is more likely.
     fn severity(&self) -> impl Ord + use<> {
         let seconds = self.back_after_seconds.unwrap_or(u64::MAX);
-        let other = self.otherwise.map_or(self.verdict, |it| it.verdict);
-        let missing = self.pods.saturating_sub(self.pods_at_end) * 100 / self.pods.max(1);
+        let other_verdict = self.otherwise.map_or(self.verdict, |it| it.verdict);
+        let missing_percent = self.pods.saturating_sub(self.pods_at_end) * 100 / self.pods.max(1);
         (
             self.urgency(),
             self.verdict,
             self.without_failure,
             seconds,
-            other,
+            other_verdict,
             Reverse(self.kind),
-            missing,
+            missing_percent,
         )
     }
 }
@@ -186,32 +186,36 @@ pub(super) fn by_workload<'a>(
     fixes: &'a [Fix],
     check: &Check,
 ) -> Vec<WorkloadReport<'a>> {
-    let mut all = BTreeMap::<&str, Vec<Impact<'a>>>::new();
+    let mut by_subject = BTreeMap::<&str, Vec<Impact<'a>>>::new();
     for loss in &assessment.losses {
         let mut down = BTreeSet::new();
         for hit in &loss.hits {
             down.insert(&hit.subject);
-            all.entry(&hit.subject)
+            by_subject
+                .entry(&hit.subject)
                 .or_default()
                 .push(Impact::from_hit(loss, hit, check));
         }
-        // A workload that loses all its pods without a hit is either ignored or meant to disappear.
+        // A workload that loses all its pods without a recorded outage is either ignored or meant to disappear.
         for waiting in loss
             .waiting
             .iter()
             .filter(|it| it.pods < it.of && !down.contains(&it.workload))
         {
-            all.entry(&waiting.workload)
+            by_subject
+                .entry(&waiting.workload)
                 .or_default()
                 .push(Impact::from_waiting(loss, waiting));
         }
     }
     let fixes: BTreeMap<&str, &Fix> = fixes.iter().map(|it| (&*it.subject, it)).collect();
-    let workloads = all.into_iter().map(|(subject, impacts)| WorkloadReport {
-        subject,
-        impacts: merged(impacts),
-        fix: fixes.get(subject).copied(),
-    });
+    let workloads = by_subject
+        .into_iter()
+        .map(|(subject, impacts)| WorkloadReport {
+            subject,
+            impacts: merged(impacts),
+            fix: fixes.get(subject).copied(),
+        });
     let mut workloads: Vec<_> = workloads.collect();
     // Without a control plane no pod is replaced, so the control plane comes first.
     workloads.sort_by_key(|it| {
@@ -228,13 +232,13 @@ pub(super) fn by_workload<'a>(
 fn merged(mut impacts: Vec<Impact<'_>>) -> Vec<Impact<'_>> {
     impacts.sort_by_key(|it| Reverse(it.severity()));
     let key = |it: &Impact<'_>| (it.kind, it.verdict, it.urgency());
-    let mut all: Vec<Impact<'_>> = Vec::new();
+    let mut groups: Vec<Impact<'_>> = Vec::new();
     for impact in impacts {
-        match all.iter_mut().find(|it| key(it) == key(&impact)) {
+        match groups.iter_mut().find(|it| key(it) == key(&impact)) {
             Some(worst) if worst.failures.contains(&impact.failures[0]) => {}
             Some(worst) => worst.failures.extend(impact.failures),
-            None => all.push(impact),
+            None => groups.push(impact),
         }
     }
-    all
+    groups
 }

@@ -1,4 +1,4 @@
-//! JUnit XML: a test case for each loss, for each workload and kind of loss, and for each input that is not understood.
+//! JUnit XML: a test case per failure, per workload and kind of failure, and per input that is not understood.
 
 use super::{Impact, ImpactReport, WorkloadReport};
 use crate::baseline::NOT_UNDERSTOOD;

@@ -39,7 +39,7 @@ fn gauge(name: &str, help: &str, samples: Samples) -> String {
 #[must_use]
 pub fn metrics(report: &ImpactReport<'_>, now: u64) -> String {
     let assessment = report.assessment;
-    let single = [
+    let unlabeled = [
         (
             "check_passed",
             "Whether the check passed.",
@@ -76,13 +76,13 @@ pub fn metrics(report: &ImpactReport<'_>, now: u64) -> String {
             assessment.unknowns.len() as f64,
         ),
     ];
-    let single =
-        single.map(|(name, help, value)| gauge(name, help, [(String::new(), value)].into()));
+    let unlabeled =
+        unlabeled.map(|(name, help, value)| gauge(name, help, [(String::new(), value)].into()));
     [
-        single.concat(),
+        unlabeled.concat(),
         labeled_gauges(report),
-        by_host(report),
-        by_workload(report),
+        host_gauges(report),
+        workload_gauges(report),
     ]
     .concat()
 }
@@ -130,7 +130,7 @@ fn labeled_gauges(report: &ImpactReport<'_>) -> String {
     .concat()
 }
 
-fn by_host(report: &ImpactReport<'_>) -> String {
+fn host_gauges(report: &ImpactReport<'_>) -> String {
     let (mut survives, mut recovery) = (Samples::new(), Samples::new());
     for host in &report.hosts {
         let key = labels(&[("host", host.host)]);
@@ -162,7 +162,7 @@ fn by_host(report: &ImpactReport<'_>) -> String {
 }
 
 /// Each series has the worst value of the required failures of its kind.
-fn by_workload(report: &ImpactReport<'_>) -> String {
+fn workload_gauges(report: &ImpactReport<'_>) -> String {
     let samples = |worst: fn(f64, f64) -> f64, value: fn(&Impact<'_>) -> Option<f64>| {
         let mut samples = Samples::new();
         for workload in &report.workloads {
@@ -186,7 +186,7 @@ fn by_workload(report: &ImpactReport<'_>) -> String {
         let seconds = it.back_after_seconds.map_or(f64::INFINITY, |it| it as f64);
         (it.verdict != LossVerdict::Unknown).then_some(seconds)
     });
-    let left = samples(f64::min, |it| {
+    let ready_ratio = samples(f64::min, |it| {
         (it.pods > 0).then(|| it.pods_at_end as f64 / it.pods as f64)
     });
     [
@@ -204,7 +204,7 @@ fn by_workload(report: &ImpactReport<'_>) -> String {
         gauge(
             "workload_pods_left_ratio",
             "The share of its pods that are ready in the end.",
-            left,
+            ready_ratio,
         ),
     ]
     .concat()

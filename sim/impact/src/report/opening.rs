@@ -109,16 +109,17 @@ fn downtime(assessment: &Assessment) -> PageAnswer {
         Some(Some(seconds)) => Span::from_secs(seconds).to_string(),
         Some(None) => "Does not recover".to_owned(),
     };
-    let which = worst.map(|(loss, hit)| format!("{}: {}.", loss.title, hit.subject));
-    let others = assessment
+    let worst_text = worst.map(|(loss, hit)| format!("{}: {}.", loss.title, hit.subject));
+    let other_results = assessment
         .losses
         .iter()
         .filter(|it| it.required)
         .flat_map(|it| &it.hits);
-    let others = others.filter_map(|it| it.otherwise);
+    let other_results = other_results.filter_map(|it| it.otherwise);
     let seconds = |it: &OtherResult| it.back_after_seconds.unwrap_or(u64::MAX);
-    let longer = others.filter(|it| worst.is_some_and(|(_, hit)| seconds(it) > hit.seconds()));
-    let other = longer
+    let longer =
+        other_results.filter(|it| worst.is_some_and(|(_, hit)| seconds(it) > hit.seconds()));
+    let other_text = longer
         .max_by_key(|it| (it.verdict, seconds(it)))
         .map(other_case);
     let objective = format!(
@@ -129,7 +130,11 @@ fn downtime(assessment: &Assessment) -> PageAnswer {
         question: "Recovery time (worst case)".to_owned(),
         figure,
         tone: tone(assessment.verdict),
-        details: which.into_iter().chain(other).chain([objective]).collect(),
+        details: worst_text
+            .into_iter()
+            .chain(other_text)
+            .chain([objective])
+            .collect(),
     }
 }
 

@@ -35,12 +35,12 @@ pub fn page(report: &ImpactReport<'_>, version: &str, purpose: PageUse) -> Page 
     blocks.extend(assessment.cautions.iter().cloned().map(PageBlock::Caution));
     let mut failures = PageSection::new("failures", "Failures", tally(assessment), blocks);
     failures.tone = tone(assessment.verdict);
-    let chains = match purpose {
+    let max_chains = match purpose {
         PageUse::Web => PAGE_ROWS,
         PageUse::Terminal => report.hosts.len(),
         PageUse::Sheets => 0,
     };
-    let mut sections = Vec::from_iter(hosts_section(&report.hosts, chains));
+    let mut sections = Vec::from_iter(hosts_section(&report.hosts, max_chains));
     sections.extend([workloads(report, purpose), fixes(report, purpose)]);
     sections.extend(baseline(report));
     sections.extend([unknowns(report), failures]);
@@ -67,10 +67,10 @@ pub fn page(report: &ImpactReport<'_>, version: &str, purpose: PageUse) -> Page 
 /// Truncates the first table of a section to `limit` rows, and stacks it for narrow screens.
 pub(super) fn shorten(section: &mut PageSection, limit: usize) {
     if let Some(PageBlock::Table(table)) = section.blocks.first_mut() {
-        let all = table.rows.len();
+        let total = table.rows.len();
         table.rows.truncate(limit);
         table.is_stacked = true;
-        section.blocks.extend(cut_note(limit, all));
+        section.blocks.extend(truncation_note(limit, total));
     }
 }
 
@@ -92,10 +92,10 @@ fn fold(section: &mut PageSection) {
     }
 }
 
-fn cut_note(limit: usize, all: usize) -> Option<PageBlock> {
-    (all > limit).then(|| {
+fn truncation_note(limit: usize, total: usize) -> Option<PageBlock> {
+    (total > limit).then(|| {
         PageBlock::Text(format!(
-            "These are the first {limit} of {all}. Use `--full` or `--json-file` for all."
+            "These are the first {limit} of {total}. Use `--full` or `--json-file` for all."
         ))
     })
 }
@@ -111,13 +111,13 @@ fn workloads(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
     });
     let mut rows: Vec<_> = rows.collect();
     rows.sort_by_key(|it| std::cmp::Reverse(it.impact.urgency()));
-    let key = "Each row has the worst failure of its kind, and (+2) stands for two more with the same verdict.";
+    let legend = "Each row has the worst failure of its kind, and (+2) stands for two more with the same verdict.";
     let mut blocks = match purpose {
         PageUse::Sheets => vec![PageBlock::Table(workload_sheet(&rows))],
         _ if rows.is_empty() => Vec::new(),
         _ => vec![
             PageBlock::Table(workload_table(&rows)),
-            PageBlock::Text(key.to_owned()),
+            PageBlock::Text(legend.to_owned()),
         ],
     };
     blocks.extend(other_case_note(&rows));
@@ -132,24 +132,27 @@ fn workloads(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
 }
 
 fn fixes(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
-    let all: Vec<_> = report
+    let workloads: Vec<_> = report
         .workloads
         .iter()
         .filter(|it| it.worst().urgency() >= Urgency::Accepted)
         .chain(report.fragile_with_fix())
         .collect();
-    let patched = all.iter().filter(|it| !it.commands().is_empty()).count();
-    let lead = match all.len() {
+    let patched = workloads
+        .iter()
+        .filter(|it| !it.commands().is_empty())
+        .count();
+    let lead = match workloads.len() {
         0 => "None.".to_owned(),
         _ if patched == 0 => "Quorate found no patch that helps.".to_owned(),
-        all => format!(
+        workloads => format!(
             "Quorate found a patch for {patched} of {}, and tried the patches together on a copy of the objects.",
-            count_text(all, "workload")
+            count_text(workloads, "workload")
         ),
     };
     let blocks = match purpose {
         PageUse::Sheets => {
-            let rows = all.iter().filter_map(|it| {
+            let rows = workloads.iter().filter_map(|it| {
                 Some([
                     it.subject.to_owned(),
                     it.fix?.summary.clone(),
@@ -160,16 +163,19 @@ fn fixes(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
             table.id = "fixes".into();
             vec![PageBlock::Table(table)]
         }
-        PageUse::Web => fix_blocks(&all, PAGE_ROWS),
-        PageUse::Terminal => fix_blocks(&all, all.len()),
+        PageUse::Web => fix_blocks(&workloads, PAGE_ROWS),
+        PageUse::Terminal => fix_blocks(&workloads, workloads.len()),
     };
     PageSection::new("fixes", "Causes and fixes", lead, blocks)
 }
 
 pub(super) fn fix_blocks(workloads: &[&WorkloadReport<'_>], limit: usize) -> Vec<PageBlock> {
     let blocks = workloads.iter().take(limit).map(|workload| {
-        let least = workload.worst().urgency().min(Urgency::Accepted);
-        let impacts = workload.impacts.iter().filter(|it| it.urgency() >= least);
+        let min_urgency = workload.worst().urgency().min(Urgency::Accepted);
+        let impacts = workload
+            .impacts
+            .iter()
+            .filter(|it| it.urgency() >= min_urgency);
         let texts = impacts
             .map(|it| it.description())
             .chain(workload.fix.map(|_| workload.fix_text()));
@@ -183,7 +189,9 @@ pub(super) fn fix_blocks(workloads: &[&WorkloadReport<'_>], limit: usize) -> Vec
             texts.map(PageBlock::Text).chain(commands).collect(),
         )
     });
-    blocks.chain(cut_note(limit, workloads.len())).collect()
+    blocks
+        .chain(truncation_note(limit, workloads.len()))
+        .collect()
 }
 
 pub(super) fn baseline(report: &ImpactReport<'_>) -> Option<PageSection> {
@@ -229,7 +237,7 @@ pub(super) fn assumptions(assessment: &Assessment) -> PageSection {
 
 /// Returns the sections that list the effects of each failure.
 fn details(assessment: &Assessment) -> [PageSection; 5] {
-    let (mut down, mut waiting, mut claims, mut hooks) =
+    let (mut down, mut waiting, mut claims, mut webhooks) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for loss in &assessment.losses {
         let row = |text: &String| [loss.title.clone(), text.clone()];
@@ -239,7 +247,7 @@ fn details(assessment: &Assessment) -> [PageSection; 5] {
             [loss.title.clone(), pods, it.why.clone()]
         }));
         claims.extend(loss.stranded_claims.iter().map(row));
-        hooks.extend(loss.lost_webhooks.iter().map(row));
+        webhooks.extend(loss.lost_webhooks.iter().map(row));
     }
     let drains = assessment.blocked_drains.iter().map(|it| {
         [
@@ -261,7 +269,7 @@ fn details(assessment: &Assessment) -> [PageSection; 5] {
             "webhooks",
             "Unavailable webhooks",
             ["failure", "what"],
-            hooks,
+            webhooks,
         ),
         table_section(
             "drains",
@@ -272,7 +280,7 @@ fn details(assessment: &Assessment) -> [PageSection; 5] {
     ]
 }
 
-/// Returns a section with one table, whose lead names the values of the first column.
+/// Returns a section with one table, whose lead sentence names the values of the first column.
 fn table_section<const N: usize>(
     id: &'static str,
     title: &str,

@@ -3,7 +3,7 @@
 mod boxes;
 
 use super::tables::{grouped_losses, verdict_cell};
-use super::words::{recovery, short};
+use super::words::{recovery, without_kind};
 use crate::domain::LossKind;
 use crate::result::{Assessment, Hit, LossResult, LossVerdict};
 use boxes::{Boxes, boxes};
@@ -19,9 +19,9 @@ const MAX_WORKLOADS: usize = 4;
 /// In a cluster with at most this many pods, all pods are named.
 const NAMED_PODS: usize = 30;
 
-/// The second at which the failure occurs, and the latest second that determines the length of a run.
+/// The second of the animation at which the failure occurs, and the latest second of recovery that it can show.
 const FAILS_AT: u32 = 60;
-const LONGEST: u32 = 7_200;
+const LATEST_RECOVERY: u32 = 7_200;
 
 /// Draws the worst failures of each kind. Upgrades are omitted, because they lose their nodes at no single moment.
 pub(super) fn runs(assessment: &Assessment) -> Vec<PictureRun> {
@@ -41,14 +41,14 @@ pub(super) fn runs(assessment: &Assessment) -> Vec<PictureRun> {
 
 /// Returns the name of a workload, without its namespace if both together are too long for a box.
 fn caption(subject: &str) -> &str {
-    let name = short(subject);
+    let name = without_kind(subject);
     name.split_once('/')
         .filter(|_| name.len() > 24)
         .map_or(name, |it| it.1)
 }
 
-/// Converts seconds after the failure to a second of the run.
-fn after(seconds: u64) -> u32 {
+/// Converts seconds after the failure to a second of the animation.
+fn run_second(seconds: u64) -> u32 {
     u32::try_from(seconds)
         .unwrap_or(u32::MAX)
         .saturating_add(FAILS_AT)
@@ -68,10 +68,10 @@ fn item(slot: &PictureSlot, shape: ItemShape, label: &str, look: ItemLook) -> Pi
 struct Scene<'a> {
     assessment: &'a Assessment,
     loss: &'a LossResult,
-    /// The hits that are shown.
+    /// The workload outages that are shown.
     hits: &'a [Hit],
-    lost: BTreeSet<usize>,
-    /// The exclusive end of the run, in seconds.
+    lost_nodes: BTreeSet<usize>,
+    /// The exclusive end of the animation, in seconds.
     end: u32,
     items: Vec<(PictureItem, Range<u32>)>,
 }
@@ -80,13 +80,14 @@ impl<'a> Scene<'a> {
     fn new(assessment: &'a Assessment, loss: &'a LossResult) -> Self {
         let hits = &loss.hits[..loss.hits.len().min(MAX_WORKLOADS)];
         let times = hits.iter().filter_map(|it| it.back_after_seconds);
-        let last = after(times.fold(assessment.rto_seconds, u64::max)).min(LONGEST);
+        let recovered_at =
+            run_second(times.fold(assessment.rto_seconds, u64::max)).min(LATEST_RECOVERY);
         Self {
             assessment,
             loss,
             hits,
-            lost: loss.nodes.iter().copied().collect(),
-            end: last + FAILS_AT + 1,
+            lost_nodes: loss.nodes.iter().copied().collect(),
+            end: recovered_at + FAILS_AT + 1,
             items: Vec::new(),
         }
     }
@@ -120,7 +121,7 @@ impl<'a> Scene<'a> {
             .map(|it| recovery(it.back_after_seconds, it.verdict));
         let mut marks = vec![(FAILS_AT, "failure".to_owned())];
         // Closer to the failure, the two labels would overlap.
-        let deadline = Some(after(self.assessment.rto_seconds))
+        let deadline = Some(run_second(self.assessment.rto_seconds))
             .filter(|it| (self.end * 3 / 4..self.end).contains(it));
         marks.extend(deadline.map(|it| (it, "objective".to_owned())));
         PictureRun {
@@ -148,7 +149,7 @@ impl<'a> Scene<'a> {
             ..hit
                 .back_after_seconds
                 .filter(|_| is_known)
-                .map_or(self.end, after)
+                .map_or(self.end, run_second)
                 .min(self.end)
     }
 
@@ -169,21 +170,24 @@ impl<'a> Scene<'a> {
     }
 
     fn draw_nodes(&mut self, slot: &PictureSlot, nodes: &[usize]) {
-        let lost = nodes.iter().filter(|it| self.lost.contains(*it)).count();
+        let lost = nodes
+            .iter()
+            .filter(|it| self.lost_nodes.contains(*it))
+            .count();
         let state = |label: &str, look| item(slot, ItemShape::State, label, look);
         let before = if nodes.iter().any(|it| self.assessment.layout[*it].is_ready) {
             state("Ready", ItemLook::Works)
         } else {
             state("NotReady", ItemLook::Unknown)
         };
-        let then = match (lost, nodes.len()) {
+        let after = match (lost, nodes.len()) {
             (0, _) => before.clone(),
             (1, 1) => state("lost", ItemLook::Lost),
             (_, all) if lost == all => state(&format!("all {all} nodes lost"), ItemLook::Lost),
             (_, all) => state(&format!("{lost} of {all} nodes lost"), ItemLook::Waits),
         };
         self.items
-            .extend([(before, 0..FAILS_AT), (then, FAILS_AT..self.end)]);
+            .extend([(before, 0..FAILS_AT), (after, FAILS_AT..self.end)]);
     }
 
     /// Draws the pods of the affected workloads by name, and the number of other pods.
@@ -194,16 +198,19 @@ impl<'a> Scene<'a> {
             .iter()
             .map(|it| &it.subject)
             .chain(loss.waiting.iter().map(|it| &it.workload));
-        let names: Vec<&str> = names.map(|it| short(it)).take(MAX_WORKLOADS).collect();
+        let names: Vec<&str> = names
+            .map(|it| without_kind(it))
+            .take(MAX_WORKLOADS)
+            .collect();
         let mut counts = BTreeMap::<Option<&str>, [usize; 2]>::new();
         for id in nodes {
             for workload in &assessment.layout[*id].workloads {
-                let name = Some(short(workload))
+                let name = Some(without_kind(workload))
                     .filter(|it| assessment.pods <= NAMED_PODS || names.contains(it));
-                counts.entry(name).or_default()[usize::from(self.lost.contains(id))] += 1;
+                counts.entry(name).or_default()[usize::from(self.lost_nodes.contains(id))] += 1;
             }
         }
-        let others = if counts.len() > 1 { "other pod" } else { "pod" };
+        let noun = if counts.len() > 1 { "other pod" } else { "pod" };
         for (name, [kept, lost]) in counts {
             for (count, look, seconds) in [
                 (kept + lost, ItemLook::Works, 0..FAILS_AT),
@@ -212,7 +219,7 @@ impl<'a> Scene<'a> {
             ] {
                 let label = match (name, count) {
                     (_, 0) => continue,
-                    (None, _) => count_text(count, others),
+                    (None, _) => count_text(count, noun),
                     (Some(name), 1) => caption(name).to_owned(),
                     (Some(name), _) => format!("{} ×{count}", caption(name)),
                 };
@@ -233,7 +240,7 @@ impl<'a> Scene<'a> {
                 0 => word.to_owned(),
                 all => format!("{count} of {}", count_text(all, "pod")),
             };
-            let back = if hit.pods_at_end < hit.pods {
+            let final_state = if hit.pods_at_end < hit.pods {
                 (
                     outage.end..self.end,
                     ItemLook::Waits,
@@ -249,7 +256,7 @@ impl<'a> Scene<'a> {
             let states = [
                 (0..FAILS_AT, ItemLook::Works, pods(hit.pods, "up")),
                 (outage, down, pods(hit.pods_left, word)),
-                back,
+                final_state,
             ];
             for (seconds, look, state) in states.into_iter().filter(|it| !it.0.is_empty()) {
                 let line = item(
@@ -295,7 +302,7 @@ impl<'a> Scene<'a> {
             (claims > 0).then(|| format!("No node can reach {}.", count_text(claims, "volume")));
         let nodes = format!(
             "Lost: {} of {}.",
-            self.lost.len(),
+            self.lost_nodes.len(),
             count_text(self.assessment.layout.len(), "node")
         );
         for text in [nodes].into_iter().chain(claims) {

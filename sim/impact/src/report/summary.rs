@@ -3,7 +3,7 @@
 use super::hosts::worst_hosts;
 use super::impact::Urgency;
 use super::tables::{WorkloadRow, impact_cell, other_case_note, workload_table};
-use super::words::{cautions, headline, remedy, short, size_text, tally};
+use super::words::{cautions, headline, remedy, size_text, tally, without_kind};
 use super::{ImpactReport, WorkloadReport};
 use crate::notes::some_of;
 use crate::result::LossVerdict;
@@ -91,7 +91,7 @@ fn render(report: &ImpactReport<'_>, limits: SummaryLimits) -> Summary {
         format!("{}: {}.{cost}", report.source, size_text(assessment)),
         format!("{} Use --full for details.", tally(assessment)),
     ];
-    let last = remedy(report).map(str::to_owned).into_iter().chain(totals);
+    let footer = remedy(report).map(str::to_owned).into_iter().chain(totals);
     Summary {
         verdict: headline(report),
         groups: vec![
@@ -99,7 +99,7 @@ fn render(report: &ImpactReport<'_>, limits: SummaryLimits) -> Summary {
             worst_workloads(report, limits.rows),
             causes(report, limits),
             notes,
-            last.map(PageBlock::Text).collect(),
+            footer.map(PageBlock::Text).collect(),
         ],
     }
 }
@@ -111,17 +111,18 @@ pub(super) fn worst_workloads(report: &ImpactReport<'_>, limit: usize) -> Vec<Pa
     } else {
         Urgency::Survives
     };
-    let all = &report.workloads;
-    let all = &all[..all.partition_point(|it| it.worst().urgency() >= min_urgency)];
-    let (shown, rest) = all.split_at(limit.min(all.len()));
+    let workloads = &report.workloads;
+    let workloads =
+        &workloads[..workloads.partition_point(|it| it.worst().urgency() >= min_urgency)];
+    let (shown, rest) = workloads.split_at(limit.min(workloads.len()));
     let rows = shown.iter().map(|workload| {
         let impact = workload.worst();
-        let alike = workload
+        let same_urgency = workload
             .impacts
             .iter()
             .filter(|it| it.urgency() == impact.urgency());
-        let name = short(workload.subject);
-        let namesakes = shown.iter().filter(|it| short(it.subject) == name);
+        let name = without_kind(workload.subject);
+        let namesakes = shown.iter().filter(|it| without_kind(it.subject) == name);
         WorkloadRow {
             subject: if namesakes.count() > 1 {
                 workload.subject
@@ -129,7 +130,7 @@ pub(super) fn worst_workloads(report: &ImpactReport<'_>, limit: usize) -> Vec<Pa
                 name
             },
             impact,
-            failures: alike.map(|it| it.failures.len()).sum(),
+            failures: same_urgency.map(|it| it.failures.len()).sum(),
         }
     });
     let rows: Vec<_> = rows.collect();
@@ -152,10 +153,10 @@ fn causes(report: &ImpactReport<'_>, limits: SummaryLimits) -> Vec<PageBlock> {
             && (it.worst().pods_left.is_none() || it.worst().blast_radius() > (0, 0))
             && !report.check.baseline.is_used()
     };
-    let all = report
+    let workloads = report
         .failing()
         .chain(report.workloads.iter().filter(needs_warning));
-    let explained = all.take(limits.causes).map(|workload| {
+    let explained = workloads.take(limits.causes).map(|workload| {
         let impact = workload.worst();
         let (sign, fix) = (impact_cell(impact).tone.sign(), workload.fix_text());
         let text = format!(
@@ -184,9 +185,9 @@ fn causes(report: &ImpactReport<'_>, limits: SummaryLimits) -> Vec<PageBlock> {
     ) {
         (0, 0) => {}
         (0, _) => lines.push("# Use --full for the same as YAML.".to_owned()),
-        (all, 0) => blocks.push(PageBlock::Text(format!(
+        (workloads, 0) => blocks.push(PageBlock::Text(format!(
             "Use --full for the patches of {}.",
-            count_text(all, "workload")
+            count_text(workloads, "workload")
         ))),
         (more, _) => lines.push(format!(
             "# Use --full for YAML, and for the patches of {}.",

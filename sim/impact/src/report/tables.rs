@@ -10,7 +10,6 @@ use quorate_manifest::time::Span;
 use quorate_pages::{PageBlock, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
-/// A row of the workload table.
 pub(super) struct WorkloadRow<'a> {
     pub(super) subject: &'a str,
     pub(super) impact: &'a Impact<'a>,
@@ -45,7 +44,7 @@ pub(super) fn recovery_cell(seconds: Option<u64>, verdict: LossVerdict) -> Table
     }
 }
 
-/// Returns the note that explains the column with the second recovery time, if there is such a column.
+/// Returns the note for the column with the recovery time under the opposite `--lost-nodes` value, if there is one.
 pub(super) fn other_case_note(rows: &[WorkloadRow<'_>]) -> Option<PageBlock> {
     let text = match rows.iter().find_map(|it| it.impact.otherwise)?.lost_nodes {
         LostNodes::Kept => {
@@ -58,9 +57,9 @@ pub(super) fn other_case_note(rows: &[WorkloadRow<'_>]) -> Option<PageBlock> {
     Some(PageBlock::Text(text.to_owned()))
 }
 
-/// Renders the workload table for people. It has a column for the second recovery time only if a row has one.
+/// Renders the workload table for people. It has a second recovery column only if a row depends on `--lost-nodes`.
 pub(super) fn workload_table(rows: &[WorkloadRow<'_>]) -> PageTable {
-    let other = rows
+    let other_case = rows
         .iter()
         .find_map(|it| it.impact.otherwise)
         .map(|it| it.lost_nodes);
@@ -68,7 +67,7 @@ pub(super) fn workload_table(rows: &[WorkloadRow<'_>]) -> PageTable {
         .map(TableColumn::words)
         .to_vec();
     columns.extend(["pods left", "recovery"].map(TableColumn::figures));
-    columns.extend(other.map(|it| TableColumn::figures(format!("Nodes {}", it.word()))));
+    columns.extend(other_case.map(|it| TableColumn::figures(format!("Nodes {}", it.word()))));
     let mut table = PageTable::new("workloads", "", columns);
     for &WorkloadRow {
         subject,
@@ -77,19 +76,19 @@ pub(super) fn workload_table(rows: &[WorkloadRow<'_>]) -> PageTable {
     } in rows
     {
         let share = impact.pods_left.unwrap_or(impact.pods_at_end) as f64 / impact.pods as f64;
-        let first = recovery_cell(impact.back_after_seconds, impact.verdict);
-        let second = other.map(|case| match impact.otherwise {
+        let main_cell = recovery_cell(impact.back_after_seconds, impact.verdict);
+        let other_cell = other_case.map(|case| match impact.otherwise {
             Some(it) if it.lost_nodes == case => recovery_cell(it.back_after_seconds, it.verdict),
-            _ => first.clone(),
+            _ => main_cell.clone(),
         });
         let cells = [
             TableCell::text(subject),
             TableCell::text(impact.failure_text(failures)),
             impact_cell(impact),
             TableCell::figure(share, impact.pods_text()),
-            first,
+            main_cell,
         ];
-        table.push(cells.into_iter().chain(second).collect());
+        table.push(cells.into_iter().chain(other_cell).collect());
     }
     table
 }
@@ -110,7 +109,7 @@ pub(super) fn workload_sheet(rows: &[WorkloadRow<'_>]) -> PageTable {
         "cause",
     ];
     let mut table = PageTable::new("workloads", "", columns.map(TableColumn::words).to_vec());
-    let number =
+    let count_cell =
         |it: Option<usize>| TableCell::text(it.map(|it| it.to_string()).unwrap_or_default());
     for &WorkloadRow {
         subject, impact, ..
@@ -122,9 +121,9 @@ pub(super) fn workload_sheet(rows: &[WorkloadRow<'_>]) -> PageTable {
             TableCell::text(impact.kind.word()),
             TableCell::text(impact.failures.join(" ")),
             verdict_cell(impact.verdict, impact.required),
-            number(Some(impact.pods)),
-            number(impact.pods_left),
-            number(Some(impact.pods_at_end)),
+            count_cell(Some(impact.pods)),
+            count_cell(impact.pods_left),
+            count_cell(Some(impact.pods_at_end)),
             recovery_cell(impact.back_after_seconds, impact.verdict),
             TableCell::text(other.map_or("", |it| it.lost_nodes.word())),
             other.map_or(TableCell::text(""), |it| {
@@ -138,19 +137,19 @@ pub(super) fn workload_sheet(rows: &[WorkloadRow<'_>]) -> PageTable {
 
 /// Returns the losses with their titles. Node losses with equal results are merged into one.
 pub(super) fn grouped_losses(assessment: &Assessment) -> Vec<(String, &LossResult)> {
-    let (mut groups, mut numbers) = (Vec::<(usize, &LossResult)>::new(), BTreeMap::new());
+    let (mut groups, mut indices) = (Vec::<(usize, &LossResult)>::new(), BTreeMap::new());
     for loss in &assessment.losses {
-        let own = Some(&loss.name).filter(|_| loss.kind != LossKind::Node);
+        let unique_name = Some(&loss.name).filter(|_| loss.kind != LossKind::Node);
         let hits: Vec<_> = loss.hits.iter().map(|it| &it.cause).collect();
         let waiting: Vec<_> = loss
             .waiting
             .iter()
             .map(|it| (&it.workload, it.pods))
             .collect();
-        let key = (own, hits, waiting);
-        let number = *numbers.entry(key).or_insert(groups.len());
-        groups.resize(numbers.len(), (0, loss));
-        groups[number].0 += 1;
+        let key = (unique_name, hits, waiting);
+        let index = *indices.entry(key).or_insert(groups.len());
+        groups.resize(indices.len(), (0, loss));
+        groups[index].0 += 1;
     }
     let titled = groups.into_iter().map(|(count, loss)| match count {
         1 => (loss.title.clone(), loss),
@@ -168,7 +167,7 @@ pub(super) fn failure_table(assessment: &Assessment) -> PageTable {
     ];
     let mut table = PageTable::new("failures", "", columns);
     for (title, loss) in grouped_losses(assessment) {
-        let back = match loss
+        let recovery = match loss
             .hits
             .first()
             .map(|hit| (hit.back_after_seconds, hit.verdict))
@@ -183,7 +182,7 @@ pub(super) fn failure_table(assessment: &Assessment) -> PageTable {
             TableCell::text(title),
             verdict_cell(loss.verdict, loss.required),
             down,
-            back,
+            recovery,
         ]);
     }
     table

@@ -43,19 +43,19 @@ fn verdict_sentence(assessment: &Assessment) -> String {
     let count = required()
         .filter(|it| it.verdict == assessment.verdict)
         .count();
-    let all = count_text(required().count(), "required failure");
+    let total = count_text(required().count(), "required failure");
     match (assessment.verdict, count) {
         (LossVerdict::Survives, 0) => {
             "The cluster is not required to survive the selected failures.".to_owned()
         }
         (LossVerdict::Survives, 1) => "The cluster survives the required failure.".to_owned(),
-        (LossVerdict::Survives, _) => format!("The cluster survives all {all}."),
+        (LossVerdict::Survives, _) => format!("The cluster survives all {total}."),
         (LossVerdict::Unknown, 0) => {
             "The verdict is unknown: some required failures could not be evaluated.".to_owned()
         }
-        (LossVerdict::Unknown, _) => format!("The verdict is unknown for {count} of {all}."),
+        (LossVerdict::Unknown, _) => format!("The verdict is unknown for {count} of {total}."),
         (LossVerdict::DoesNotSurvive, _) => {
-            format!("The cluster does not survive {count} of {all}.")
+            format!("The cluster does not survive {count} of {total}.")
         }
     }
 }
@@ -64,7 +64,9 @@ pub(super) fn tally(assessment: &Assessment) -> String {
     if assessment.losses.is_empty() {
         return "No failure could be evaluated.".to_owned();
     }
-    let count = |is: fn(&LossResult) -> bool| assessment.losses.iter().filter(|it| is(it)).count();
+    let count = |matches: fn(&LossResult) -> bool| {
+        assessment.losses.iter().filter(|it| matches(it)).count()
+    };
     let counts = [
         ("survived", count(|it| it.verdict == LossVerdict::Survives)),
         (
@@ -81,11 +83,11 @@ pub(super) fn tally(assessment: &Assessment) -> String {
         .iter()
         .filter(|it| it.1 > 0)
         .map(|(what, count)| format!("{count} {what}"));
-    let (all, parts) = (
+    let (total, parts) = (
         count_text(assessment.losses.len(), "failure"),
         parts.collect::<Vec<_>>(),
     );
-    format!("{all}: {}.", parts.join(", "))
+    format!("{total}: {}.", parts.join(", "))
 }
 
 pub(super) fn size_text(assessment: &Assessment) -> String {
@@ -99,8 +101,8 @@ pub(super) fn size_text(assessment: &Assessment) -> String {
     )
 }
 
-/// Strips the kind from a subject: `Deployment shop/web` becomes `shop/web`.
-pub(super) fn short(subject: &str) -> &str {
+/// Strips the kind from an object's title: `Deployment shop/web` becomes `shop/web`.
+pub(super) fn without_kind(subject: &str) -> &str {
     let name = subject.split_once(' ').map(|it| it.1);
     name.filter(|it| it.contains('/')).unwrap_or(subject)
 }
@@ -116,7 +118,7 @@ pub(super) fn recovery(seconds: Option<u64>, verdict: LossVerdict) -> String {
     }
 }
 
-/// Describes the second recovery time in one sentence.
+/// Describes the recovery time under the opposite `--lost-nodes` value, in one sentence.
 pub(super) fn other_case(other: OtherResult) -> String {
     let time = recovery(other.back_after_seconds, other.verdict);
     format!(
@@ -127,13 +129,13 @@ pub(super) fn other_case(other: OtherResult) -> String {
 
 /// Describes the phases of a recovery in a sentence with a leading space.
 fn phases_text(phases: RecoveryPhases) -> String {
-    let first = if phases.is_preempted {
+    let eviction_text = if phases.is_preempted {
         "until a pod with a higher priority preempts it"
     } else {
         "for detection and eviction"
     };
     let parts = [
-        (phases.eviction_seconds, first),
+        (phases.eviction_seconds, eviction_text),
         (phases.node_seconds, "for a node"),
         (phases.volume_seconds, "for its volume"),
         (phases.waiting_seconds, "for other pods or rate limits"),
@@ -173,24 +175,24 @@ pub(super) fn cautions(report: &ImpactReport<'_>) -> Vec<String> {
         .filter(|_| assessment.unknowns.len() == 1));
     let mut unknowns = Vec::from_iter(explained.map(|it| sentence(&it.why)));
     unknowns.extend(unknown_names(assessment).filter(|_| assessment.unknowns.len() > 1));
-    let mut all = if failing.is_some() {
+    let mut caveats = if failing.is_some() {
         std::mem::take(&mut unknowns)
     } else {
         Vec::new()
     };
     for caution in &assessment.cautions {
-        if !all.contains(caution) && !unknowns.contains(caution) {
-            all.push(caution.clone());
+        if !caveats.contains(caution) && !unknowns.contains(caution) {
+            caveats.push(caution.clone());
         }
     }
     let budgets = some_of(assessment.blocked_drains.iter().map(|it| &*it.budget), 3);
     if !budgets.is_empty() {
-        all.push(format!(
+        caveats.push(format!(
             "These PodDisruptionBudgets block node drains: {budgets}."
         ));
     }
-    all.extend(unknowns);
-    all
+    caveats.extend(unknowns);
+    caveats
 }
 
 /// Returns general advice for the failing workloads, in addition to their fixes.
@@ -223,11 +225,11 @@ impl Impact<'_> {
 
     /// Returns `1 of 13`, or `0 of 13, then 5` if only some of the lost pods are replaced.
     pub(super) fn pods_text(&self) -> String {
-        let (all, end) = (self.pods, self.pods_at_end);
-        match self.pods_left.unwrap_or(end) {
-            _ if all == 0 => String::new(),
-            left if left < end && end < all => format!("{left} of {all}, then {end}"),
-            left => format!("{left} of {all}"),
+        let (total, at_end) = (self.pods, self.pods_at_end);
+        match self.pods_left.unwrap_or(at_end) {
+            _ if total == 0 => String::new(),
+            left if left < at_end && at_end < total => format!("{left} of {total}, then {at_end}"),
+            left => format!("{left} of {total}"),
         }
     }
 
@@ -247,7 +249,7 @@ impl Impact<'_> {
                     &it.certain
                 }
             });
-            let names = Vec::from_iter(hosts.chain(workloads.map(|it| short(it))));
+            let names = Vec::from_iter(hosts.chain(workloads.map(|it| without_kind(it))));
             if !names.is_empty() {
                 text += &format!(" That {verb} down {}.", some_of(names.into_iter(), 3));
             }
@@ -261,7 +263,7 @@ impl Impact<'_> {
         }
     }
 
-    /// Describes the worst failure and its cause, the remaining pods, and the second recovery time.
+    /// Describes the worst failure, its cause, the remaining pods, and the recovery under the other `--lost-nodes`.
     #[must_use]
     pub fn description(&self) -> String {
         let mut text = format!("{}: {}.", self.title, self.cause);

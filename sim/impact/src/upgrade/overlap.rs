@@ -20,7 +20,7 @@ impl Upgrades<'_, '_, '_> {
         pool: &LossDomain<'_>,
         evicted: &BTreeMap<usize, PodOutcome>,
     ) -> Vec<Hit> {
-        let (model, subjects) = (self.judge.model, &self.judge.subjects);
+        let (model, subjects) = (self.assessor.model, &self.assessor.subjects);
         let pods = pool.nodes.iter().flat_map(|it| &model.pods_on[*it]);
         let needs: BTreeSet<&usize> = pods.flat_map(|it| &subjects.needs.of_pod[*it]).collect();
         let hits = needs.into_iter().filter_map(|id| {
@@ -39,23 +39,23 @@ impl Upgrades<'_, '_, '_> {
         hits.collect()
     }
 
-    /// The largest set of a need's pods that its budgets allow to be down, slowest first. `None` if one drain evicts
-    /// all.
+    /// The largest set of the pods of `need` (pods of which enough must be ready) that their budgets allow to be down,
+    /// slowest first. `None` if a single drain evicts them all.
     fn down_together(
         &self,
         need: &Need,
         pool: &LossDomain<'_>,
         evicted: &BTreeMap<usize, PodOutcome>,
     ) -> Option<LossOutcome> {
-        let (model, evaluator) = (self.judge.model, &self.judge.evaluator);
-        let start = |id: usize| evaluator.behaviors[model.pods[id].template.0].start;
+        let (model, evaluator) = (self.assessor.model, &self.assessor.evaluator);
+        let startup = |id: usize| evaluator.behaviors[model.pods[id].template.0].start;
         let pods = need.pods.iter().copied();
         let pods = pods.filter(|id| pool.has(model.pods[*id].node) && is_evicted(model, *id));
         let pod_outcome = |id: usize| {
             evicted
                 .get(&id)
                 .cloned()
-                .unwrap_or(PodOutcome::Recovers(start(id)))
+                .unwrap_or(PodOutcome::Recovers(startup(id)))
         };
         let mut down = Vec::from_iter(pods.map(|id| (pod_outcome(id), id)));
         down.sort_by(|one, other| other.cmp(one));
@@ -68,8 +68,8 @@ impl Upgrades<'_, '_, '_> {
                 !budget.is_exhausted && *count <= budget.allowed
             })
         });
-        let first = model.pods[down.first()?.1].node;
-        down.iter().find(|it| model.pods[it.1].node != first)?;
+        let first_node = model.pods[down.first()?.1].node;
+        down.iter().find(|it| model.pods[it.1].node != first_node)?;
         let mut outcome = LossOutcome::default();
         outcome.pod_outcomes = down
             .into_iter()
@@ -77,7 +77,7 @@ impl Upgrades<'_, '_, '_> {
             .collect();
         // A StatefulSet creates its pods one after the other.
         for (previous, pod) in evaluator.successions(outcome.pod_outcomes.keys()) {
-            let wait = evaluator.behaviors[previous.template.0].min_ready + start(pod.id);
+            let wait = evaluator.behaviors[previous.template.0].min_ready + startup(pod.id);
             let earliest = outcome.pod_outcomes[&previous]
                 .time()
                 .map(|it| PodOutcome::Recovers(it + wait));

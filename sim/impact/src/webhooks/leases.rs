@@ -1,6 +1,6 @@
 //! Webhooks that keep the controller manager from renewing its Lease.
 //!
-//! The lost nodes are then never marked, so the API server keeps calling their pods. `ci/interop/losses` measures this.
+//! The lost nodes then never become NotReady, so the API server keeps calling their pods. See `ci/interop/losses`.
 
 use super::Hook;
 use crate::control_plane::CONTROLLER_MANAGER;
@@ -15,7 +15,7 @@ use quorate_placement::{Labels, Pod};
 /// The controller manager gives up each attempt to renew its Lease after half of its renewal deadline.
 const LEASE_TIMEOUT: Span = Span::from_secs(5);
 
-/// Returns a hit if the loss makes the controller manager lose its Lease.
+/// Returns the controller manager's outage if losing `domain` makes it lose its Lease.
 pub(crate) fn lost_lease(
     model: &Model<'_>,
     hooks: &[Hook<'_>],

@@ -26,8 +26,8 @@ impl SimNode {
             ClusterRequest::IsReady => Some("ok".to_owned()),
             ClusterRequest::Get(object) => self.get(env, object).map(|it| it.to_string()),
             ClusterRequest::ListEtcdImages => {
-                let own = self.running_pod(Component::Etcd);
-                Some(own.map_or("", |it| it.image()).to_owned())
+                let etcd = self.running_pod(Component::Etcd);
+                Some(etcd.map_or("", |it| it.image()).to_owned())
             }
             ClusterRequest::KeysInUse => {
                 let has_read = self.processes.keys_read_at <= env.now();
@@ -49,7 +49,7 @@ impl SimNode {
     }
 
     fn get(&self, env: &dyn NodeEnv, object: &ClusterObject) -> Option<Value> {
-        let word = |is_true: bool| if is_true { "True" } else { "False" };
+        let status_text = |is_true: bool| if is_true { "True" } else { "False" };
         Some(match (object.resource.as_str(), object.name.as_str()) {
             // The controller manager publishes the CAs that the control plane nodes trust to pods.
             ("configmaps", "kube-root-ca.crt") => json!({"data": {"ca.crt": self.read(paths::CA)}}),
@@ -62,7 +62,7 @@ impl SimNode {
                 let Some(report) = self.last_report(env) else {
                     return Some(json!({}));
                 };
-                let (status, time) = (word(is_ready), time_text(report.date));
+                let (status, time) = (status_text(is_ready), time_text(report.date));
                 let ready = json!({"type": "Ready", "status": status, "lastHeartbeatTime": time});
                 let info = json!({"kubeletVersion": report.release});
                 json!({"status": {"conditions": [ready], "nodeInfo": info}})
@@ -75,7 +75,7 @@ impl SimNode {
                     .map(|it| json!({"quorate.dev/certificate": it}));
                 // The kubelet's own readiness probe lags behind.
                 let status = json!({
-                    "conditions": [{"type": "Ready", "status": word(false)}],
+                    "conditions": [{"type": "Ready", "status": status_text(false)}],
                     "containerStatuses": [{"state": {"running": {}}}],
                 });
                 json!({"metadata": {"annotations": marker.unwrap_or(json!({}))}, "status": status})

@@ -22,7 +22,7 @@ pub(crate) struct Job {
     /// `None` if no caller waits for the job.
     pub(crate) id: Option<u64>,
     pub(crate) phases: VecDeque<Phase>,
-    /// `due` is the next attempt at the first phase, and `since` was its first attempt.
+    /// `due` is the time of the next attempt at the first phase, and `since` the time of its first attempt.
     pub(crate) due: Time,
     pub(crate) since: Time,
     /// The job holds the node's lock, and continues without Quorate.
@@ -49,7 +49,7 @@ pub(crate) enum Phase {
     Lock,
     /// Takes the lock, and continues independently of Quorate.
     Detach,
-    /// `Lock` and `Detach` for a failsafe. Ends the job unless this file exists.
+    /// `Lock` and `Detach` for a failsafe. Ends the job unless the file at this path exists.
     Failsafe(String),
     /// Waits for exactly this time.
     Pause(Span),
@@ -150,7 +150,7 @@ impl SimNode {
                 Some(_) => return PhaseOutcome::Again(phase, POLL),
             },
             Phase::File(change) => return self.change_file(job, change),
-            Phase::Effect(effect) => env.changed(effect),
+            Phase::Effect(effect) => env.emit(effect),
             Phase::Step(step) => return self.run_step(env, job, step),
             Phase::Kubeadm(run, phase) => return self.run_phase(env, job, &run, phase),
         }
@@ -177,8 +177,8 @@ impl SimNode {
             ),
         };
         match awaited {
-            Awaited::Learner if !is_met => env.changed(NodeEffect::AddsLearner),
-            Awaited::Voter if !is_met => env.changed(NodeEffect::PromotesLearner),
+            Awaited::Learner if !is_met => env.emit(NodeEffect::AddsLearner),
+            Awaited::Voter if !is_met => env.emit(NodeEffect::PromotesLearner),
             _ => {}
         }
         (!is_met).then_some(why)
@@ -202,9 +202,11 @@ impl SimNode {
             }
             // A move to another file system: the copy appears immediately, and the source is removed file by file.
             FileChange::MoveData(from, to) => {
-                let all = files.texts_in(from);
-                let all: Vec<_> = all.map(|it| (it.0.to_owned(), it.1.to_owned())).collect();
-                for (name, text) in all {
+                let contents = files.texts_in(from);
+                let contents: Vec<_> = contents
+                    .map(|it| (it.0.to_owned(), it.1.to_owned()))
+                    .collect();
+                for (name, text) in contents {
                     self.put(&format!("{to}/{name}"), &text);
                     let removal = FileChange::Remove(format!("{from}/{name}"));
                     job.phases.push_front(Phase::File(removal));

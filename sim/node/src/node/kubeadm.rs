@@ -1,6 +1,6 @@
 //! The phases of each kubeadm command, and their durations. The module `phases` implements them.
 //!
-//! The totals follow the lab: about 20 s for an init, 15 s for a join, and a minute to upgrade a control plane node.
+//! The totals match real machines: about 20 s for an init, 15 s for a join, and a minute for a control plane upgrade.
 
 mod phases;
 mod pods;
@@ -15,8 +15,8 @@ use quorate_node::{ApiRoute, Component, KubeadmCommand, KubeadmRun};
 use std::sync::Arc;
 
 /// Appends the phases of a kubeadm run.
-pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {
-    let then = std::mem::take(&mut run.on_success);
+pub(crate) fn plan(mut run: KubeadmRun, output: &mut Vec<Phase>) {
+    let on_success = std::mem::take(&mut run.on_success);
     // Commands that only print are frequent and need little of their configuration, so it is not parsed.
     let texts = run.config.iter().filter(|_| run.command.changes_node());
     let texts = texts.flat_map(|it| it.split("\n---\n"));
@@ -25,7 +25,7 @@ pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {
         documents: documents.collect(),
         run,
     });
-    let mut plan = Plan { job: &job, all };
+    let mut plan = Plan { job: &job, output };
     plan.start();
     match &job.run.command {
         KubeadmCommand::Init(_) => plan.init(),
@@ -36,7 +36,7 @@ pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {
             plan.add(short_phases(other));
         }
     }
-    all.extend(then.into_iter().map(Phase::File));
+    output.extend(on_success.into_iter().map(Phase::File));
 }
 
 fn short_phases(command: &KubeadmCommand) -> Vec<KubeadmPhase> {
@@ -56,22 +56,22 @@ fn short_phases(command: &KubeadmCommand) -> Vec<KubeadmPhase> {
 
 struct Plan<'a> {
     job: &'a Arc<KubeadmJob>,
-    all: &'a mut Vec<Phase>,
+    output: &'a mut Vec<Phase>,
 }
 
 impl Plan<'_> {
     fn add(&mut self, phases: impl IntoIterator<Item = KubeadmPhase>) {
         let phases = phases.into_iter();
-        self.all
+        self.output
             .extend(phases.map(|it| Phase::Kubeadm(Arc::clone(self.job), it)));
     }
 
     fn work(&mut self, ms: u64) {
-        self.all.push(Phase::Work(Span::from_ms(ms)));
+        self.output.push(Phase::Work(Span::from_ms(ms)));
     }
 
-    fn wait(&mut self, awaited: Awaited, seconds: u64) {
-        self.all.push(Phase::Await(awaited, seconds));
+    fn wait(&mut self, awaited: Awaited, timeout_s: u64) {
+        self.output.push(Phase::Await(awaited, timeout_s));
     }
 
     /// The route to the API that the command needs from its start.
@@ -89,7 +89,7 @@ impl Plan<'_> {
 
     fn start(&mut self) {
         if self.job.run.command.changes_node() {
-            self.all.push(Phase::Detach);
+            self.output.push(Phase::Detach);
         }
         if let Some(route) = self.route() {
             self.wait(Awaited::Api(route), 10);
@@ -104,7 +104,7 @@ impl Plan<'_> {
         self.add(Component::ALL.map(WritePod));
         self.add([KubeletConfig, StartKubelet]);
         self.wait(Awaited::Api(ApiRoute::Local), 240);
-        self.all.push(Phase::Effect(NodeEffect::Registers));
+        self.output.push(Phase::Effect(NodeEffect::Registers));
         self.work(2_000);
         self.add([UploadConfig, UploadKubeletConfig, ClusterInfo, Addons]);
     }
@@ -123,7 +123,7 @@ impl Plan<'_> {
         self.add([KubeletConfig, StartKubelet]);
         self.work(1_000);
         self.wait(Awaited::Api(ApiRoute::Kubelet), 60);
-        self.all.push(Phase::Effect(NodeEffect::Registers));
+        self.output.push(Phase::Effect(NodeEffect::Registers));
         if is_control_plane {
             self.wait(Awaited::Learner, 120);
             self.work(3_000);

@@ -3,7 +3,7 @@
 use quorate_node::{Component, KubeadmRun};
 use serde_json::Value;
 
-/// One run of kubeadm.
+/// One run of kubeadm, with the parsed documents of its configuration file.
 #[derive(Debug)]
 pub(crate) struct KubeadmJob {
     pub(super) run: KubeadmRun,

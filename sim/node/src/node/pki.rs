@@ -5,7 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_node::paths;
 
-const KEY_OF: &str = "key of ";
+const KEY_PREFIX: &str = "key of ";
 
 /// The paths of the CAs, without `.crt` and `.key`.
 pub(crate) const CA_PATHS: [&str; 3] = ["ca", "etcd/ca", "front-proxy-ca"];
@@ -51,7 +51,7 @@ impl SimNode {
     pub(crate) fn sign(&mut self, subject: &str) -> String {
         self.serial += 1;
         let key = self.read(&format!("{}/ca.key", paths::PKI));
-        let ca = key.trim().trim_start_matches(KEY_OF);
+        let ca = key.trim().trim_start_matches(KEY_PREFIX);
         format!("{subject} by {ca} #{}", self.serial)
     }
 
@@ -59,15 +59,18 @@ impl SimNode {
     pub(crate) fn create_ca(&mut self, dir: &str, path: &str, name: &str) {
         let certificate = format!("{dir}/{path}.crt");
         if !self.files().exists(&certificate) {
-            self.put(&format!("{dir}/{path}.key"), &format!("{KEY_OF}{name}\n"));
+            self.put(
+                &format!("{dir}/{path}.key"),
+                &format!("{KEY_PREFIX}{name}\n"),
+            );
             self.put(&certificate, &cas_pem(&[name]));
         }
     }
 
-    /// Issues the API server's certificate. `names` must not contain spaces.
+    /// Issues the API server's certificate. `names` are its subject alternative names, as text without spaces.
     pub(crate) fn issue_server_certificate(&mut self, dir: &str, names: &str) {
         let certificate = self.sign(names);
-        let key = format!("{KEY_OF}{certificate}");
+        let key = format!("{KEY_PREFIX}{certificate}");
         self.put(&format!("{dir}/apiserver.key"), &key);
         self.put(&format!("{dir}/apiserver.crt"), &certificate);
     }
@@ -83,7 +86,7 @@ impl SimNode {
     }
 
     pub(crate) fn has_key_of_certificate(&self) -> bool {
-        self.read(SERVER_KEY).strip_prefix(KEY_OF) == Some(self.server_certificate())
+        self.read(SERVER_KEY).strip_prefix(KEY_PREFIX) == Some(self.server_certificate())
     }
 
     pub(crate) fn kubelet_certificate(&self) -> &str {
@@ -100,9 +103,9 @@ impl SimNode {
     /// Writes a kubeconfig of a control plane node, such as `admin`. It contains only the first CA.
     pub(crate) fn write_kubeconfig(&mut self, name: &str, server: &str) {
         let client = self.sign(name);
-        let first = ca_names(self.read(paths::CA)).take(1);
-        let first = cas_pem(&first.collect::<Vec<_>>());
+        let first_ca = ca_names(self.read(paths::CA)).take(1);
+        let first_ca = cas_pem(&first_ca.collect::<Vec<_>>());
         let path = format!("{}/{name}.conf", paths::KUBERNETES);
-        self.put(&path, &kubeconfig(server, &first, &client));
+        self.put(&path, &kubeconfig(server, &first_ca, &client));
     }
 }

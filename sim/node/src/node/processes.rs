@@ -19,12 +19,12 @@ const KUBELET_DELAY: Span = Span::from_secs(1);
 /// An API server keeps serving for this long after its termination signal (`shutdown-delay-duration`).
 const SHUTDOWN_DELAY: Span = Span::from_secs(5);
 /// The grace period after which the kubelet kills a pod that has not terminated.
-const GRACE: Span = Span::from_secs(30);
+const GRACE_PERIOD: Span = Span::from_secs(30);
 /// The time from a new manifest to its running process.
-const CREATION: Span = Span::from_secs(3);
+const CREATION_TIME: Span = Span::from_secs(3);
 /// The time from the end of a pod to its successor's process. In the lab, a complete restart of an etcd member takes 25
 /// s, and that of an API server with new settings about 30 s.
-const REPLACEMENT: Span = Span::from_secs(12);
+const REPLACEMENT_TIME: Span = Span::from_secs(12);
 /// The delay between two attempts to start a failing pod, while no job is running.
 const BACK_OFF: Span = Span::from_secs(5);
 /// The delay until an API server uses new encryption keys. A real one rereads their file once a minute.
@@ -43,13 +43,13 @@ pub(crate) struct NodeProcesses {
     earlier_report: Option<KubeletReport>,
     pods: BTreeMap<Component, RunningPod>,
     /// The time of the next start attempt for each pod that is not running.
-    starts: BTreeMap<Component, Time>,
+    next_starts: BTreeMap<Component, Time>,
     sync_at: Option<Time>,
     pub(crate) has_new_manifests: bool,
     pub(crate) has_new_keys: bool,
-    /// The time from which the API server uses the keys in its file.
+    /// The time from which the API server uses the encryption keys in its file.
     pub(crate) keys_read_at: Time,
-    /// etcd's manifest has changed since it started.
+    /// Whether etcd's manifest has changed since etcd started.
     is_etcd_restart_due: bool,
     /// The data with which etcd last started.
     opened_data: String,
@@ -61,7 +61,7 @@ impl NodeProcesses {
         is_new.then_some(Time::ZERO).or(self.sync_at)
     }
 
-    fn sync_by(&mut self, at: Time) {
+    fn schedule_sync(&mut self, at: Time) {
         self.sync_at = Some(self.sync_at.map_or(at, |known| known.min(at)));
     }
 }
@@ -107,7 +107,7 @@ impl SimNode {
     pub fn start_after_boot(&mut self, env: &mut dyn NodeEnv) {
         if self.processes.kubelet.is_none() && self.files().exists(paths::KUBELET_CONFIG) {
             self.start_kubelet(env);
-            self.processes.starts = Component::ALL.map(|it| (it, env.now())).into();
+            self.processes.next_starts = Component::ALL.map(|it| (it, env.now())).into();
             self.sync_pods(env);
         }
     }
@@ -117,7 +117,7 @@ impl SimNode {
         self.stop_kubelet(now);
         let processes = &mut self.processes;
         processes.pods.clear();
-        processes.starts.clear();
+        processes.next_starts.clear();
         (processes.sync_at, processes.has_new_manifests) = (None, false);
     }
 
@@ -154,7 +154,7 @@ impl SimNode {
         let from = std::mem::replace(&mut self.processes.release, release.clone());
         if !from.is_empty() && from != release {
             let to = release.clone();
-            env.changed(NodeEffect::KubeletUpgrades { from, to });
+            env.emit(NodeEffect::KubeletUpgrades { from, to });
         }
         self.processes.requests_serving_certificate = self.bootstraps_serving_certificate()
             && !self.files().exists(paths::KUBELET_SERVING_CERTIFICATE);
@@ -184,23 +184,23 @@ impl SimNode {
 
     /// Reconciles the static pods with their manifests, as the kubelet does.
     pub(crate) fn sync_pods(&mut self, env: &mut dyn NodeEnv) {
-        self.notice_new_etcd(env);
+        self.report_etcd_change(env);
         let (now, processes) = (env.now(), &mut self.processes);
         if std::mem::take(&mut processes.has_new_keys) {
             processes.keys_read_at = now + KEY_RELOAD_DELAY;
         }
         if std::mem::take(&mut processes.has_new_manifests) {
-            processes.sync_by(now + KUBELET_DELAY);
+            processes.schedule_sync(now + KUBELET_DELAY);
         }
         let is_due = processes.sync_at.is_some_and(|at| at <= now);
-        if !is_due && processes.starts.values().all(|at| *at > now) {
+        if !is_due && processes.next_starts.values().all(|at| *at > now) {
             return;
         }
         processes.sync_at = None;
         if processes.kubelet.is_none() {
             return;
         } else if !env.kubelet_runs() {
-            return processes.sync_by(now + KUBELET_DELAY);
+            return processes.schedule_sync(now + KUBELET_DELAY);
         }
         for component in Component::ALL {
             let next = if self.runs(component) {
@@ -208,12 +208,12 @@ impl SimNode {
             } else {
                 self.sync_missing(env, component)
             };
-            next.inspect(|at| self.processes.sync_by(*at));
+            next.inspect(|at| self.processes.schedule_sync(*at));
         }
     }
 
     /// Reports once that etcd's manifest has changed, regardless of when the kubelet acts on the change.
-    fn notice_new_etcd(&mut self, env: &mut dyn NodeEnv) {
+    fn report_etcd_change(&mut self, env: &mut dyn NodeEnv) {
         let Some(running) = self.processes.pods.get(&Component::Etcd) else {
             return;
         };
@@ -221,7 +221,7 @@ impl SimNode {
         let differs = || StaticPod::parse(manifest).is_some_and(|new| new != running.pod);
         if !self.processes.is_etcd_restart_due && manifest != running.manifest && differs() {
             self.processes.is_etcd_restart_due = true;
-            env.changed(NodeEffect::OrdersEtcdRestart);
+            env.emit(NodeEffect::OrdersEtcdRestart);
         }
     }
 
@@ -241,23 +241,23 @@ impl SimNode {
             }
             PodState::Draining(at) if at > now => return Some(at),
             PodState::Running | PodState::Draining(_) => {
-                running.state = PodState::Terminating(now + GRACE);
+                running.state = PodState::Terminating(now + GRACE_PERIOD);
                 let end = if manifest.is_empty() {
                     PodEnd::Removed
                 } else {
                     PodEnd::Replaced
                 };
-                env.changed(NodeEffect::PodEnds(component, end));
+                env.emit(NodeEffect::PodEnds(component, end));
             }
             PodState::Terminating(at) if component == Component::Etcd && env.etcd_runs() => {
                 if at <= now {
-                    env.changed(NodeEffect::PodEnds(component, PodEnd::Killed));
+                    env.emit(NodeEffect::PodEnds(component, PodEnd::Killed));
                 }
             }
             PodState::Terminating(_) => {
                 self.processes.pods.remove(&component);
-                let at = now + env.duration(REPLACEMENT);
-                self.processes.starts.insert(component, at);
+                let at = now + env.duration(REPLACEMENT_TIME);
+                self.processes.next_starts.insert(component, at);
                 return self.sync_missing(env, component);
             }
         }
@@ -267,11 +267,11 @@ impl SimNode {
     /// Like `sync_running`, for a pod that is not running.
     fn sync_missing(&mut self, env: &mut dyn NodeEnv, component: Component) -> Option<Time> {
         let (now, manifest) = (env.now(), self.read(&component.path()).to_owned());
-        let at = self.processes.starts.remove(&component);
+        let at = self.processes.next_starts.remove(&component);
         if manifest.is_empty() {
             return None;
         }
-        let mut at = at.unwrap_or_else(|| now + env.duration(CREATION));
+        let mut at = at.unwrap_or_else(|| now + env.duration(CREATION_TIME));
         if at <= now {
             let pod = StaticPod::parse(&manifest)?;
             if self.can_start(env, component, &pod) && !env.refuses(&manifest) {
@@ -285,7 +285,7 @@ impl SimNode {
                     KUBELET_DELAY
                 };
         }
-        self.processes.starts.insert(component, at);
+        self.processes.next_starts.insert(component, at);
         Some(at)
     }
 
@@ -320,7 +320,7 @@ impl SimNode {
             pod,
         };
         self.processes.pods.insert(component, running);
-        env.changed(NodeEffect::PodStarts(component));
+        env.emit(NodeEffect::PodStarts(component));
     }
 
     fn open_data(&mut self, env: &mut dyn NodeEnv, pod: &StaticPod) {
@@ -331,13 +331,13 @@ impl SimNode {
             self.put(&log, "data");
             let ms = |name: &str| pod.flag(name)?.parse().ok();
             if pod.flag("initial-cluster-state") != Some("existing") {
-                env.changed(NodeEffect::FoundsCluster {
+                env.emit(NodeEffect::FoundsCluster {
                     heartbeat_ms: ms("heartbeat-interval").unwrap_or(100),
                     election_ms: ms("election-timeout").unwrap_or(1_000),
                 });
             }
         } else if data.starts_with(RESTORED) && data != self.processes.opened_data {
-            env.changed(NodeEffect::OpensRestoredData);
+            env.emit(NodeEffect::OpensRestoredData);
         }
         (
             self.processes.opened_data,
@@ -348,7 +348,7 @@ impl SimNode {
     /// Kills a pod immediately. The kubelet restarts it if it can.
     pub fn kill_pod(&mut self, env: &mut dyn NodeEnv, component: Component) {
         if self.processes.pods.remove(&component).is_some() {
-            env.changed(NodeEffect::PodEnds(component, PodEnd::Killed));
+            env.emit(NodeEffect::PodEnds(component, PodEnd::Killed));
             self.processes.has_new_manifests = true;
         }
     }

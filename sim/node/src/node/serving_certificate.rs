@@ -17,7 +17,7 @@ impl SimNode {
 
     /// Issues the certificate that the kubelet is waiting for, with the first CA in the PEM bundle `cas`. Returns false
     /// if the kubelet has not requested one.
-    pub fn issue_serving_certificate(&mut self, cas: &str, date: Time, life: Span) -> bool {
+    pub fn issue_serving_certificate(&mut self, cas: &str, date: Time, lifetime: Span) -> bool {
         if !std::mem::take(&mut self.processes.requests_serving_certificate) {
             return false;
         }
@@ -26,7 +26,7 @@ impl SimNode {
         let file = format!("{}/kubelet-server-{issued_s}.pem", paths::KUBELET_PKI);
         self.put(
             &file,
-            &format!("{issued_s} {} by {ca}", issued_s + life.as_secs()),
+            &format!("{issued_s} {} by {ca}", issued_s + lifetime.as_secs()),
         );
         self.apply(&FileChange::Link(LINK.to_owned(), file));
         true

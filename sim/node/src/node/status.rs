@@ -7,7 +7,7 @@ use quorate_model::resource::{Kind, NodeSettings};
 use quorate_node::paths;
 
 /// The components that kubeadm sets up, each with its marker file and the file that it needs to work.
-const PARTS: [(Kind, &str, &str); 3] = [
+const COMPONENTS: [(Kind, &str, &str); 3] = [
     (
         Kind::EtcdMember,
         paths::MEMBER_MARKER,
@@ -37,9 +37,9 @@ pub struct NodeTrust<'a> {
     pub trusted: Vec<&'a str>,
     /// The CA that signed the certificate of its API server, or else of its kubelet.
     pub signer: &'a str,
-    /// The CA that is about to replace them.
+    /// The CA that is about to replace the trusted CAs.
     pub next: Option<&'a str>,
-    /// The progress of that rotation.
+    /// The stage of the CA rotation.
     pub stage: CaRotationStage,
     /// Whether the node has an API server.
     pub is_control_plane: bool,
@@ -48,11 +48,11 @@ pub struct NodeTrust<'a> {
 impl SimNode {
     /// The fingerprint of each component that has a marker file; 0 if the component does not work.
     pub fn fingerprints(&self) -> impl Iterator<Item = (Kind, u64)> {
-        PARTS.into_iter().filter_map(|(kind, marker, file)| {
+        COMPONENTS.into_iter().filter_map(|(kind, marker, file)| {
             let marker = self.files().text(marker)?.trim_end();
             let works = !self.processes.is_kubelet_down && self.files().text(file).is_some();
-            let found = u64::from_str_radix(marker, 16).ok().filter(|_| works);
-            Some((kind, found.unwrap_or(0)))
+            let fingerprint = u64::from_str_radix(marker, 16).ok().filter(|_| works);
+            Some((kind, fingerprint.unwrap_or(0)))
         })
     }
 
@@ -103,7 +103,7 @@ impl SimNode {
     #[must_use]
     pub fn trust(&self) -> Option<NodeTrust<'_>> {
         let trusted: Vec<_> = ca_names(self.files().text(paths::CA)?).collect();
-        let own = signer(self.server_certificate());
+        let server_signer = signer(self.server_certificate());
         let next = self.files().text("/etc/kubernetes/pki/next/ca.crt");
         let next = next.and_then(|pem| ca_names(pem).next());
         let stage = match self.files().text(paths::CA_ROTATION_STAGE).map(str::trim) {
@@ -113,8 +113,8 @@ impl SimNode {
             Some(_) | None => CaRotationStage::Known,
         };
         Some(NodeTrust {
-            signer: own.or_else(|| signer(self.kubelet_certificate()))?,
-            is_control_plane: own.is_some(),
+            signer: server_signer.or_else(|| signer(self.kubelet_certificate()))?,
+            is_control_plane: server_signer.is_some(),
             trusted,
             next,
             stage,

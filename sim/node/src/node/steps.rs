@@ -11,10 +11,10 @@ use quorate_model::random::{hash_name, mix};
 use quorate_node::{ClusterRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
 
 /// The duration of a snapshot upload, and of an `etcdutl` run. With this value the API responds about a minute after a
-/// restore starts, which is the most that the lab's measurements allow.
+/// restore starts, which is the upper bound of measurements on real machines.
 const DATA_WORK: Span = Span::from_secs(20);
 /// The time to install updates.
-const UPDATES: Span = Span::from_secs(20);
+const UPDATE_TIME: Span = Span::from_secs(20);
 
 impl SimNode {
     /// Appends the phases of a step.
@@ -31,7 +31,7 @@ impl SimNode {
                 Phase::Work(DATA_WORK),
                 Phase::File(FileChange::write(to, "snapshot")),
             ]),
-            NodeStep::System(SystemStep::InstallUpdates) => phases.push(Phase::Work(UPDATES)),
+            NodeStep::System(SystemStep::InstallUpdates) => phases.push(Phase::Work(UPDATE_TIME)),
             step => phases.push(Phase::Step(step)),
         }
     }
@@ -57,8 +57,8 @@ impl SimNode {
             NodeStep::Etcd(EtcdStep::IsStopped(_)) => {
                 require(!self.runs(Component::Etcd) && !env.etcd_runs())
             }
-            NodeStep::Etcd(EtcdStep::Tool { arguments, .. }) => self.run_tool(job, &arguments),
-            step => Ok(self.act(env, step)),
+            NodeStep::Etcd(EtcdStep::Tool { arguments, .. }) => self.run_etcdutl(job, &arguments),
+            step => Ok(self.run_infallible(env, step)),
         };
         match result {
             Ok(output) => job.response.output = output,
@@ -68,7 +68,7 @@ impl SimNode {
     }
 
     /// Runs a step that cannot fail, and returns its output.
-    fn act(&mut self, env: &mut dyn NodeEnv, step: NodeStep) -> String {
+    fn run_infallible(&mut self, env: &mut dyn NodeEnv, step: NodeStep) -> String {
         match step {
             NodeStep::ListImages => return self.images(),
             NodeStep::Random => {
@@ -118,7 +118,7 @@ impl SimNode {
     }
 
     /// Runs `etcdutl snapshot`. The restored data is text that names its origin.
-    fn run_tool(&self, job: &mut Job, arguments: &[String]) -> Result<String, String> {
+    fn run_etcdutl(&self, job: &mut Job, arguments: &[String]) -> Result<String, String> {
         let value = |name: &str| arguments.iter().find_map(|it| it.strip_prefix(name));
         let Some(dir) = value("--data-dir=") else {
             return Ok("--bump-revision".to_owned());

@@ -55,7 +55,7 @@ pub(crate) fn state(machine: &Machine) -> BTreeMap<String, String> {
         };
         all.extend(annotations.map(|(key, value)| (format!("{name} {key}"), undated(value))));
     }
-    all.insert("add-ons".to_owned(), machine.cluster.addons.clone());
+    all.insert("add-ons".to_owned(), machine.cluster.addons_release.clone());
     all.insert(
         "kubelet".to_owned(),
         format!("{:?}", machine.kubelet_release()),

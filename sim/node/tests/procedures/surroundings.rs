@@ -215,7 +215,7 @@ impl NodeEnv for Surroundings {
         if self.has_other_servers { "NEW" } else { "OLD" }.to_owned()
     }
 
-    fn changed(&mut self, effect: NodeEffect) {
+    fn emit(&mut self, effect: NodeEffect) {
         match effect {
             NodeEffect::FoundsCluster { .. } => {
                 (self.objects, self.membership) =

@@ -22,7 +22,7 @@ fn the_first_control_plane_upgrades_the_cluster_through_every_interruption() {
         ["take back", "restart the kubelet", "restart kube-proxy"]
     );
     assert_eq!(
-        (machine.kubelet_release(), &*machine.cluster.addons),
+        (machine.kubelet_release(), &*machine.cluster.addons_release),
         (Some("v1.36.8"), "v1.36.8")
     );
 }

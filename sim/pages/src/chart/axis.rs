@@ -35,11 +35,11 @@ impl ChartAxis {
 
     /// Creates a logarithmic axis that extends to the powers of ten around `low` and `high`.
     pub(super) fn logarithmic((low, high): (f64, f64), pixels: (f64, f64)) -> Self {
-        let below = libm::floor(libm::log10(low));
-        let above = libm::ceil(libm::log10(high)).max(below + 1.0);
+        let low_power = libm::floor(libm::log10(low));
+        let high_power = libm::ceil(libm::log10(high)).max(low_power + 1.0);
         Self {
-            from: libm::pow(10.0, below),
-            to: libm::pow(10.0, above),
+            from: libm::pow(10.0, low_power),
+            to: libm::pow(10.0, high_power),
             pixels,
             logarithmic: true,
         }
@@ -67,10 +67,10 @@ impl ChartAxis {
                 .map(|power| libm::pow(10.0, f64::from(power)))
                 .collect();
         }
-        let raw = (self.to - self.from) / count;
-        let power = libm::pow(10.0, libm::floor(libm::log10(raw)));
-        let round = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power);
-        let step = round.into_iter().find(|step| *step >= raw);
+        let min_step = (self.to - self.from) / count;
+        let power = libm::pow(10.0, libm::floor(libm::log10(min_step)));
+        let candidates = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * power);
+        let step = candidates.into_iter().find(|step| *step >= min_step);
         let step = step.unwrap_or(10.0 * power);
         let (first, last) = (
             libm::ceil(self.from / step - 1e-9) as i64,

@@ -8,9 +8,8 @@ use maud::html;
 /// The space for names to the left of the bars.
 const NAMES_WIDTH: f64 = 210.0;
 
-/// Height of a row, and of the bar in it.
-const ROW: f64 = 30.0;
-const BAR: f64 = 19.0;
+const ROW_HEIGHT: f64 = 30.0;
+const BAR_HEIGHT: f64 = 19.0;
 
 /// The margin above the first row.
 const TOP: f64 = 8.0;
@@ -24,24 +23,24 @@ pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture
     {
         return None;
     }
-    let all = bars.iter().map(|(_, parts)| extent(parts));
-    let (from, to) = all.fold((0.0, 0.0), |(from, to): (f64, f64), (low, high)| {
+    let extents = bars.iter().map(|(_, parts)| extent(parts));
+    let (from, to) = extents.fold((0.0, 0.0), |(from, to): (f64, f64), (low, high)| {
         (from.min(low), to.max(high))
     });
     let padding = if to > from { (to - from) * 0.12 } else { 1.0 };
     let from = if from < 0.0 { from - padding } else { 0.0 };
     let axis = ChartAxis::linear((from, to + padding), (NAMES_WIDTH, right_edge(16.0)));
-    let bottom = TOP + ROW * bars.len() as f64;
+    let bottom = TOP + ROW_HEIGHT * bars.len() as f64;
     let names = short_names(bars.iter().map(|bar| bar.0.as_str()), NAMES_WIDTH - 16.0);
     let content = html! {
         (horizontal(&axis, unit, (TOP, bottom), true))
         @for (row, ((_, parts), name)) in bars.iter().zip(&names).enumerate() {
-            @let middle = TOP + ROW * (row as f64 + 0.5);
+            @let middle = TOP + ROW_HEIGHT * (row as f64 + 0.5);
             text x=(px(NAMES_WIDTH - 10.0)) y=(px(middle + 4.0)) text-anchor="end" { (name) }
             @for (at, from, to) in segments(parts) {
                 @let (left, right) = (axis.at(from), axis.at(to));
-                rect.fill.(shade(at)) x=(px(left)) y=(px(middle - BAR / 2.0))
-                    width=(px(right - left)) height=(px(BAR)) {}
+                rect.fill.(shade(at)) x=(px(left)) y=(px(middle - BAR_HEIGHT / 2.0))
+                    width=(px(right - left)) height=(px(BAR_HEIGHT)) {}
             }
             @let (low, high) = extent(parts);
             text x=(px(axis.at(high) + 6.0)) y=(px(middle + 4.0)) { (amount(low + high)) }

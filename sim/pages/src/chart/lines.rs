@@ -59,16 +59,16 @@ pub(super) fn picture((x, y): (&str, &str), lines: &[NamedLine], log_y: bool) ->
     })
 }
 
-fn line(at: usize, points: &[(f64, f64)], x_axis: &ChartAxis, y_axis: &ChartAxis) -> Markup {
+fn line(index: usize, points: &[(f64, f64)], x_axis: &ChartAxis, y_axis: &ChartAxis) -> Markup {
     let positions: Vec<(String, String)> = points
         .iter()
         .map(|(x, y)| (px(x_axis.at(*x)), px(y_axis.at(*y))))
         .collect();
     let path: Vec<String> = positions.iter().map(|(x, y)| format!("{x},{y}")).collect();
     html! {
-        polyline.line.(shade(at)) points=(path.join(" ")) {}
+        polyline.line.(shade(index)) points=(path.join(" ")) {}
         @if positions.len() <= MAX_MARKERS {
-            @for (x, y) in &positions { circle.fill.(shade(at)) cx=(x) cy=(y) r="3" {} }
+            @for (x, y) in &positions { circle.fill.(shade(index)) cx=(x) cy=(y) r="3" {} }
         }
     }
 }
@@ -104,10 +104,10 @@ fn spread(desired: &[f64], max_y: f64) -> Vec<f64> {
     for pair in order.windows(2) {
         placed[pair[1]] = placed[pair[1]].max(placed[pair[0]] + NAME_SPACING);
     }
-    let mut lowest = max_y;
+    let mut limit = max_y;
     for at in order.iter().rev() {
-        placed[*at] = placed[*at].min(lowest);
-        lowest = placed[*at] - NAME_SPACING;
+        placed[*at] = placed[*at].min(limit);
+        limit = placed[*at] - NAME_SPACING;
     }
     placed
 }

@@ -43,9 +43,9 @@ fn without_middle(name: &[char], max_len: usize) -> String {
 }
 
 /// Makes identical short names distinct. Terminates because each round separates at least two names of a group.
-fn tell_apart(names: &[Vec<char>], among: &[usize], max_len: usize, short: &mut [String]) {
+fn tell_apart(names: &[Vec<char>], indices: &[usize], max_len: usize, short: &mut [String]) {
     let mut groups = BTreeMap::<String, Vec<usize>>::new();
-    for at in among {
+    for at in indices {
         groups.entry(short[*at].clone()).or_default().push(*at);
     }
     for alike in groups.values() {
@@ -53,24 +53,24 @@ fn tell_apart(names: &[Vec<char>], among: &[usize], max_len: usize, short: &mut 
         if alike.iter().all(|at| names[*at] == *first) {
             continue;
         }
-        let common = |at: &usize| {
+        let prefix_len = |at: &usize| {
             let pairs = names[*at].iter().zip(first);
             pairs.take_while(|(a, b)| a == b).count()
         };
-        let common_len = alike.iter().map(common).min().unwrap_or(0);
+        let common_len = alike.iter().map(prefix_len).min().unwrap_or(0);
         let longest = alike.iter().map(|at| names[*at].len()).max().unwrap_or(0);
         // If the rest is short, there is space for some of the letters before it.
         let context_len = max_len
             .saturating_sub(longest - common_len + 1)
             .min(common_len);
         for at in alike {
-            short[*at] = from_letter(&names[*at], common_len - context_len, max_len);
+            short[*at] = starting_at(&names[*at], common_len - context_len, max_len);
         }
         tell_apart(names, alike, max_len, short);
     }
 }
 
-fn from_letter(name: &[char], from: usize, max_len: usize) -> String {
+fn starting_at(name: &[char], from: usize, max_len: usize) -> String {
     let rest = &name[from..];
     let (shown, end) = if rest.len() < max_len {
         (rest, "")

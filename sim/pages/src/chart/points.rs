@@ -58,11 +58,11 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
         padded_range(points.iter().map(|point| point.2))?,
         (BOTTOM, TOP),
     );
-    let places: Vec<(f64, f64)> = points
+    let positions: Vec<(f64, f64)> = points
         .iter()
         .map(|point| (x_axis.at(point.1), y_axis.at(point.2)))
         .collect();
-    let mut taken: Vec<LabelBox> = places
+    let mut taken: Vec<LabelBox> = positions
         .iter()
         .map(|(x, y)| LabelBox {
             left: x - 7.0,
@@ -75,7 +75,7 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
     let content = html! {
         (vertical(&y_axis, y, LEFT, right_edge(RIGHT_MARGIN)))
         (horizontal(&x_axis, x, (TOP, BOTTOM), true))
-        @for ((point, name), place) in points.iter().zip(&names).zip(&places) {
+        @for ((point, name), place) in points.iter().zip(&names).zip(&positions) {
             (labelled_point(name.as_str(), point.3, *place, &mut taken))
         }
     };
@@ -91,13 +91,13 @@ fn labelled_point(
     (x, y): (f64, f64),
     taken: &mut Vec<LabelBox>,
 ) -> Markup {
-    let within = LabelBox {
+    let bounds = LabelBox {
         left: LEFT,
         right: right_edge(0.0),
         top: TOP - HALF_HEIGHT,
         bottom: BOTTOM + HALF_HEIGHT,
     };
-    let found = place_label((x, y), name, taken, &within, highlighted);
+    let found = place_label((x, y), name, taken, &bounds, highlighted);
     taken.extend(found);
     html! {
         @if highlighted {
@@ -113,12 +113,12 @@ fn labelled_point(
 }
 
 /// Finds free space for a label beside, above, below or at a corner of its point. If there is none, a required label
-/// takes the first position inside `within`, even if it overlaps another label.
+/// takes the first position inside `bounds`, even if it overlaps another label.
 fn place_label(
     (x, y): (f64, f64),
     name: &str,
     taken: &[LabelBox],
-    within: &LabelBox,
+    bounds: &LabelBox,
     is_required: bool,
 ) -> Option<LabelBox> {
     let width = text_width(name);
@@ -128,7 +128,7 @@ fn place_label(
         top: middle - HALF_HEIGHT,
         bottom: middle + HALF_HEIGHT,
     };
-    let places = [
+    let candidates = [
         at(x + BESIDE, y),
         at(x - BESIDE - width, y),
         at(x - width / 2.0, y - ABOVE),
@@ -137,10 +137,12 @@ fn place_label(
         at(x, y - ABOVE),
     ];
     let is_free = |place: &LabelBox| !taken.iter().any(|other| place.overlaps(other));
-    let mut inside = places.iter().filter(|place| place.is_inside(within));
+    let mut inside = candidates.iter().filter(|place| place.is_inside(bounds));
     let found = inside.clone().find(|place| is_free(place));
-    let mut any = || inside.next().or(places.first());
-    found.or_else(|| any().filter(|_| is_required)).copied()
+    let mut fallback = || inside.next().or(candidates.first());
+    found
+        .or_else(|| fallback().filter(|_| is_required))
+        .copied()
 }
 
 #[cfg(test)]

@@ -133,8 +133,8 @@ impl RowArea<'_> {
         let counts = levels.iter().flat_map(|level| &level.steps);
         let max_count = counts.map(|step| step.1).max().unwrap_or(0).max(1);
         let bottom = self.top + self.height;
-        let unit = (self.height - 4.0) / f64::from(max_count);
-        let height = |count: u32| bottom - f64::from(count) * unit;
+        let px_per_count = (self.height - 4.0) / f64::from(max_count);
+        let height = |count: u32| bottom - f64::from(count) * px_per_count;
         html! {
             @for (at, level) in levels.iter().enumerate() {
                 @let path = self.step_path(level, &height);
@@ -165,7 +165,7 @@ impl RowArea<'_> {
     }
 
     /// Draws the share of requests that succeeded. Failures extend down from the top.
-    fn successes(self, bucket: f64, counts: &[(u32, u32)]) -> Markup {
+    fn successes(self, bucket_secs: f64, counts: &[(u32, u32)]) -> Markup {
         let per_column = counts.len().div_ceil(MAX_COLUMNS).max(1);
         let (mut good, mut bad) = (String::new(), String::new());
         for (column, buckets) in counts.chunks(per_column).enumerate() {
@@ -176,19 +176,19 @@ impl RowArea<'_> {
             if succeeded + failed == 0 {
                 continue;
             }
-            let edge = |at: usize| self.axis.at(self.axis.from + bucket * at as f64);
+            let edge = |at: usize| self.axis.at(self.axis.from + bucket_secs * at as f64);
             let first = column * per_column;
             let (left, right) = (edge(first), edge(first + buckets.len()));
             // A minimum height keeps a single failure visible.
-            let lost = self.height * failed as f64 / (succeeded + failed) as f64;
-            let lost = if failed > 0 { lost.max(3.0) } else { 0.0 };
+            let bad_height = self.height * failed as f64 / (succeeded + failed) as f64;
+            let bad_height = if failed > 0 { bad_height.max(3.0) } else { 0.0 };
             let (x, width) = (px(left), px(right - left));
-            if lost < self.height {
-                let (y, height) = (px(self.top + lost), px(self.height - lost));
+            if bad_height < self.height {
+                let (y, height) = (px(self.top + bad_height), px(self.height - bad_height));
                 good.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
             }
-            if lost > 0.0 {
-                let (y, height) = (px(self.top), px(lost));
+            if bad_height > 0.0 {
+                let (y, height) = (px(self.top), px(bad_height));
                 bad.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
             }
         }
@@ -205,7 +205,7 @@ pub(crate) fn clock(seconds: f64) -> String {
     let (minutes, seconds) = (tenths / 600, tenths / 10 % 60);
     match tenths % 10 {
         0 => format!("{minutes}:{seconds:02}"),
-        part => format!("{minutes}:{seconds:02}.{part}"),
+        tenth => format!("{minutes}:{seconds:02}.{tenth}"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The first screen of a page with an opening: large figures, objectives, and what to do first.
+//! The summary at the top of a page: large figures, objectives, and what to do first.
 
 use super::chain::chain;
 use super::text::{tone_class, toned};

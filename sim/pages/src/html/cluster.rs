@@ -42,9 +42,9 @@ impl<'a> ClusterPicture<'a> {
     {
         let times = items.into_iter().flat_map(|(_, times)| times);
         let times = merge_intervals(times.copied().collect());
-        let first = self.runs[0].first_shown;
+        let first_second = self.runs[0].first_shown;
         let is_shown =
-            |&(run, from, to): &(usize, u32, u32)| run == 0 && (from..to).contains(&first);
+            |&(run, from, to): &(usize, u32, u32)| run == 0 && (from..to).contains(&first_second);
         let text = |&(run, from, to): &(usize, u32, u32)| {
             if from == 0 && to > self.runs[run].length {
                 run.to_string()
@@ -63,7 +63,7 @@ impl<'a> ClusterPicture<'a> {
         for (&slot, items) in &self.slots {
             match slot {
                 PictureSlot::Name { name, provider } => {
-                    names.push(self.boxed(name, &format!("DNS at {provider}"), items));
+                    names.push(self.render_box(name, &format!("DNS at {provider}"), items));
                 }
                 PictureSlot::Node {
                     provider,
@@ -82,7 +82,7 @@ impl<'a> ClusterPicture<'a> {
                 @if !names.is_empty() { div.dns { @for name in &names { (name) } } }
                 div.providers { @for (name, zones) in &providers { (self.provider(name, zones)) } }
                 @if let Some(items) = self.slots.get(&PictureSlot::Unplaced) {
-                    div.unplaced { (self.boxed("Pods without a node", "", items)) }
+                    div.unplaced { (self.render_box("Pods without a node", "", items)) }
                 }
             }
         }
@@ -111,12 +111,12 @@ impl<'a> ClusterPicture<'a> {
         html! {
             div.zone data-when=(when) hidden[is_hidden] {
                 p { (plain(name)) }
-                div.nodes { @for (name, items) in &nodes { (self.boxed(name, "", items)) } }
+                div.nodes { @for (name, items) in &nodes { (self.render_box(name, "", items)) } }
             }
         }
     }
 
-    fn boxed(&self, name: &str, note: &str, items: &[TimedItem<'a>]) -> Markup {
+    fn render_box(&self, name: &str, note: &str, items: &[TimedItem<'a>]) -> Markup {
         let (when, is_hidden) = self.visibility(items);
         html! {
             div.box data-when=(when) hidden[is_hidden] {
@@ -137,7 +137,7 @@ impl<'a> ClusterPicture<'a> {
     }
 
     /// Renders the legend of the picture's shapes and colors.
-    pub(super) fn key(&self) -> Markup {
+    pub(super) fn legend(&self) -> Markup {
         let entries = [
             (ItemShape::Entry, ItemLook::Works, "load balancer"),
             (ItemShape::Member, ItemLook::Works, "etcd member"),

@@ -14,13 +14,13 @@ const MAX_NAMED: usize = 8;
 pub(super) fn figure(chart: &PageChart) -> Markup {
     let id = format!("chart-{}", chart.id);
     let data = chart.short_table();
-    let domains = matches!(chart.drawing, ChartDrawing::Map(_));
+    let is_map = matches!(chart.drawing, ChartDrawing::Map(_));
     let drawn = match &chart.drawing {
         ChartDrawing::Map(places) => html! { (map(places)) },
         _ => picture(chart, &id),
     };
     html! {
-        figure.domains[domains] aria-labelledby=(id) {
+        figure.domains[is_map] aria-labelledby=(id) {
             figcaption id=(id) { (plain(&chart.caption)) }
             (legend(&chart.drawing))
             (drawn)
@@ -36,15 +36,15 @@ fn picture(chart: &PageChart, id: &str) -> Markup {
     let Some(picture) = chart::picture(&chart.drawing) else {
         return html! { p.soft { "Nothing to draw: no value is known." } };
     };
-    let (title, about) = (format!("{id}-title"), format!("{id}-about"));
+    let (title, desc_id) = (format!("{id}-title"), format!("{id}-about"));
     let (width, height) = picture.size;
     let wide = matches!(chart.drawing, ChartDrawing::Timeline(_));
     html! {
         div.wide role="group" tabindex="0" aria-labelledby=(id) {
-            svg.timeline[wide] role="img" aria-labelledby=(format!("{title} {about}"))
+            svg.timeline[wide] role="img" aria-labelledby=(format!("{title} {desc_id}"))
                 viewBox=(format!("0 0 {width} {}", chart::px(height))) {
                 title id=(title) { (plain(&chart.caption)) }
-                desc id=(about) { (plain(&description(&chart.drawing))) }
+                desc id=(desc_id) { (plain(&description(&chart.drawing))) }
                 (picture.content)
             }
         }
@@ -120,7 +120,7 @@ fn description(drawing: &ChartDrawing) -> String {
     }
 }
 
-fn describe_items(what: &str, names: impl Iterator<Item = String>) -> String {
+fn describe_items(noun: &str, names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
     let more = names.len().saturating_sub(MAX_NAMED);
     let rest = if more > 0 {
@@ -134,7 +134,7 @@ fn describe_items(what: &str, names: impl Iterator<Item = String>) -> String {
         .cloned()
         .collect::<Vec<_>>()
         .join("; ");
-    format!("{}: {named}{rest}.", count_text(names.len(), what))
+    format!("{}: {named}{rest}.", count_text(names.len(), noun))
 }
 
 #[cfg(test)]

@@ -14,19 +14,19 @@ const MAX_UNGROUPED: usize = 3;
 /// A map with more leaves than this is large.
 const LARGE_MAP_LEAVES: usize = 30;
 
-/// The number of colours for marks. They repeat after the last, but each mark also has a label.
+/// The number of colours for marks (the roles in a domain). They repeat after the last, but each mark has a label.
 const MARK_COLOURS: usize = 6;
 
-pub(super) fn map(places: &[MapDomain]) -> Markup {
+pub(super) fn map(domains: &[MapDomain]) -> Markup {
     let mut names = BTreeSet::new();
-    collect_marks(places, &mut names);
+    collect_marks(domains, &mut names);
     let names: Vec<&str> = names.into_iter().collect();
-    let max_ungrouped = if count_leaves(places) > LARGE_MAP_LEAVES {
+    let max_ungrouped = if count_leaves(domains) > LARGE_MAP_LEAVES {
         1
     } else {
         MAX_UNGROUPED
     };
-    html! { div.map { (level(places, 0, &Legend { names, max_ungrouped })) } }
+    html! { div.map { (level(domains, 0, &Legend { names, max_ungrouped })) } }
 }
 
 /// The sorted names of all marks, and how many identical leaves are drawn individually.
@@ -35,24 +35,24 @@ struct Legend<'a> {
     max_ungrouped: usize,
 }
 
-fn count_leaves(places: &[MapDomain]) -> usize {
-    let count = |place: &MapDomain| count_leaves(&place.children).max(1);
-    places.iter().map(count).sum()
+fn count_leaves(domains: &[MapDomain]) -> usize {
+    let count = |domain: &MapDomain| count_leaves(&domain.children).max(1);
+    domains.iter().map(count).sum()
 }
 
-fn collect_marks<'a>(places: &'a [MapDomain], names: &mut BTreeSet<&'a str>) {
-    for place in places {
-        names.extend(place.marks.iter().map(String::as_str));
-        collect_marks(&place.children, names);
+fn collect_marks<'a>(domains: &'a [MapDomain], names: &mut BTreeSet<&'a str>) {
+    for domain in domains {
+        names.extend(domain.marks.iter().map(String::as_str));
+        collect_marks(&domain.children, names);
     }
 }
 
-fn level(places: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
+fn level(domains: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
     html! {
         ul.places.(format!("depth{}", depth.min(3))) {
-            @for alike in group_identical(places, legend.max_ungrouped) {
+            @for alike in group_identical(domains, legend.max_ungrouped) {
                 @match alike.as_slice() {
-                    [one] => (boxed(one, depth, legend)),
+                    [one] => (render_box(one, depth, legend)),
                     many => (collapsed(many, legend)),
                 }
             }
@@ -61,60 +61,60 @@ fn level(places: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
 }
 
 /// Groups leaves that differ only in their names, if there are more than `max_ungrouped` of them.
-fn group_identical(places: &[MapDomain], max_ungrouped: usize) -> Vec<Vec<&MapDomain>> {
+fn group_identical(domains: &[MapDomain], max_ungrouped: usize) -> Vec<Vec<&MapDomain>> {
     let mut counts = BTreeMap::new();
-    for looks in places.iter().filter_map(appearance) {
+    for looks in domains.iter().filter_map(appearance) {
         *counts.entry(looks).or_insert(0) += 1;
     }
-    let mut known = BTreeMap::new();
+    let mut group_of = BTreeMap::new();
     let mut groups: Vec<Vec<&MapDomain>> = Vec::new();
-    for place in places {
-        let many = appearance(place).filter(|looks| counts[looks] > max_ungrouped);
+    for domain in domains {
+        let shared_look = appearance(domain).filter(|looks| counts[looks] > max_ungrouped);
         let next = groups.len();
-        let group = many.map_or(next, |looks| *known.entry(looks).or_insert(next));
+        let group = shared_look.map_or(next, |looks| *group_of.entry(looks).or_insert(next));
         if group == next {
             groups.push(Vec::new());
         }
-        groups[group].push(place);
+        groups[group].push(domain);
     }
     groups
 }
 
-/// Everything that is drawn for a leaf except its name. `None` if `place` is not a leaf.
-fn appearance(place: &MapDomain) -> Option<(&str, &[String])> {
-    let is_innermost = place.children.is_empty();
-    is_innermost.then_some((place.kind.as_str(), place.marks.as_slice()))
+/// Everything that is drawn for a leaf except its name. `None` if `domain` is not a leaf.
+fn appearance(domain: &MapDomain) -> Option<(&str, &[String])> {
+    let is_leaf = domain.children.is_empty();
+    is_leaf.then_some((domain.kind.as_str(), domain.marks.as_slice()))
 }
 
-fn boxed(place: &MapDomain, depth: usize, legend: &Legend<'_>) -> Markup {
-    let inner = if place.children.is_empty() {
+fn render_box(domain: &MapDomain, depth: usize, legend: &Legend<'_>) -> Markup {
+    let class = if domain.children.is_empty() {
         "leaf"
     } else {
         "around"
     };
     html! {
-        li.place.(inner) {
+        li.place.(class) {
             div.label {
-                span.kind { (plain(&place.kind)) } " "
-                span.name { (plain(&place.name)) }
+                span.kind { (plain(&domain.kind)) } " "
+                span.name { (plain(&domain.name)) }
             }
-            (marks(&place.marks, legend))
-            @if !place.children.is_empty() { (level(&place.children, depth + 1, legend)) }
+            (marks(&domain.marks, legend))
+            @if !domain.children.is_empty() { (level(&domain.children, depth + 1, legend)) }
         }
     }
 }
 
-fn collapsed(places: &[&MapDomain], legend: &Legend<'_>) -> Markup {
-    let first = places[0];
+fn collapsed(domains: &[&MapDomain], legend: &Legend<'_>) -> Markup {
+    let first = domains[0];
     html! {
         li.place.leaf.many {
             div.label {
-                span.count { (places.len()) " ×" } " " span.kind { (plain(&first.kind)) }
+                span.count { (domains.len()) " ×" } " " span.kind { (plain(&first.kind)) }
             }
             (marks(&first.marks, legend))
             details {
                 summary { "names" }
-                ul.names { @for place in places { li { (plain(&place.name)) } } }
+                ul.names { @for place in domains { li { (plain(&place.name)) } } }
             }
         }
     }

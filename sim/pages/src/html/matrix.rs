@@ -8,19 +8,19 @@ use quorate_manifest::text::plain;
 /// `words` are the labels for good, warning and bad. Columns without any tone appear only in the expanded rows.
 pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {
     let has_tone = |at: &usize| table.rows.iter().any(|row| row[*at].tone != Tone::Plain);
-    let shown: Vec<usize> = (1..table.columns.len()).filter(has_tone).collect();
+    let toned_columns: Vec<usize> = (1..table.columns.len()).filter(has_tone).collect();
     html! {
         div.wide role="group" tabindex="0" aria-labelledby=(id) {
             table.matrix {
                 caption { span id=(id) { (plain(&table.caption)) ". Open a row for its details." } }
                 thead { tr {
-                    @for at in [0].iter().chain(&shown) {
+                    @for at in [0].iter().chain(&toned_columns) {
                         th scope="col" { (plain(&table.columns[*at].title)) }
                     }
                 } }
                 tbody { @for row in &table.rows { tr {
                     th scope="row" { (row_details(table, row)) }
-                    @for at in &shown { td { (brief(&row[*at], words)) } }
+                    @for at in &toned_columns { td { (brief(&row[*at], words)) } }
                 } } }
             }
         }

@@ -1,4 +1,4 @@
-//! The runs of an opening: the picture with its time axis, which `player.js` plays, and a list of all runs.
+//! The animation of failures: the picture with its time axis, which `player.js` plays, and a list of all runs.
 //!
 //! Without the script, the picture shows one second of the first run, and the list describes the other runs.
 
@@ -27,7 +27,7 @@ pub(super) fn player(opening: &PageOpening) -> Markup {
             }
             @for (at, run) in runs.iter().enumerate() { (time_axis(at, run)) }
             (controls(&runs[0]))
-            div.stage { div { (picture.drawing()) (picture.key()) } (side_panel(opening, &picture)) }
+            div.stage { div { (picture.drawing()) (picture.legend()) } (side_panel(opening, &picture)) }
         }
         section aria-labelledby="played" {
             h2 #played { (list_title(opening)) }
@@ -77,7 +77,7 @@ fn run_selector(runs: &[PictureRun]) -> Markup {
 
 /// Renders the success rate of each group of users over the course of a run.
 fn time_axis(at: usize, run: &PictureRun) -> Markup {
-    let place = |second: u32| {
+    let position = |second: u32| {
         let share = f64::from(second) / f64::from(run.length.max(1));
         (format!("{:.1}%", share * 100.0), share > 0.5)
     };
@@ -89,7 +89,7 @@ fn time_axis(at: usize, run: &PictureRun) -> Markup {
             }
             svg.marks aria-hidden="true" {
                 @for (second, name) in &run.marks {
-                    @let (x, is_late) = place(*second);
+                    @let (x, is_late) = position(*second);
                     line x1=(x) x2=(x) y1="0" y2="16" {}
                     text.late[is_late] x=(x) dx=(if is_late { -4 } else { 4 }) y="14" {
                         (clock(*second)) " " (plain(name))

@@ -65,9 +65,9 @@ fn class(numeric: bool) -> &'static str {
 /// would otherwise be cut off.
 fn cell_class(cell: &TableCell, numeric: bool) -> &'static str {
     let brief = cell.text.chars().count() <= MAX_BRIEF_CHARS;
-    let words = cell.value.is_none() && cell.text.contains(' ');
+    let is_prose = cell.value.is_none() && cell.text.contains(' ');
     match (numeric, brief) {
-        (true, true) if !words => class(numeric),
+        (true, true) if !is_prose => class(numeric),
         (true, _) => WRAPPED_FIGURE,
         (false, true) => "w brief",
         (false, false) => class(numeric),
@@ -94,8 +94,8 @@ fn with_no_break_spaces(text: &str) -> String {
     let mut words = text.split(' ');
     let mut result = words.next().unwrap_or_default().to_owned();
     for word in words {
-        let joined = word == "/" || result.ends_with(|c: char| c.is_ascii_digit());
-        result.push(if joined { '\u{a0}' } else { ' ' });
+        let is_joined = word == "/" || result.ends_with(|c: char| c.is_ascii_digit());
+        result.push(if is_joined { '\u{a0}' } else { ' ' });
         result.push_str(word);
     }
     result

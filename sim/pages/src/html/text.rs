@@ -7,7 +7,7 @@ use quorate_manifest::text::plain;
 /// Words longer than this may wrap after a slash.
 const LONG_WORD_CHARS: usize = 24;
 
-/// The class that gives a tone its colour.
+/// The CSS class that gives a tone (good, warning, bad and so on) its colour.
 pub(super) fn tone_class(tone: Tone) -> &'static str {
     match tone {
         Tone::Plain => "plain",

@@ -14,10 +14,10 @@ pub struct PageTable {
     pub columns: Vec<TableColumn>,
     /// The rows. The first cell of each row is its name.
     pub rows: Vec<Vec<TableCell>>,
-    /// Labels for good, warning and bad. If they are set, an HTML page shows only the tone of each cell, and a row's
-    /// texts on demand.
+    /// Labels for the tones good, warning and bad. If they are set, an HTML page shows only the label of each cell, and
+    /// a row's full texts on demand.
     pub tone_words: Option<[&'static str; 3]>,
-    /// On a phone, each row is shown as a block of stacked cells.
+    /// Whether a phone shows each row as a block of stacked cells.
     pub is_stacked: bool,
 }
 
@@ -26,7 +26,7 @@ pub struct PageTable {
 pub struct TableColumn {
     /// Its heading.
     pub title: String,
-    /// Its cells are numbers: they are aligned to the right and never wrapped.
+    /// Whether the cells are numbers, which are aligned to the right and never wrapped.
     pub numeric: bool,
     /// Its heading in CSV files, if that differs.
     pub csv_title: Option<String>,
@@ -41,7 +41,7 @@ pub struct TableCell {
     pub value: Option<f64>,
     /// The value's unit or currency. CSV files need it, because they have the value without the text.
     pub unit: Option<Cow<'static, str>>,
-    /// The value is a lower bound, because a part of it is not known. The text says `at least`.
+    /// Whether the value is only a lower bound, because a part is unknown. The text then says `at least`.
     pub at_least: bool,
     /// How good the value is. Every format shows this with a sign or a word, never by colour alone.
     pub tone: Tone,

@@ -42,12 +42,12 @@ type TextRows = Vec<Vec<String>>;
 
 /// Renders a table, indented by `indent` columns. The output ends with a line break.
 pub(super) fn render_table(table: &PageTable, width: Width, indent: usize) -> String {
-    let head = table.columns.iter().map(|column| plain(&column.title));
+    let header = table.columns.iter().map(|column| plain(&column.title));
     let body = table
         .rows
         .iter()
         .map(|row| row.iter().map(cell_text).collect());
-    let rows: TextRows = std::iter::once(head.collect()).chain(body).collect();
+    let rows: TextRows = std::iter::once(header.collect()).chain(body).collect();
     let max_width = width
         .columns()
         .map(|columns| columns.saturating_sub(indent));
@@ -169,8 +169,8 @@ fn with_headings<'a>(
 fn in_blocks(rows: &TextRows, max_width: usize, indent: usize) -> String {
     let mut out = String::new();
     let headings = &rows[0];
-    let names = headings.iter().skip(1).map(|heading| heading.width());
-    let names = names.max().unwrap_or_default();
+    let name_width = headings.iter().skip(1).map(|heading| heading.width());
+    let name_width = name_width.max().unwrap_or_default();
     for (at, row) in rows[1..].iter().enumerate() {
         if at > 0 {
             out.push('\n');
@@ -180,12 +180,12 @@ fn in_blocks(rows: &TextRows, max_width: usize, indent: usize) -> String {
         }
         let cells = headings.iter().zip(row).skip(1);
         for (heading, text) in cells.filter(|(_, text)| !text.is_empty()) {
-            let pad = " ".repeat(names - heading.width());
-            let value = wrapped(text, max_width.saturating_sub(names + 2 * GAP));
+            let pad = " ".repeat(name_width - heading.width());
+            let value = wrapped(text, max_width.saturating_sub(name_width + 2 * GAP));
             for (at, line) in value.iter().enumerate() {
                 let _ = match at {
                     0 => writeln!(out, "{:indent$}  {heading}{pad}  {line}", ""),
-                    _ => writeln!(out, "{:indent$}  {:names$}  {line}", "", ""),
+                    _ => writeln!(out, "{:indent$}  {:name_width$}  {line}", "", ""),
                 };
             }
         }

@@ -2,7 +2,7 @@
 
 use quorate_manifest::manifest::Role;
 
-/// A part of a design, and what happens to it.
+/// A part of a manifest, and the change to that part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ChangedPart {
     /// A changed setting. A later change to the same setting replaces an earlier one.
@@ -58,11 +58,11 @@ impl ChangedPart {
             (
                 Self::Setting { key, text },
                 Self::Setting {
-                    key: same,
-                    text: new,
+                    key: later_key,
+                    text: later_text,
                 },
-            ) if *key == *same => {
-                text.clone_from(new);
+            ) if *key == *later_key => {
+                text.clone_from(later_text);
                 true
             }
             (
@@ -72,23 +72,23 @@ impl ChangedPart {
                     delta,
                 },
                 Self::Nodes {
-                    role: same_role,
-                    location: same_place,
-                    delta: again,
+                    role: later_role,
+                    location: later_location,
+                    delta: amount,
                 },
-            ) if *role == *same_role && *location == *same_place => {
-                *delta += again;
+            ) if *role == *later_role && *location == *later_location => {
+                *delta += amount;
                 true
             }
             (
                 Self::Moved { from, to, count },
                 Self::Moved {
-                    from: same_from,
-                    to: same_to,
-                    count: again,
+                    from: later_from,
+                    to: later_to,
+                    count: amount,
                 },
-            ) if *from == *same_from && *to == *same_to => {
-                *count += again;
+            ) if *from == *later_from && *to == *later_to => {
+                *count += amount;
                 true
             }
             _ => false,

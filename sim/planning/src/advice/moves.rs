@@ -28,7 +28,7 @@ use regions::candidate_regions;
 use serde_json::Value;
 use settings::{dns_names, storage, workloads};
 
-/// A change, and the parts that it changes.
+/// A JSON Patch of the manifest, with a description of each part that it changes.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct ManifestChange {
     pub(super) parts: Vec<ChangedPart>,

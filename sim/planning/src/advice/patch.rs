@@ -55,11 +55,11 @@ pub(super) fn without_superseded<'a>(
     let mut since_removal = 0;
     for operation in patch {
         match operation.assignment() {
-            Some((path, new)) => {
+            Some((path, new_value)) => {
                 let mut earlier = merged[since_removal..].iter_mut();
-                let known = earlier.find_map(|known| known.value_at(path));
-                if let Some(value) = known {
-                    value.clone_from(new);
+                let existing = earlier.find_map(|existing| existing.value_at(path));
+                if let Some(value) = existing {
+                    value.clone_from(new_value);
                     continue;
                 }
             }

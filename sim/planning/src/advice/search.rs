@@ -1,4 +1,4 @@
-//! Evaluates changed designs, compares them, and verifies the best.
+//! Evaluates changed designs (variants of the manifest), compares them, and verifies the best.
 
 use super::changed_part::change_texts;
 use super::moves::{ManifestChange, possible_changes};
@@ -47,13 +47,13 @@ pub(super) struct CandidateDesign {
 
 /// The sort key of a candidate: closest to the objectives first, then cheapest, then most available. Among equally
 /// close candidates, those with an unknown price come last.
-pub(super) fn rank(tried: &CandidateDesign) -> (usize, f64, f64, f64) {
-    let point = &tried.figures;
+pub(super) fn rank(candidate: &CandidateDesign) -> (usize, f64, f64, f64) {
+    let figures = &candidate.figures;
     (
-        point.missed,
-        tried.shortfall,
-        point.extra_cost.unwrap_or(f64::INFINITY),
-        point.minutes_per_year,
+        figures.missed,
+        candidate.shortfall,
+        figures.extra_cost.unwrap_or(f64::INFINITY),
+        figures.minutes_per_year,
     )
 }
 
@@ -142,17 +142,17 @@ impl DesignSearch<'_> {
         limit: usize,
         progress: &mut ReportProgress<'_>,
     ) -> Vec<CandidateDesign> {
-        let known = self.candidates.len();
-        for from in designs {
-            for step in possible_changes(&from.manifest, self.data) {
+        let first_new = self.candidates.len();
+        for parent in designs {
+            for step in possible_changes(&parent.manifest, self.data) {
                 if self.candidates.len() < limit {
                     progress("advice", self.candidates.len(), limit);
-                    let tried = self.try_change(from, step);
+                    let tried = self.try_change(parent, step);
                     self.candidates.extend(tried);
                 }
             }
         }
-        let mut next = self.candidates[known..].to_vec();
+        let mut next = self.candidates[first_new..].to_vec();
         next.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
         next
     }
@@ -160,11 +160,11 @@ impl DesignSearch<'_> {
     /// None if the patch does not apply, the manifest is invalid, or it was evaluated before.
     pub(super) fn try_change(
         &mut self,
-        from: &CandidateDesign,
+        parent: &CandidateDesign,
         step: ManifestChange,
     ) -> Option<CandidateDesign> {
-        let manifest = Arc::new(apply(&from.manifest, &step.patch).filter(is_valid)?);
-        let mut moves = from.moves.clone();
+        let manifest = Arc::new(apply(&parent.manifest, &step.patch).filter(is_valid)?);
+        let mut moves = parent.moves.clone();
         moves.push(step);
         self.evaluate(moves, manifest)
     }
@@ -181,14 +181,14 @@ impl DesignSearch<'_> {
         let design = Design::of(&manifest).ok()?;
         let (objectives, minutes_per_year) = self.assess(&design);
         let month = normal_month(&design, self.data, self.options.currency);
-        let now = self.current_price.get_or_insert_with(|| month.clone());
+        let current = self.current_price.get_or_insert_with(|| month.clone());
         let figures = DesignFigures {
             changes: change_texts(moves.iter().flat_map(|step| &step.parts)),
             monthly: month.total,
-            extra_cost: month.more_than(now),
+            extra_cost: month.max_extra_cost(current),
             unpriced: month.unknown.len(),
             missing: month.missing(),
-            missing_in_more: month.missing_in_difference(now),
+            missing_in_more: month.missing_in_difference(current),
             minutes_per_year,
             missed: objectives.iter().filter(|objective| !objective.met).count(),
         };
@@ -205,7 +205,7 @@ impl DesignSearch<'_> {
     fn assess(&mut self, design: &Design) -> (Vec<ObjectiveResult>, f64) {
         let seed = Seed(self.seed);
         let table = failure_table_for_search(design, seed, &mut self.elections, &mut |_, _| ());
-        let quick = availability::AvailabilityOptions {
+        let options = availability::AvailabilityOptions {
             seed: self.seed,
             samples: 0,
             outages: 0,
@@ -213,7 +213,7 @@ impl DesignSearch<'_> {
             workload_losses: availability::workload_losses(design, &table),
             ..availability::AvailabilityOptions::default()
         };
-        let availability = availability(design, self.data, &quick);
+        let availability = availability(design, self.data, &options);
         let mut objectives = objectives::loss_objectives(design, &table);
         objectives.extend(objectives::availability_objective(design, &availability));
         (objectives, worst_downtime(&availability))
@@ -238,10 +238,10 @@ impl DesignSearch<'_> {
             .collect();
         let mut current = SuiteTrial::new(&start.manifest, &seeds);
         let (mut chosen, mut verified) = (Vec::<Proposal>::new(), 0);
-        for tried in &better {
-            let improves_on = |known: &Proposal| {
-                tried.figures.missed <= known.point.missed
-                    && tried.figures.minutes_per_year < known.point.minutes_per_year * 0.8
+        for candidate in &better {
+            let improves_on = |proposal: &Proposal| {
+                candidate.figures.missed <= proposal.point.missed
+                    && candidate.figures.minutes_per_year < proposal.point.minutes_per_year * 0.8
             };
             if chosen.len() < MAX_PROPOSALS
                 && verified < MAX_VERIFIED
@@ -249,12 +249,12 @@ impl DesignSearch<'_> {
             {
                 progress("proofs", chosen.len(), MAX_PROPOSALS);
                 verified += 1;
-                let mut changed = SuiteTrial::new(&tried.manifest, &seeds);
+                let mut changed = SuiteTrial::new(&candidate.manifest, &seeds);
                 if current
                     .find_regression(&mut changed, &run_sequentially)
                     .is_none()
                 {
-                    chosen.extend(self.verify(start, tried));
+                    chosen.extend(self.verify(start, candidate));
                 }
             }
         }
@@ -263,10 +263,10 @@ impl DesignSearch<'_> {
 
     /// Builds a proposal. `None` if the plan check rejects the change, or if machines are blocked because of their
     /// data.
-    fn verify(&mut self, start: &CandidateDesign, tried: &CandidateDesign) -> Option<Proposal> {
+    fn verify(&mut self, start: &CandidateDesign, candidate: &CandidateDesign) -> Option<Proposal> {
         let change = change::forecast_change(
             &start.manifest,
-            &tried.manifest,
+            &candidate.manifest,
             self.data,
             0,
             &mut |_, _, _| (),
@@ -274,9 +274,9 @@ impl DesignSearch<'_> {
         let change = change.ok().filter(|change| {
             change.problems.is_empty() && change.data.blocked_machines.is_empty()
         })?;
-        let design = Design::of(&tried.manifest).ok()?;
+        let design = Design::of(&candidate.manifest).ok()?;
         let table = crate::failures::failure_table(&design, Seed(self.seed), &mut |_, _| ());
-        let survive = design
+        let level = design
             .manifest
             .spec
             .resilience
@@ -285,7 +285,7 @@ impl DesignSearch<'_> {
         let of_kind = design
             .domains
             .iter()
-            .filter(|d| d.kind == DomainKind::from(survive));
+            .filter(|d| d.kind == DomainKind::from(level));
         let mut cluster = IntactCluster::with_seed(self.seed);
         let losses: Vec<SimulatedLoss> = of_kind
             .filter_map(|domain| {
@@ -293,12 +293,12 @@ impl DesignSearch<'_> {
                 Some(simulate_loss(&design.manifest, domain, row, &mut cluster))
             })
             .collect();
-        let warnings = validate(&tried.manifest);
+        let warnings = validate(&candidate.manifest);
         let mut proposal = Proposal {
-            point: tried.figures.clone(),
-            patch: without_superseded(tried.moves.iter().flat_map(|step| &step.patch)),
+            point: candidate.figures.clone(),
+            patch: without_superseded(candidate.moves.iter().flat_map(|step| &step.patch)),
             diff: None,
-            objectives: tried.objectives.clone(),
+            objectives: candidate.objectives.clone(),
             only_for_new_cluster: None,
             warnings: warnings
                 .into_iter()
@@ -309,7 +309,7 @@ impl DesignSearch<'_> {
             simulated_losses: losses,
         };
         let before = Design::of(&start.manifest).ok()?;
-        let after = change::design_after(&before, &tried.manifest).ok()?;
+        let after = change::design_after(&before, &candidate.manifest).ok()?;
         if !after.kept_volumes.pods.is_empty() {
             self.assess_in_place(&mut proposal, &after);
         }
@@ -353,20 +353,21 @@ pub(super) fn is_better(tried: &CandidateDesign, start: &CandidateDesign) -> boo
         return tried.figures.missed < start.figures.missed;
     }
     let nearer = tried.shortfall < start.shortfall - 1e-9;
-    let (point, now) = (&tried.figures, &start.figures);
-    let cheaper = point.extra_cost.is_some_and(|more| more < -0.01);
-    let better = point.minutes_per_year < now.minutes_per_year * 0.8;
-    nearer || (start.figures.missed == 0 && (cheaper || better))
+    let (new, old) = (&tried.figures, &start.figures);
+    let cheaper = new.extra_cost.is_some_and(|more| more < -0.01);
+    let more_available = new.minutes_per_year < old.minutes_per_year * 0.8;
+    nearer || (start.figures.missed == 0 && (cheaper || more_available))
 }
 
 fn worst_downtime(availability: &Availability) -> f64 {
-    let used = availability
+    let user_facing = availability
         .subjects
         .iter()
         .filter(|subject| match subject.kind {
             SubjectKind::Api | SubjectKind::Ingress | SubjectKind::Workload => true,
             SubjectKind::Quorum | SubjectKind::Volume => false,
         });
-    used.map(|subject| subject.minutes_per_year)
+    user_facing
+        .map(|subject| subject.minutes_per_year)
         .fold(0.0, f64::max)
 }

@@ -23,8 +23,8 @@ impl Advice {
         blocks.push(PageBlock::Chart(self.front_chart()));
         blocks.push(PageBlock::Table(self.front_table()));
         let first = self.proposals.first();
-        let limit = first.and_then(|it| it.only_for_new_cluster.clone());
-        let mut lead: Vec<_> = [self.lead()].into_iter().chain(limit).collect();
+        let caveat = first.and_then(|it| it.only_for_new_cluster.clone());
+        let mut lead: Vec<_> = [self.lead()].into_iter().chain(caveat).collect();
         if self.reachable {
             blocks.insert(1, PageBlock::Text(self.provider_limits.clone()))
         } else {
@@ -68,10 +68,10 @@ impl Advice {
 
     fn row(&self, name: String, point: &DesignFigures) -> Vec<TableCell> {
         let monthly = price_cell(point.monthly, self.currency).at_least_if(point.unpriced > 0);
-        let (monthly, more) = match point.extra_cost {
-            Some(more) => (
+        let (monthly, extra) = match point.extra_cost {
+            Some(extra) => (
                 monthly,
-                TableCell::figure(more, format!("{more:+.2}")).in_unit(self.currency.to_string()),
+                TableCell::figure(extra, format!("{extra:+.2}")).in_unit(self.currency.to_string()),
             ),
             None => (
                 TableCell::text(monthly.text),
@@ -90,7 +90,7 @@ impl Advice {
                 TableCell::text(point.changes.join("; "))
             },
             monthly,
-            more,
+            extra,
             TableCell::figure(
                 point.minutes_per_year,
                 format!("{:.1} min", point.minutes_per_year),
@@ -167,7 +167,7 @@ impl Advice {
 impl Proposal {
     fn blocks(&self) -> Vec<PageBlock> {
         let changes = capitalised(&self.point.changes.join("; "));
-        let claims: usize = self.simulated_losses.iter().map(|proof| proof.claims).sum();
+        let claims: usize = self.simulated_losses.iter().map(|loss| loss.claims).sum();
         let losses = self.simulated_losses.len();
         let mut blocks = vec![
             PageBlock::Text(format!("{changes}.")),
@@ -186,15 +186,15 @@ impl Proposal {
         let differences = self
             .simulated_losses
             .iter()
-            .flat_map(|proof| &proof.differences);
+            .flat_map(|loss| &loss.differences);
         blocks.extend(differences.cloned().map(PageBlock::Caution));
         blocks.extend(self.warnings.iter().cloned().map(PageBlock::Caution));
         let patch = || serde_json::to_string_pretty(&self.patch).expect("a patch is plain data");
-        let (form, text) = match &self.diff {
+        let (intro, text) = match &self.diff {
             Some(diff) => ("Changes to the manifest:", diff.clone()),
             None => ("As a JSON Patch (RFC 6902) of the manifest:", patch()),
         };
-        blocks.extend([PageBlock::Text(form.to_owned()), PageBlock::Code(text)]);
+        blocks.extend([PageBlock::Text(intro.to_owned()), PageBlock::Code(text)]);
         blocks
     }
 }

@@ -31,8 +31,9 @@ impl SuiteTrial {
         let default_seeds = failures.iter().map(|it| it.scenario.seeds).max();
         let manifests = BTreeMap::from([(String::new(), Manifest::clone(manifest))]);
         let failures = failures.into_iter().map(|failure| {
-            let own = Some(failure.scenario.seeds).filter(|own| Some(*own) < default_seeds);
-            let count = own.map_or(seeds.len(), |own| own as usize);
+            let seed_limit =
+                Some(failure.scenario.seeds).filter(|seed_limit| Some(*seed_limit) < default_seeds);
+            let count = seed_limit.map_or(seeds.len(), |seed_limit| seed_limit as usize);
             let name = failure.scenario.name.clone();
             let tried = TriedFailure {
                 scenario: PreparedScenario::new(failure.scenario, &manifests),

@@ -19,9 +19,9 @@ pub(super) struct AssumedValues<'a> {
 impl<'a> AssumedValues<'a> {
     pub(super) fn of(data: &'a PlanningData) -> Self {
         let all = data.assumptions.iter();
-        let known = all.map(|one| (one.key.as_str(), (one, one.value)));
+        let values = all.map(|one| (one.key.as_str(), (one, one.value)));
         Self {
-            values: known.collect(),
+            values: values.collect(),
         }
     }
 
@@ -45,8 +45,8 @@ impl<'a> AssumedValues<'a> {
     /// Returns a copy with one value changed.
     pub(super) fn with(&self, key: &str, value: f64) -> Self {
         let mut changed = self.clone();
-        if let Some(known) = changed.values.get_mut(key) {
-            known.1 = value;
+        if let Some(entry) = changed.values.get_mut(key) {
+            entry.1 = value;
         }
         changed
     }
@@ -67,11 +67,11 @@ impl<'a> AssumedValues<'a> {
 /// Returns the value at `z` standard deviations from the median.
 fn value_at(row: &Assumption, z: f64) -> f64 {
     let end = if z < 0.0 { row.low } else { row.high };
-    let part = z.abs() / Z95;
+    let fraction = z.abs() / Z95;
     let value = if row.value > 0.0 && end > 0.0 {
-        row.value * libm::exp(part * libm::log(end / row.value))
+        row.value * libm::exp(fraction * libm::log(end / row.value))
     } else {
-        (row.value + part * (end - row.value)).max(0.0)
+        (row.value + fraction * (end - row.value)).max(0.0)
     };
     if row.unit == "share" {
         value.min(1.0)

@@ -33,22 +33,22 @@ impl AvailabilityClaim {
     /// `likely` is the unavailability that at most 5 % of cases exceed. `unseen` is the share of time that unobserved
     /// causes may add.
     pub(super) fn from_unavailability(likely: f64, unseen: f64) -> Self {
-        let step = |share: f64| LEVELS.iter().find(|step| share <= 1.0 - step.0 + 1e-12);
-        let claimed = step(likely.max(unseen));
+        let level = |share: f64| LEVELS.iter().find(|level| share <= 1.0 - level.0 + 1e-12);
+        let claimed = level(likely.max(unseen));
         let words = match claimed {
             Some((_, words)) => format!("at least {words}"),
             None => "less than 90 % cannot be ruled out".to_owned(),
         };
         Self {
-            at_least: claimed.map(|step| step.0),
+            at_least: claimed.map(|level| level.0),
             words,
-            is_capped: step(likely) != claimed,
+            is_capped: level(likely) != claimed,
         }
     }
 }
 
-/// The share of time that a cause of total outages may cost although it was not observed in `years` years. At the
-/// assumed rate, 95 % of Poisson processes would have shown it (rule of three).
+/// The share of time that a cause of total outages may cost although it was not observed in `years` years. Uses the
+/// rate at which it would have appeared with 95 % probability (rule of three), and outages of `minutes` each.
 pub(super) fn unseen_share(years: f64, minutes: f64) -> f64 {
     let per_year = -libm::log(0.05) / years.max(1.0);
     per_year * minutes / YEAR_MINUTES

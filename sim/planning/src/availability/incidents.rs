@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 /// The outages of a kind of domain at a provider, and the time in which they were counted.
 #[derive(Debug, Clone)]
 pub(super) struct IncidentCount {
-    /// Outage counts, keyed by the assumption for the impact's weight, and by whether only a share of these outages
-    /// affects name servers.
+    /// Outage counts. The key is the name of the assumption that weights their impact, and whether only a share of
+    /// these outages affects name servers.
     by_impact: BTreeMap<(&'static str, bool), usize>,
     years: f64,
     /// The key of the assumption for the number of such domains. `None` if there is only one domain.
@@ -23,10 +23,10 @@ pub(super) struct IncidentCount {
     published_key: &'static str,
 }
 
-/// The first year of the list.
+/// The first year whose published outages are counted.
 const FIRST_YEAR: f64 = 2019.0;
 
-/// None if the number of domains is not known, or the list has nothing about the provider.
+/// `None` if the number of domains is unknown, or the list of published outages has nothing about the provider.
 pub(super) fn count_incidents(
     data: &PlanningData,
     vendor: &str,
@@ -40,13 +40,13 @@ pub(super) fn count_incidents(
         DomainKind::Group | DomainKind::Spot | DomainKind::Node => return None,
     };
     let is_of_vendor = |incident: &&Incident| incident.provider == vendor;
-    let listed = data
+    let is_listed = data
         .incidents
         .iter()
         .any(|incident| is_of_vendor(&incident));
-    let known = domains_key.as_ref().is_none_or(|key| assumed.has(key));
+    let has_domain_count = domains_key.as_ref().is_none_or(|key| assumed.has(key));
     let years = window_years(data);
-    if !known || years <= 0.0 || !(listed || domains_key.is_some()) {
+    if !has_domain_count || years <= 0.0 || !(is_listed || domains_key.is_some()) {
         return None;
     }
     let mut by_impact = BTreeMap::new();
@@ -64,8 +64,8 @@ pub(super) fn count_incidents(
             (asked, found) => usize::from(found == Some(asked)),
         };
         if let (Some(impact), true) = (impact(incident), times > 0) {
-            let share = scope == DomainKind::Dns && !is_dns;
-            *by_impact.entry((impact, share)).or_default() += times;
+            let is_partial = scope == DomainKind::Dns && !is_dns;
+            *by_impact.entry((impact, is_partial)).or_default() += times;
         }
     }
     Some(IncidentCount {
@@ -88,9 +88,9 @@ impl IncidentCount {
 
     /// The sum of the outages, weighted by impact.
     pub(super) fn weight(&self, assumed: &AssumedValues<'_>) -> f64 {
-        let seen = self.by_impact.iter();
-        let weights = seen.map(|((impact, share), times)| {
-            let part = if *share {
+        let counts = self.by_impact.iter();
+        let weights = counts.map(|((impact, is_partial), times)| {
+            let part = if *is_partial {
                 assumed.value("dns.share")
             } else {
                 1.0
@@ -112,12 +112,12 @@ impl IncidentCount {
     pub(super) fn keys(&self) -> Vec<String> {
         let mut keys = vec![self.published_key.to_owned()];
         keys.extend(self.domains_key.clone());
-        let exact = |key: &&str| *key != "impact.full";
+        let is_uncertain = |key: &&str| *key != "impact.full";
         let impacts = self
             .by_impact
             .keys()
             .map(|(impact, _)| *impact)
-            .filter(exact);
+            .filter(is_uncertain);
         keys.extend(impacts.map(str::to_owned));
         keys.extend(
             self.by_impact
@@ -150,17 +150,17 @@ fn scope_of(incident: &Incident) -> Option<DomainKind> {
 }
 
 fn is_counted(incident: &Incident, data: &PlanningData) -> bool {
-    let since = year_of(&incident.start.0).is_some_and(|year| year >= FIRST_YEAR);
-    let larger = |other: &&Incident| {
+    let is_recent = year_of(&incident.start.0).is_some_and(|year| year >= FIRST_YEAR);
+    let is_larger = |other: &&Incident| {
         other.provider == incident.provider
             && other.start == incident.start
             && scope_of(other).is_some()
             && scope_of(other) < scope_of(incident)
     };
-    since && !data.incidents.iter().any(|other| larger(&other))
+    is_recent && !data.incidents.iter().any(|other| is_larger(&other))
 }
 
-/// The years from the start of the list to its last outage.
+/// The years from `FIRST_YEAR` to the last published outage.
 pub(super) fn window_years(data: &PlanningData) -> f64 {
     let moments = data.incidents.iter().filter_map(|i| year_of(&i.start.0));
     (moments.fold(FIRST_YEAR, f64::max) - FIRST_YEAR).max(0.0)

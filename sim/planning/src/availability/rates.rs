@@ -2,8 +2,8 @@
 //!
 //! A rate that the user gives is used unchanged (`zone.outages.htz`, by the provider's name or type). Any other rate is
 //! a gamma distribution, updated with the published outages of that provider type, each weighted by its impact. The
-//! exposure is the provider's number of such domains, times the years of the list, times the share of outages that are
-//! published. This module knows no formulas.
+//! exposure is the provider's number of such domains, times the years that were observed, times the share of outages
+//! that are published. This module knows no failure formulas.
 
 mod kind;
 
@@ -52,7 +52,7 @@ pub(super) struct FailureClass {
     pub(super) key: String,
     kind: RateKind,
     /// The published outages. `None` if the user gave the rate, or nothing is published.
-    counted: Option<IncidentCount>,
+    published: Option<IncidentCount>,
     prior: Option<GammaDistribution>,
 }
 
@@ -68,7 +68,7 @@ impl FailureClasses {
     pub(super) fn of(design: &Design, data: &PlanningData) -> Self {
         let assumed = AssumedValues::of(data);
         let mut all: Vec<FailureClass> = Vec::new();
-        let mut known: BTreeMap<String, usize> = BTreeMap::new();
+        let mut index_of: BTreeMap<String, usize> = BTreeMap::new();
         let mut by_domain = Vec::with_capacity(design.domains.len());
         for domain in &design.domains {
             let found = class(design, domain, &assumed);
@@ -78,7 +78,7 @@ impl FailureClasses {
                 } else {
                     key.clone()
                 };
-                *known.entry(name.clone()).or_insert_with(|| {
+                *index_of.entry(name.clone()).or_insert_with(|| {
                     all.push(FailureClass::new(
                         name,
                         key,
@@ -116,24 +116,24 @@ impl FailureClass {
             | RateKind::Group => None,
         };
         let row = assumed.row(&key);
-        let generic = key == kind.key();
-        let range = row.filter(|row| generic && row.low > 0.0 && row.high > row.low);
+        let is_generic = key == kind.key();
+        let range = row.filter(|row| is_generic && row.low > 0.0 && row.high > row.low);
         let prior = range.map(|row| GammaDistribution::fitted(row.value, row.low, row.high));
         let scope = scope.zip(vendor).filter(|_| prior.is_some());
-        let counted =
+        let published =
             scope.and_then(|(scope, vendor)| count_incidents(data, vendor, scope, assumed));
         Self {
             name,
             key,
             kind,
-            prior: prior.filter(|_| counted.is_some()),
-            counted,
+            prior: prior.filter(|_| published.is_some()),
+            published,
         }
     }
 
     /// The distribution of the rate given the published outages. `None` if the assumption is used unchanged.
     fn posterior(&self, assumed: &AssumedValues<'_>) -> Option<GammaDistribution> {
-        let (prior, counted) = (self.prior?, self.counted.as_ref()?);
+        let (prior, counted) = (self.prior?, self.published.as_ref()?);
         Some(prior.updated(counted.weight(assumed), counted.exposure(assumed)))
     }
 
@@ -168,10 +168,10 @@ impl FailureClass {
         assumed: &AssumedValues<'_>,
     ) -> (FailureRepairRate, OutageLengths) {
         let value = |key: &str| assumed.value(key);
-        let short = value("outage.headline");
-        let logical = |weight: f64| lognormal_part(assumed, "logical", weight, short);
-        let physical = |weight: f64| lognormal_part(assumed, "physical", weight, short);
-        let both = |share: f64| {
+        let scale = value("outage.headline");
+        let logical = |weight: f64| lognormal_part(assumed, "logical", weight, scale);
+        let physical = |weight: f64| lognormal_part(assumed, "physical", weight, scale);
+        let both_causes = |share: f64| {
             vec![
                 logical(per_year * (1.0 - share)),
                 physical(per_year * share),
@@ -183,15 +183,15 @@ impl FailureClass {
             RateKind::Node => repair("node.outage"),
             RateKind::Spot | RateKind::AllSpot => repair("node.spot.outage"),
             RateKind::Site => repair("site.outage"),
-            RateKind::Zone => both(value("zone.physical")),
+            RateKind::Zone => both_causes(value("zone.physical")),
             RateKind::Region => {
-                let mut parts = both(value("region.physical"));
-                let lost = self.permanent_loss_rate(assumed);
-                parts.push((lost, value("region.loss.outage"), 0.5));
+                let mut parts = both_causes(value("region.physical"));
+                let loss_rate = self.permanent_loss_rate(assumed);
+                parts.push((loss_rate, value("region.loss.outage"), 0.5));
                 parts
             }
-            RateKind::Provider | RateKind::Group => both(value("provider.physical")),
-            RateKind::Dns => vec![lognormal_part(assumed, "dns", per_year, short)],
+            RateKind::Provider | RateKind::Group => both_causes(value("provider.physical")),
+            RateKind::Dns => vec![lognormal_part(assumed, "dns", per_year, scale)],
         };
         let (lengths, mean_minutes) = OutageLengths::mixture(&parts);
         let per_year = parts.iter().map(|part| part.0).sum();
@@ -211,7 +211,7 @@ impl FailureClass {
         }
     }
 
-    /// Keys of all assumptions that it uses.
+    /// The keys of all assumptions that this class uses.
     pub(super) fn keys(&self) -> Vec<String> {
         let lengths: &[&str] = match self.kind {
             RateKind::Node => &["node.outage"],
@@ -238,22 +238,22 @@ impl FailureClass {
         };
         let mut keys = vec![self.key.clone()];
         keys.extend(lengths.iter().chain(mixed).map(|key| (*key).to_owned()));
-        keys.extend(self.counted.iter().flat_map(IncidentCount::keys));
+        keys.extend(self.published.iter().flat_map(IncidentCount::keys));
         keys
     }
 
     /// Converts the class into a row of the report.
     pub(super) fn to_rate(&self, assumed: &AssumedValues<'_>) -> FailureRate {
-        let counted = self.counted.as_ref();
+        let counted = self.published.as_ref();
         let outages = self.per_year(assumed);
         let (repair_rate, _) = self.failure_and_repair(outages, assumed);
         let (low, high) = self.percentiles(assumed);
-        let lost = self.permanent_loss_rate(assumed);
+        let loss_rate = self.permanent_loss_rate(assumed);
         FailureRate {
             name: self.name.clone(),
-            per_year: outages + lost,
-            low: low + lost,
-            high: high + lost,
+            per_year: outages + loss_rate,
+            low: low + loss_rate,
+            high: high + loss_rate,
             mean_minutes: repair_rate.mean_minutes,
             incidents: counted.map_or(0, |counted| counted.incidents()),
             weight: counted.map_or(0.0, |counted| counted.weight(assumed)),
@@ -267,13 +267,13 @@ fn lognormal_part(
     assumed: &AssumedValues<'_>,
     cause: &str,
     weight: f64,
-    short: f64,
+    scale: f64,
 ) -> (f64, f64, f64) {
     let sigma = assumed.value(&format!("outage.{cause}.sigma"));
     let median = assumed.value(&format!("outage.{cause}.median"));
     (
         weight,
-        short * median * libm::exp(sigma * sigma / 2.0),
+        scale * median * libm::exp(sigma * sigma / 2.0),
         sigma,
     )
 }

@@ -1,4 +1,4 @@
-//! The calculated availability of a design and of each of its subjects.
+//! The calculated availability of a design and of each subject (a part that can be down, such as the API).
 
 use super::{AvailabilityClaim, FailureRate, SubjectKind};
 use crate::reliability::Interval;

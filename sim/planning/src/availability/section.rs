@@ -27,15 +27,15 @@ impl AvailabilitySubject {
     pub fn explanation(&self) -> Option<String> {
         let first = self.causes.first()?;
         let percent = |share: f64| format!("{:.0} %", 100.0 * share);
-        let mut words = format!(
+        let mut text = format!(
             "{} of the downtime is caused by {}",
             percent(first.share),
             first.name
         );
         if let Some(second) = self.causes.get(1).filter(|cause| cause.share >= 0.01) {
-            words += &format!(", and {} by {}", percent(second.share), second.name);
+            text += &format!(", and {} by {}", percent(second.share), second.name);
         }
-        Some(crate::failures::display_name(&words))
+        Some(crate::failures::display_name(&text))
     }
 }
 
@@ -66,7 +66,7 @@ impl Availability {
         PageSection::new("availability", "Availability", self.lead(), blocks)
     }
 
-    /// The subject that users notice most: the worst ingress, or else the worst workload, the API or any subject.
+    /// The component that users notice most: the worst ingress, or else the worst workload, the API or any other.
     fn headline(&self) -> Option<&AvailabilitySubject> {
         let by_downtime = |a: &&AvailabilitySubject, b: &&AvailabilitySubject| {
             a.unavailability.total_cmp(&b.unavailability)

@@ -1,4 +1,4 @@
-//! A design with its formulas, evaluated under changed assumptions.
+//! Evaluates the failure formula of each subject (a part that can be down, such as the API) under changed assumptions.
 
 use super::assumed_values::AssumedValues;
 use super::rates::FailureClasses;
@@ -9,7 +9,7 @@ use crate::reliability::{
 };
 use quorate_model::random::Seed;
 
-/// The work budget for all sampled sets of assumptions together, in visits to diagram nodes.
+/// The work budget for all sampled sets of assumptions together, in visits to the nodes of decision diagrams.
 const SAMPLED_VISITS: usize = 40_000_000;
 
 /// Percentiles of fewer samples are unreliable.
@@ -44,20 +44,20 @@ impl AvailabilityStudy<'_> {
     }
 
     /// Samples all assumptions from their ranges. Returns the number of samples, and each subject's percentiles.
-    pub(super) fn ranges(&self, subjects: usize) -> (u32, Vec<Option<DowntimeRange>>) {
+    pub(super) fn ranges(&self, subject_count: usize) -> (u32, Vec<Option<DowntimeRange>>) {
         let budget = SAMPLED_VISITS / self.forest.len().max(1);
         let samples = (self.options.samples as usize).min(budget.max(MIN_SAMPLES)) as u32;
         let seed = Seed(self.options.seed);
-        let mut downtimes = vec![Vec::new(); subjects];
+        let mut downtimes = vec![Vec::new(); subject_count];
         for sample in 0..samples {
             let drawn = self.assumed.drawn(seed, sample);
             let classes = self.classes.all.iter();
             let rates: Vec<f64> = classes.map(|c| c.draw(&drawn, seed, sample)).collect();
-            for (downtimes, now) in downtimes
+            for (downtimes, result) in downtimes
                 .iter_mut()
                 .zip(self.unavailabilities(&drawn, &rates))
             {
-                downtimes.extend(now.ok().map(|share| share * YEAR_MINUTES));
+                downtimes.extend(result.ok().map(|share| share * YEAR_MINUTES));
             }
         }
         let ranges = downtimes.into_iter().map(|mut minutes: Vec<f64>| {
@@ -72,15 +72,15 @@ impl AvailabilityStudy<'_> {
         (samples, ranges.collect())
     }
 
-    /// Evaluates both ends of each assumption and of each counted rate, with the others unchanged.
-    pub(super) fn assumption_effects(&self, subjects: usize) -> Vec<Vec<AssumptionEffect>> {
+    /// Evaluates both ends of the range of each assumption and of each failure rate, with the others unchanged.
+    pub(super) fn assumption_effects(&self, subject_count: usize) -> Vec<Vec<AssumptionEffect>> {
         let base: Vec<f64> = self.rates(&self.assumed);
-        let counted: Vec<&str> = self.classes.all.iter().map(|c| c.key.as_str()).collect();
-        let mut effects = vec![Vec::new(); subjects];
+        let rate_keys: Vec<&str> = self.classes.all.iter().map(|c| c.key.as_str()).collect();
+        let mut effects = vec![Vec::new(); subject_count];
         type BothEnds = [Vec<Result<f64, DiagramTooLarge>>; 2];
         let mut add = |(name, unit): (&str, &str), ends: (f64, f64), at: BothEnds| {
             let [low, high] = at;
-            // A rate's name is a key and a provider type. Text after a semicolon applies only to the table row.
+            // A rate's name is a key and a provider type. A meaning's text after `;` applies only to its own row.
             let row = name.split(' ').next().and_then(|key| self.assumed.row(key));
             let meaning = row.and_then(|row| row.meaning.split(';').next());
             for (effects, (low, high)) in effects.iter_mut().zip(low.into_iter().zip(high)) {
@@ -109,7 +109,7 @@ impl AvailabilityStudy<'_> {
         let mut keys: Vec<String> = self.classes.all.iter().flat_map(|c| c.keys()).collect();
         keys.sort_unstable();
         keys.dedup();
-        for key in keys.iter().filter(|key| !counted.contains(&key.as_str())) {
+        for key in keys.iter().filter(|key| !rate_keys.contains(&key.as_str())) {
             let Some(row) = self.assumed.row(key) else {
                 continue;
             };
@@ -123,11 +123,11 @@ impl AvailabilityStudy<'_> {
                 results,
             );
         }
-        let size =
+        let swing =
             |effect: &AssumptionEffect| (effect.minutes_at_high - effect.minutes_at_low).abs();
         for effects in &mut effects {
-            effects.retain(|effect| size(effect) > 0.0);
-            effects.sort_by(|a, b| size(b).total_cmp(&size(a)));
+            effects.retain(|effect| swing(effect) > 0.0);
+            effects.sort_by(|a, b| swing(b).total_cmp(&swing(a)));
         }
         effects
     }

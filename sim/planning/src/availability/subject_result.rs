@@ -1,4 +1,4 @@
-//! The result for one subject: its downtime, simulated outages and causes.
+//! The result for one subject (a part that can be down, such as the API): its downtime, simulated outages and causes.
 
 use super::study::{AvailabilityStudy, MIN_SAMPLES};
 use super::subjects::SubjectFormula;
@@ -15,7 +15,7 @@ const SIMULATED_VISITS: usize = 20_000_000;
 impl AvailabilityStudy<'_> {
     pub(super) fn subject(
         &self,
-        at: usize,
+        index: usize,
         formula: SubjectFormula,
         range: Option<DowntimeRange>,
         unseen: f64,
@@ -24,14 +24,24 @@ impl AvailabilityStudy<'_> {
             events: &self.events,
             order: &self.order,
         };
-        let solved = system.solve_in(&self.forest, at, &formula.down, self.options.limits);
+        let solved = system.solve_in(&self.forest, index, &formula.down, self.options.limits);
         let work = formula.down.size() + self.events.len();
-        let fits = SIMULATED_VISITS / work;
-        let count = (self.options.outages as usize).min(fits.max(MIN_SAMPLES)) as u32;
+        let affordable = SIMULATED_VISITS / work;
+        let count = (self.options.outages as usize).min(affordable.max(MIN_SAMPLES)) as u32;
         let seed = Seed(self.options.seed);
         // A single outage gives no distribution, and the design search requests no outages.
         let simulated = (count > 1)
-            .then(|| simulate_outages(&system, &self.forest, at, &formula.down, count, 0.95, seed))
+            .then(|| {
+                simulate_outages(
+                    &system,
+                    &self.forest,
+                    index,
+                    &formula.down,
+                    count,
+                    0.95,
+                    seed,
+                )
+            })
             .and_then(Result::ok);
         let (unavailability, interval, solution) = match solved {
             SolverResult::Exact(solution) => (solution.unavailability, None, Some(solution)),
@@ -40,7 +50,7 @@ impl AvailabilityStudy<'_> {
         let sets = solution
             .as_ref()
             .and_then(|solution| solution.cut_sets.as_ref());
-        let likely = range.map_or(unavailability, |range| range.p95 / YEAR_MINUTES);
+        let p95 = range.map_or(unavailability, |range| range.p95 / YEAR_MINUTES);
         AvailabilitySubject {
             kind: formula.kind,
             name: formula.name,
@@ -52,7 +62,7 @@ impl AvailabilityStudy<'_> {
             mean_minutes: solution.as_ref().and_then(|solution| solution.mean_minutes),
             simulated: simulated.flatten(),
             range,
-            claim: AvailabilityClaim::from_unavailability(likely.max(unavailability), unseen),
+            claim: AvailabilityClaim::from_unavailability(p95.max(unavailability), unseen),
             causes: sets.map_or_else(Vec::new, |sets| self.causes(&sets.listed)),
             rest: sets.and_then(|sets| sets.rest),
             cut_sets: sets.map_or_else(Vec::new, |sets| self.named_cut_sets(&sets.listed)),

@@ -1,4 +1,4 @@
-//! A failure formula for each subject: etcd's quorum, the API, entry points, workloads and volumes.
+//! A failure formula for each subject that can be down: etcd's quorum, the API, entry points, workloads and volumes.
 //!
 //! Event n is the n-th domain of the design. A node is down when it or an enclosing domain fails. This module knows no
 //! probabilities, and omits domains that never fail by themselves.
@@ -46,7 +46,7 @@ pub(super) struct SubjectFormula {
 /// Formulas for the parts of a design.
 pub(super) struct DesignFormulas<'a> {
     pub(super) design: &'a Design,
-    /// The scheduler input with which the failure table places pods and volumes.
+    /// The scheduler input with which the failure table (the result of losing each domain) places pods and volumes.
     pub(super) input: Arc<SchedulerInput>,
     /// The placement of pods and volumes when nothing is lost.
     placement: OnceCell<PodPlacement>,
@@ -57,10 +57,10 @@ pub(super) struct DesignFormulas<'a> {
 }
 
 impl<'a> DesignFormulas<'a> {
-    /// Formulas over the domains that fail by themselves.
+    /// Creates formulas over the domains that fail by themselves, which `can_fail` selects by index.
     pub(super) fn new(
         design: &'a Design,
-        fails: impl Fn(usize) -> bool,
+        can_fail: impl Fn(usize) -> bool,
         workload_losses: &[Option<Vec<FailureEventId>>],
     ) -> Self {
         let mut enclosing = vec![Vec::new(); design.nodes().len()];
@@ -68,7 +68,7 @@ impl<'a> DesignFormulas<'a> {
             .domains
             .iter()
             .enumerate()
-            .filter(|found| fails(found.0))
+            .filter(|found| can_fail(found.0))
         {
             for node in &domain.nodes {
                 enclosing[*node].push(FailureFormula::Event(FailureEventId(at)));
@@ -79,7 +79,7 @@ impl<'a> DesignFormulas<'a> {
             // An empty `All` is always true.
             None => vec![FailureFormula::All(Vec::new())],
             Some(losses) => {
-                let losses = losses.iter().copied().filter(|event| fails(event.0));
+                let losses = losses.iter().copied().filter(|event| can_fail(event.0));
                 losses.map(FailureFormula::Event).collect()
             }
         });
@@ -112,9 +112,9 @@ impl<'a> DesignFormulas<'a> {
         let size = members.len();
         let kubernetes = self.design.manifest.spec.kubernetes.is_some();
         (kubernetes && size > 0).then(|| {
-            let lost = size - quorum(size) + 1;
-            let gone = members.into_iter().map(|at| self.node_down[at].clone());
-            FailureFormula::AtLeast(lost as u32, gone.collect())
+            let fatal_count = size - quorum(size) + 1;
+            let members_down = members.into_iter().map(|at| self.node_down[at].clone());
+            FailureFormula::AtLeast(fatal_count as u32, members_down.collect())
         })
     }
 
@@ -189,23 +189,23 @@ impl<'a> DesignFormulas<'a> {
     /// The workload is down when fewer pods fit than it needs. A node has a slot for each of the workload's pods that
     /// runs there, and for as many more as fit beside all other pods. A workload with data also needs its volume.
     /// Losses that are known to take the workload down also count.
-    fn workload(&self, number: usize, workload: &Workload) -> SubjectFormula {
-        let all = &self.design.manifest.spec.workloads;
-        let pods = workload.needed_pods(all);
-        let slots = self.pod_slots(number, pods);
+    fn workload(&self, index: usize, workload: &Workload) -> SubjectFormula {
+        let workloads = &self.design.manifest.spec.workloads;
+        let pods = workload.needed_pods(workloads);
+        let slots = self.pod_slots(index, pods);
         let nodes = self.design.nodes();
         let unknown = slots.iter().any(|(at, _)| nodes[*at].capacity.is_none());
         let note = unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
-        let total: u32 = slots.iter().map(|place| place.1).sum();
-        let gone = slots.iter().flat_map(|(at, pods)| {
+        let total: u32 = slots.iter().map(|slot| slot.1).sum();
+        let slots_down = slots.iter().flat_map(|(at, pods)| {
             std::iter::repeat_n(self.node_down[*at].clone(), *pods as usize)
         });
         // The workload is down when more than `total - pods` slots are lost. With too few slots, it never runs.
-        let pods = FailureFormula::AtLeast((total + 1).saturating_sub(pods), gone.collect());
+        let pods = FailureFormula::AtLeast((total + 1).saturating_sub(pods), slots_down.collect());
         let mut causes = vec![pods];
-        causes.extend(self.volume(number, workload).map(|volume| volume.down));
-        causes.extend(self.bound_pods_down(number, workload.needed_pods(all)));
-        let losses = self.workload_losses.get(number).into_iter().flatten();
+        causes.extend(self.volume(index, workload).map(|volume| volume.down));
+        causes.extend(self.bound_pods_down(index, workload.needed_pods(workloads)));
+        let losses = self.workload_losses.get(index).into_iter().flatten();
         causes.extend(losses.cloned());
         SubjectFormula {
             kind: SubjectKind::Workload,
@@ -218,42 +218,43 @@ impl<'a> DesignFormulas<'a> {
     /// Returns each node with the number of the workload's pods that it has capacity for, up to `limit`.
     fn pod_slots(&self, workload: usize, limit: u32) -> Vec<(usize, u32)> {
         let capacity = self.placement().free_capacity();
-        let places = capacity.schedulable_nodes().map(|at| {
+        let slots = capacity.schedulable_nodes().map(|at| {
             let fit = capacity
                 .capacity_for(workload, at)
-                .saturating_add(capacity.placed(workload, at));
+                .saturating_add(capacity.pod_count(workload, at));
             (at, fit.min(limit.into()) as u32)
         });
-        places.filter(|place| place.1 > 0).collect()
+        slots.filter(|place| place.1 > 0).collect()
     }
 }
 
 /// Returns all subjects of a design. The caller's formulas replace the default formulas of the same name.
 pub(super) fn subjects(
-    parts: &DesignFormulas<'_>,
+    formulas: &DesignFormulas<'_>,
     workloads: &[(String, FailureFormula)],
     volumes: &[(String, FailureFormula)],
 ) -> Vec<SubjectFormula> {
-    let spec = &parts.design.manifest.spec;
-    let plain = |kind, name: &str, down| SubjectFormula {
+    let spec = &formulas.design.manifest.spec;
+    let subject_of = |kind, name: &str, down| SubjectFormula {
         kind,
         name: name.to_owned(),
         down,
         note: None,
     };
-    let given = |of: &[(String, FailureFormula)], name: &str| {
-        of.iter()
+    let given = |overrides: &[(String, FailureFormula)], name: &str| {
+        overrides
+            .iter()
             .find(|given| given.0 == name)
             .map(|given| given.1.clone())
     };
     let workload_subjects = spec.workloads.iter().enumerate().map(|(at, workload)| {
-        let own = given(workloads, &workload.name);
-        own.map_or_else(
-            || parts.workload(at, workload),
-            |down| plain(SubjectKind::Workload, &workload.name, down),
+        let custom = given(workloads, &workload.name);
+        custom.map_or_else(
+            || formulas.workload(at, workload),
+            |down| subject_of(SubjectKind::Workload, &workload.name, down),
         )
     });
-    let quorum = parts.no_quorum();
+    let quorum = formulas.no_quorum();
     let workload_subjects: Vec<SubjectFormula> = workload_subjects.collect();
     let workload_subjects = with_needs(&spec.workloads, &workload_subjects, quorum.as_ref());
     let volume_subjects = spec
@@ -261,24 +262,24 @@ pub(super) fn subjects(
         .iter()
         .enumerate()
         .filter_map(|(at, workload)| {
-            let own = given(volumes, &workload.name);
-            let own = own.map(|down| plain(SubjectKind::Volume, &workload.name, down));
-            own.or_else(|| parts.volume(at, workload))
+            let custom = given(volumes, &workload.name);
+            let custom = custom.map(|down| subject_of(SubjectKind::Volume, &workload.name, down));
+            custom.or_else(|| formulas.volume(at, workload))
         });
     let volume_subjects: Vec<SubjectFormula> = volume_subjects.collect();
     let mut all = Vec::new();
-    all.extend(quorum.map(|down| plain(SubjectKind::Quorum, "etcd quorum", down)));
-    let api = parts.api();
-    all.extend(api.map(|down| plain(SubjectKind::Api, "Kubernetes API", down)));
+    all.extend(quorum.map(|down| subject_of(SubjectKind::Quorum, "etcd quorum", down)));
+    let api = formulas.api();
+    all.extend(api.map(|down| subject_of(SubjectKind::Api, "Kubernetes API", down)));
     for balancer in &spec.load_balancers {
         for listener in balancer
             .listeners
             .iter()
             .filter(|listener| listener.kind == LbKind::Ingress)
         {
-            let down = parts.ingress(balancer, listener, &workload_subjects);
+            let down = formulas.ingress(balancer, listener, &workload_subjects);
             let name = format!("{}/{}", balancer.name, listener.name);
-            all.push(plain(SubjectKind::Ingress, &name, down));
+            all.push(subject_of(SubjectKind::Ingress, &name, down));
         }
     }
     let evaluated = workload_subjects.into_iter().zip(&spec.workloads);

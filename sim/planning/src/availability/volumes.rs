@@ -10,23 +10,25 @@ use std::collections::BTreeSet;
 
 impl DesignFormulas<'_> {
     /// The formula for when a workload's data cannot be written. `None` if the workload has no data.
-    pub(super) fn volume(&self, number: usize, workload: &Workload) -> Option<SubjectFormula> {
+    pub(super) fn volume(&self, index: usize, workload: &Workload) -> Option<SubjectFormula> {
         workload.data?;
-        let own = || self.volumes_of(number).map(|it| self.volume_down(it));
-        let storage = self.input.storage_of(number);
+        let each_down = || self.volumes_of(index).map(|it| self.volume_down(it));
+        let storage = self.input.storage_of(index);
         let (down, note) = match (storage.and_then(|_| self.ceph_down()), storage) {
             _ if self
-                .volumes_of(number)
+                .volumes_of(index)
                 .all(|it| it.replicas == Some(VolumeReplicas::NoCapacity)) =>
             {
                 (
-                    FailureFormula::All(own().collect()),
+                    FailureFormula::All(each_down().collect()),
                     Some("no disk has room for it".to_owned()),
                 )
             }
             (Some(down), _) => (down, None),
-            (None, _) if workload.is_database() => (FailureFormula::All(own().collect()), None),
-            (None, None) => (FailureFormula::Any(own().collect()), None),
+            (None, _) if workload.is_database() => {
+                (FailureFormula::All(each_down().collect()), None)
+            }
+            (None, None) => (FailureFormula::Any(each_down().collect()), None),
             (None, Some(storage)) => self.typical_volume(workload, storage),
         };
         (workload.replicas > 0).then(|| SubjectFormula {
@@ -38,11 +40,14 @@ impl DesignFormulas<'_> {
     }
 
     /// For a workload whose pods are bound to their nodes, the formula for when too many of these nodes are down.
-    pub(super) fn bound_pods_down(&self, number: usize, needed: u32) -> Option<FailureFormula> {
-        self.input.pods_stay(number).then(|| {
-            let nodes = self.placement().pods[number].iter().flatten();
-            let gone: Vec<_> = nodes.map(|node| self.node_down[*node].clone()).collect();
-            FailureFormula::AtLeast((gone.len() as u32 + 1).saturating_sub(needed), gone)
+    pub(super) fn bound_pods_down(&self, index: usize, needed: u32) -> Option<FailureFormula> {
+        self.input.pods_stay(index).then(|| {
+            let nodes = self.placement().pods[index].iter().flatten();
+            let pods_down: Vec<_> = nodes.map(|node| self.node_down[*node].clone()).collect();
+            FailureFormula::AtLeast(
+                (pods_down.len() as u32 + 1).saturating_sub(needed),
+                pods_down,
+            )
         })
     }
 
@@ -51,28 +56,28 @@ impl DesignFormulas<'_> {
         volumes.filter(move |volume| volume.workload == workload)
     }
 
-    /// All nodes with a full replica are down. This is always true for a volume without one.
+    /// The formula for when all nodes with a full replica are down. It is always true for a volume without one.
     fn volume_down(&self, volume: &PlacedVolume) -> FailureFormula {
         self.all_down(volume.nodes().iter().copied())
     }
 
-    /// Ceph has too few replicas of a placement group, or no quorum of monitors.
+    /// The formula for when Ceph has too few replicas of a placement group, or no quorum of monitors.
     fn ceph_down(&self) -> Option<FailureFormula> {
-        let (domains, fatal) = self.input.ceph_tolerance()?;
-        let gone = |nodes: Vec<usize>| {
+        let (domains, fatal_count) = self.input.ceph_tolerance()?;
+        let nodes_down = |nodes: Vec<usize>| {
             nodes
                 .into_iter()
                 .map(|at| self.node_down[at].clone())
                 .collect()
         };
-        let damaged = domains.into_iter().map(gone).map(FailureFormula::Any);
+        let damaged = domains.into_iter().map(nodes_down).map(FailureFormula::Any);
         let monitors = self.input.typical_monitors();
         let has_monitors = monitors.len() == CEPH_MONITORS as usize;
         Some(FailureFormula::Any(vec![
-            FailureFormula::AtLeast(fatal, damaged.collect()),
+            FailureFormula::AtLeast(fatal_count, damaged.collect()),
             FailureFormula::AtLeast(
                 u32::from(has_monitors) * (CEPH_MONITORS - quorum(CEPH_MONITORS) + 1),
-                gone(monitors),
+                nodes_down(monitors),
             ),
         ]))
     }
@@ -91,28 +96,28 @@ impl DesignFormulas<'_> {
             let node = &self.input.nodes[*at];
             node.stores_volumes && node.volume_capacity >= size
         };
-        let mut free: Vec<usize> = (0..nodes.len()).filter(can_store).collect();
+        let mut unused: Vec<usize> = (0..nodes.len()).filter(can_store).collect();
         let prefer = workload.prefer.as_ref().map(|prefer| &prefer.provider);
-        free.sort_by_key(|at| Some(&nodes[*at].provider) != prefer);
+        unused.sort_by_key(|at| Some(&nodes[*at].provider) != prefer);
         let mut chosen: Vec<usize> = Vec::new();
-        let mut used: Vec<BTreeSet<String>> = Vec::new();
-        while chosen.len() < storage.replicas as usize && !free.is_empty() {
+        let mut rounds: Vec<BTreeSet<String>> = Vec::new();
+        while chosen.len() < storage.replicas as usize && !unused.is_empty() {
             let domain_of = |at: usize| nodes[at].domain(storage.spread);
-            let round = used
+            let round = rounds
                 .iter()
-                .position(|taken| free.iter().any(|at| !taken.contains(&domain_of(*at))));
+                .position(|taken| unused.iter().any(|at| !taken.contains(&domain_of(*at))));
             let round = round.unwrap_or_else(|| {
-                used.push(BTreeSet::new());
-                used.len() - 1
+                rounds.push(BTreeSet::new());
+                rounds.len() - 1
             });
-            let next = free
+            let next = unused
                 .iter()
-                .position(|at| !used[round].contains(&domain_of(*at)));
-            let at = free.remove(next.unwrap_or(0));
-            used[round].insert(domain_of(at));
+                .position(|at| !rounds[round].contains(&domain_of(*at)));
+            let at = unused.remove(next.unwrap_or(0));
+            rounds[round].insert(domain_of(at));
             chosen.push(at);
         }
-        let is_spread = used.len() <= 1 || storage.spread == Domain::Node;
+        let is_spread = rounds.len() <= 1 || storage.spread == Domain::Node;
         let count = chosen.len();
         let note = (!is_spread || count < storage.replicas as usize).then(|| {
             let kind = DomainKind::from(storage.spread).word();

@@ -85,13 +85,13 @@ fn pools(design: &Design) -> Vec<BurstPool> {
         if nodes == 0 || !pool.roles.contains(&Role::Worker) {
             continue;
         }
-        let known = design.nodes().iter().find(|node| node.pool == at);
+        let existing = design.nodes().iter().find(|node| node.pool == at);
         let by_type = || {
             let name = pool.machine_type.as_deref()?;
             quorate_model::catalog::machine(provider.kind, name)
         };
-        let machine = known.and_then(|node| node.capacity).or(pool.capacity);
-        let each = allocatable(&design.manifest, machine.or_else(by_type));
+        let machine = existing.and_then(|node| node.capacity).or(pool.capacity);
+        let per_node = allocatable(&design.manifest, machine.or_else(by_type));
         // One machine's steps run in sequence, and machines are created in parallel. Host preparation includes booting.
         let steps = [
             (Verb::Create, Kind::Machine),
@@ -102,18 +102,18 @@ fn pools(design: &Design) -> Vec<BurstPool> {
             (Verb::Create, Kind::Worker),
         ];
         let steps = steps.map(|(verb, kind)| expected_duration(verb, kind).as_ms() as f64 / 1e3);
-        let joins = KubeSettings::of_minor(0).join.as_ms() as f64 / 1e3;
-        let rest = steps.iter().sum::<f64>() + joins;
+        let join_secs = KubeSettings::of_minor(0).join.as_ms() as f64 / 1e3;
+        let setup_secs = steps.iter().sum::<f64>() + join_secs;
         let build = profile(provider.kind, uses_containers(provider)).build;
         let median = build.median_ms as f64 / 1e3;
         found.push(BurstPool {
             pool: pool.name.clone(),
             provider: pool.provider.clone(),
             nodes,
-            cpu_milli: each.get(ResourceList::CPU) * u64::from(nodes),
-            memory_bytes: each.get(ResourceList::MEMORY) * u64::from(nodes),
-            median_s: median + rest,
-            p90_s: median * libm::exp(Z90 * build.sigma) + rest,
+            cpu_milli: per_node.get(ResourceList::CPU) * u64::from(nodes),
+            memory_bytes: per_node.get(ResourceList::MEMORY) * u64::from(nodes),
+            median_s: median + setup_secs,
+            p90_s: median * libm::exp(Z90 * build.sigma) + setup_secs,
         });
     }
     found

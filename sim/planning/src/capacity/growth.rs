@@ -1,7 +1,7 @@
 //! How far the load can grow and still fit: with all nodes, and without any one domain of a kind.
 //!
 //! The replica counts are multiplied and all pods are placed again. Placement is not quite monotonic, so the result is
-//! a step that was tried and fits, next to one that was tried and does not.
+//! a growth step (a percentage or a month) that fits, next to one that does not.
 
 use super::{KINDS, NamedLoss, named_loss, worker_domains};
 use crate::design::{Design, LostParts};
@@ -57,7 +57,7 @@ pub enum GrowthLimit {
     Beyond(u32),
 }
 
-/// A lost domain, if any, and the first workload that does not fit.
+/// The indices of the lost domain, if any, and of the first workload that does not fit.
 type Misfit = (Option<usize>, usize);
 
 /// Steps of growth, with the placements that were tried.
@@ -144,8 +144,8 @@ impl GrowthSteps<'_> {
     /// The last step worth trying. Beyond it, the total requests exceed the capacity, or there are too many pods to
     /// place.
     fn last_worth_trying(&self, input: &SchedulerInput, from: u32, to: u32) -> u32 {
-        let all = input.nodes.iter().filter(|node| node.is_usable);
-        let all = all.fold((0u128, 0u128), |sum, node| {
+        let total = input.nodes.iter().filter(|node| node.is_usable);
+        let total = total.fold((0u128, 0u128), |sum, node| {
             let free = node.allocatable;
             (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
         });
@@ -156,7 +156,7 @@ impl GrowthSteps<'_> {
                 requested.1 += u128::from(request.pod.1) * u128::from(pods);
                 requested.2 = requested.2.saturating_add(pods);
             }
-            requested.0 > all.0 || requested.1 > all.1 || requested.2 > PODS_MAX
+            requested.0 > total.0 || requested.1 > total.1 || requested.2 > PODS_MAX
         };
         let (mut low, mut high) = (from, to);
         while low < high {
@@ -173,20 +173,20 @@ impl GrowthSteps<'_> {
     /// Finds the largest step that fits without any one of `domains`, or with all nodes if `domains` is empty.
     fn limit(&mut self, domains: &[usize], from: u32, to: u32) -> GrowthLimit {
         let mut order = domains.to_vec();
-        let Some(miss) = self.find_misfit(&mut order, to) else {
+        let Some(misfit) = self.find_misfit(&mut order, to) else {
             return GrowthLimit::Beyond(to);
         };
-        let (mut good, mut bad) = (None, (to, miss));
+        let (mut good, mut bad) = (None, (to, misfit));
         if to > from {
             match self.find_misfit(&mut order, from) {
-                Some(miss) => bad = (from, miss),
+                Some(misfit) => bad = (from, misfit),
                 None => good = Some(from),
             }
         }
         while let Some(low) = good.filter(|low| low + 1 < bad.0) {
             let middle = low + (bad.0 - low) / 2;
             match self.find_misfit(&mut order, middle) {
-                Some(miss) => bad = (middle, miss),
+                Some(misfit) => bad = (middle, misfit),
                 None => good = Some(middle),
             }
         }

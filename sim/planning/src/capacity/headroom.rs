@@ -77,16 +77,16 @@ pub(super) fn headroom(design: &Design) -> Vec<Headroom> {
     let input = SchedulerInput::of(design);
     let intact = PodPlacement::scheduled_without_volumes(input.clone(), &LostParts::default());
     // Losing either of two equivalent nodes gives the same result.
-    let mut known = BTreeMap::<Vec<(NodeShape, usize)>, PackingResult>::new();
-    let first = row(design, &intact, None, intact.packing());
-    let mut node_losses = (intact.pending() == 0).then(|| NodeLosses::new(&intact, &first));
-    let mut rows = vec![first.clone()];
+    let mut packings = BTreeMap::<Vec<(NodeShape, usize)>, PackingResult>::new();
+    let intact_row = row(design, &intact, None, intact.packing());
+    let mut node_losses = (intact.pending() == 0).then(|| NodeLosses::new(&intact, &intact_row));
+    let mut rows = vec![intact_row.clone()];
     for domain in worker_domains(design, &input) {
         let lost = design.lost(&[domain]);
         let node = lost.nodes.first().copied();
         let node = node.filter(|_| design.domains[domain].kind == DomainKind::Node);
-        let quick = node_losses.as_mut().zip(node);
-        if let Some(row) = quick.and_then(|(losses, node)| losses.without(node)) {
+        let single_node = node_losses.as_mut().zip(node);
+        if let Some(row) = single_node.and_then(|(losses, node)| losses.without(node)) {
             rows.push(Headroom {
                 without: Some(named_loss(design, domain)),
                 ..row
@@ -98,7 +98,7 @@ pub(super) fn headroom(design: &Design) -> Vec<Headroom> {
             PackingResult::Yes
         } else {
             let shapes = lost_node_shapes(design, &input, &lost);
-            let packing = *known.entry(shapes).or_insert_with(|| after.packing());
+            let packing = *packings.entry(shapes).or_insert_with(|| after.packing());
             with_pending(packing, after.pending())
         };
         let without = named_loss(design, domain);
@@ -121,12 +121,12 @@ fn lost_node_shapes(
     input: &SchedulerInput,
     lost: &LostParts,
 ) -> Vec<(NodeShape, usize)> {
-    let mut kinds = BTreeMap::<NodeShape, usize>::new();
+    let mut counts = BTreeMap::<NodeShape, usize>::new();
     for at in &lost.nodes {
         let zone = input.nodes[*at].labels[Domain::Zone as usize];
-        *kinds.entry((design.nodes()[*at].pool, zone)).or_default() += 1;
+        *counts.entry((design.nodes()[*at].pool, zone)).or_default() += 1;
     }
-    kinds.into_iter().collect()
+    counts.into_iter().collect()
 }
 
 pub(super) fn row(
@@ -150,17 +150,17 @@ pub(super) fn row(
         shortfalls: shortfalls(design, placement),
     };
     for at in capacity.schedulable_nodes() {
-        let (all, free) = (input.nodes[at].allocatable, capacity.free(at));
-        headroom.cpu_milli += all.0;
-        headroom.memory_bytes += all.1;
+        let (total, free) = (input.nodes[at].allocatable, capacity.free(at));
+        headroom.cpu_milli += total.0;
+        headroom.memory_bytes += total.1;
         headroom.free_cpu_milli += free.0;
         headroom.free_memory_bytes += free.1;
-        let here = LargestPod::of(free);
-        headroom.largest_by_cpu = [headroom.largest_by_cpu, here]
+        let largest = LargestPod::of(free);
+        headroom.largest_by_cpu = [headroom.largest_by_cpu, largest]
             .into_iter()
             .max_by_key(LargestPod::by_cpu)
             .expect("two");
-        headroom.largest_by_memory = [headroom.largest_by_memory, here]
+        headroom.largest_by_memory = [headroom.largest_by_memory, largest]
             .into_iter()
             .max_by_key(LargestPod::by_memory)
             .expect("two");
@@ -182,15 +182,15 @@ pub(super) fn more_pods(capacity: FreeCapacity<'_>, workload: usize) -> u64 {
         .schedulable_nodes()
         .filter(|at| capacity.is_eligible(workload, *at));
     let Some(spread) = capacity.input.requests[workload].strict_spread else {
-        let each = nodes.map(|at| capacity.capacity_for(workload, at));
-        return each.fold(0, u64::saturating_add);
+        let per_node = nodes.map(|at| capacity.capacity_for(workload, at));
+        return per_node.fold(0, u64::saturating_add);
     };
     // For each domain: its current pods, and its capacity for more.
     let mut domains = BTreeMap::<usize, (u64, u64)>::new();
     for at in nodes {
         let label = capacity.input.nodes[at].labels[spread.across as usize];
         let (placed, more) = domains.entry(label).or_default();
-        *placed += capacity.placed(workload, at);
+        *placed += capacity.pod_count(workload, at);
         *more = more.saturating_add(capacity.capacity_for(workload, at));
     }
     let limits = domains

@@ -18,9 +18,9 @@ pub(crate) struct Misfits {
 impl Misfits {
     pub(super) fn of(design: &Design) -> Self {
         let placement = PodPlacement::scheduled(design, &LostParts::default());
-        let (spec, mut found) = (&design.manifest.spec, Self::default());
+        let (spec, mut misfits) = (&design.manifest.spec, Self::default());
         for (at, workload) in spec.workloads.iter().enumerate() {
-            let (name, all) = (&workload.name, workload.replicas);
+            let (name, total) = (&workload.name, workload.replicas);
             let pending = placement.pod_counts(at).pending;
             if pending > 0 && !workload.is_daemon_set() {
                 let why = placement
@@ -28,8 +28,8 @@ impl Misfits {
                     .cluster
                     .explain(TemplateId(at))
                     .to_string();
-                found.sentences.push(format!(
-                    "There is no node for {pending} of {all} pods of `{name}`: {}.",
+                misfits.sentences.push(format!(
+                    "There is no node for {pending} of {total} pods of `{name}`: {}.",
                     why.trim_end_matches('.')
                 ));
             }
@@ -43,17 +43,17 @@ impl Misfits {
                 continue;
             };
             let pool = |node: &usize| spec.node_pools[design.nodes()[*node].pool].name.clone();
-            let owners = match spec.storage_of(workload) {
+            let pools = match spec.storage_of(workload) {
                 Some(_) => "the worker nodes".to_owned(),
                 None => list_names(&nodes.iter().map(pool).collect::<BTreeSet<_>>()),
             };
-            found.volumes += nodes.len();
-            found.sentences.push(format!(
-                "The disks of {owners} have no room for {} of {all} volumes of `{name}` ({} each).",
+            misfits.volumes += nodes.len();
+            misfits.sentences.push(format!(
+                "The disks of {pools} have no room for {} of {total} volumes of `{name}` ({} each).",
                 nodes.len(),
                 data.size
             ));
         }
-        found
+        misfits
     }
 }

@@ -72,23 +72,25 @@ fn lead(capacity: &Capacity) -> String {
     let misfits = misfits
         .filter(|row| row.packing != PackingResult::Yes)
         .count();
-    let without = match (capacity.headroom.len() - 1, misfits) {
+    let after_loss = match (capacity.headroom.len() - 1, misfits) {
         (0, _) => String::new(),
         (_, 0) => " and after the loss of any one failure domain".to_owned(),
-        (all, some) => {
-            format!("; losing a failure domain leaves pods without a node in {some} of {all} cases")
+        (total, failing) => {
+            format!(
+                "; losing a failure domain leaves pods without a node in {failing} of {total} cases"
+            )
         }
     };
-    let short = capacity.headroom.iter();
-    let short = short.filter(|row| !row.shortfalls.is_empty()).count();
-    let requests = match short {
+    let overloaded = capacity.headroom.iter();
+    let overloaded = overloaded.filter(|row| !row.shortfalls.is_empty()).count();
+    let requests = match overloaded {
         0 => String::new(),
         _ => format!(
-            " In {short} of {} situations, the pods cannot serve all requests.",
+            " In {overloaded} of {} situations, the pods cannot serve all requests.",
             capacity.headroom.len()
         ),
     };
-    format!("{volumes}{fits}{without}.{requests}")
+    format!("{volumes}{fits}{after_loss}.{requests}")
 }
 
 fn visible_rows(rows: &[Headroom]) -> Vec<&Headroom> {
@@ -108,7 +110,7 @@ fn visible_rows(rows: &[Headroom]) -> Vec<&Headroom> {
     shown
 }
 
-fn name(row: &Headroom) -> String {
+fn situation(row: &Headroom) -> String {
     row.without
         .as_ref()
         .map_or("with everything".to_owned(), |without| {
@@ -133,7 +135,7 @@ fn headroom_table(rows: &[&Headroom]) -> PageTable {
     );
     for row in rows {
         table.push(vec![
-            TableCell::text(name(row)),
+            TableCell::text(situation(row)),
             packing(row.packing),
             cores(row.free_cpu_milli),
             cores(row.cpu_milli),
@@ -189,7 +191,7 @@ fn more_pods_table(capacity: &Capacity, rows: &[&Headroom]) -> PageTable {
     let caption = "How many more pods of each workload fit, if no others are added";
     let mut table = PageTable::new("headroom", caption, columns);
     for row in rows {
-        let mut cells = vec![TableCell::text(name(row))];
+        let mut cells = vec![TableCell::text(situation(row))];
         cells.extend(row.more.iter().map(|more| {
             match more {
                 Some(0) => TableCell::figure(0.0, "none")
@@ -302,7 +304,7 @@ fn chart(rows: &[&Headroom]) -> PageChart {
         let used = row.cpu_milli - row.free_cpu_milli;
         let parts = [used, row.free_cpu_milli, row.pending_cpu_milli];
         let parts = parts.map(|milli| milli as f64 / 1e3).to_vec();
-        (name(row), parts)
+        (situation(row), parts)
     });
     PageChart::new(
         "room",
@@ -342,13 +344,13 @@ fn shortfall_table(rows: &[&Headroom]) -> PageTable {
         TableCell::figure(rate, format!("{rate}"))
     };
     for row in rows {
-        for short in &row.shortfalls {
+        for shortfall in &row.shortfalls {
             table.push(vec![
-                TableCell::text(name(row)),
-                TableCell::text(&short.workload),
-                TableCell::figure(f64::from(short.pods), short.pods.to_string()),
-                per_second(short.served_milli).toned(Tone::Bad),
-                per_second(short.rate_milli),
+                TableCell::text(situation(row)),
+                TableCell::text(&shortfall.workload),
+                TableCell::figure(f64::from(shortfall.pods), shortfall.pods.to_string()),
+                per_second(shortfall.served_milli).toned(Tone::Bad),
+                per_second(shortfall.rate_milli),
             ]);
         }
     }

@@ -21,7 +21,7 @@ pub struct TrafficShortfall {
 
 pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<TrafficShortfall> {
     let workloads = design.manifest.spec.workloads.iter().enumerate();
-    let short = workloads.filter_map(|(at, workload)| {
+    let overloaded = workloads.filter_map(|(at, workload)| {
         let traffic = workload.limited_traffic(&design.manifest.spec.workloads)?;
         let pods = placement.pods[at].iter().flatten().count() as u32;
         let served = traffic.capacity(pods)?;
@@ -32,5 +32,5 @@ pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<Traff
             rate_milli: traffic.rate.0,
         })
     });
-    short.collect()
+    overloaded.collect()
 }

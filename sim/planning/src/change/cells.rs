@@ -16,8 +16,8 @@ pub(super) fn members(tolerance: i64) -> TableCell {
     TableCell::figure(tolerance as f64, tolerance.to_string()).in_unit("members")
 }
 
-pub(super) fn count(count: u64, text: String, what: &'static str) -> TableCell {
-    TableCell::figure(count as f64, text).in_unit(what)
+pub(super) fn count(count: u64, text: String, unit: &'static str) -> TableCell {
+    TableCell::figure(count as f64, text).in_unit(unit)
 }
 
 /// A cell for the failure tolerance of volumes.

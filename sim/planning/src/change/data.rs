@@ -50,14 +50,14 @@ impl From<&DataTolerance> for VolumeTolerance {
 }
 
 impl DataForecast {
-    pub(super) fn of(plan: &Plan, kept: Option<String>) -> Self {
+    pub(super) fn of(plan: &Plan, kept_note: Option<String>) -> Self {
         let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
         let claims = |field: fn(&DataEffect) -> &Vec<String>| {
             let claims: BTreeSet<&String> = effects().flat_map(field).collect();
             claims.into_iter().cloned().collect()
         };
-        let later = effects().filter_map(|effect| effect.tolerance.as_ref());
-        let tolerances = || plan.data_tolerance.iter().chain(later.clone());
+        let after_steps = effects().filter_map(|effect| effect.tolerance.as_ref());
+        let tolerances = || plan.data_tolerance.iter().chain(after_steps.clone());
         let least = tolerances().min_by_key(|tolerance| tolerance.writable);
         let durable = tolerances().map(|tolerance| tolerance.durable).min();
         let blocked = plan.blocked.iter();
@@ -81,7 +81,7 @@ impl DataForecast {
             interrupted: claims(|effect| &effect.interrupted),
             blocked_machines: blocked.into_iter().collect(),
             copy_minutes: copying.fold(0.0, |sum, step| sum + minutes(step.expected)),
-            kept,
+            kept: kept_note,
         }
     }
 }

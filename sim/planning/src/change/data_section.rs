@@ -13,8 +13,8 @@ impl DataForecast {
         lead.extend(self.blocked_sentence());
         lead.extend(self.kept.iter().map(|kept| format!(" {kept}")));
         if self.copy_minutes > 0.0 {
-            let takes = duration_text(self.copy_minutes * 60.0);
-            lead += &format!(" Moving volume replicas takes {takes}.");
+            let duration = duration_text(self.copy_minutes * 60.0);
+            lead += &format!(" Moving volume replicas takes {duration}.");
         }
         lead.extend(self.least_tolerance.iter().map(|least| {
             let weakest = &least.weakest;
@@ -47,7 +47,7 @@ impl DataForecast {
         if self.copy_minutes > 0.0 {
             rows.push(("time that copies need to move", minutes(self.copy_minutes)));
         }
-        for (what, names, unit, tone) in [
+        for (metric, names, unit, tone) in [
             (
                 "claims that lose their data",
                 &self.lost,
@@ -68,7 +68,7 @@ impl DataForecast {
             ),
         ] {
             let count = TableCell::figure(names.len() as f64, names.len().to_string());
-            rows.extend((!names.is_empty()).then(|| (what, count.in_unit(unit).toned(tone))));
+            rows.extend((!names.is_empty()).then(|| (metric, count.in_unit(unit).toned(tone))));
         }
         rows
     }

@@ -59,7 +59,7 @@ impl MoveEgress {
                 price_cell(cost.max(0.01), self.currency).text
             ),
         };
-        let rest = if self.unpriced.is_empty() {
+        let unknown_part = if self.unpriced.is_empty() {
             String::new()
         } else {
             format!(
@@ -67,6 +67,6 @@ impl MoveEgress {
                 list_names(&self.unpriced)
             )
         };
-        format!("The egress cost of the volume moves is {cost}{rest}.")
+        format!("The egress cost of the volume moves is {cost}{unknown_part}.")
     }
 }

@@ -27,22 +27,22 @@ fn with_kept_volumes(before: &Design, new: &Arc<Manifest>) -> Result<Option<Desi
     }
     let mut design = planned.design;
     let nodes = design.nodes().iter().enumerate();
-    let numbers: BTreeMap<_, _> = nodes.map(|(at, node)| (&node.id, at)).collect();
-    let new_index = |node: &Node| numbers.get(&node.id).copied();
+    let indices: BTreeMap<_, _> = nodes.map(|(at, node)| (&node.id, at)).collect();
+    let new_index = |node: &Node| indices.get(&node.id).copied();
     let placed = PodPlacement::scheduled(before, &LostParts::default());
     let mut kept = KeptVolumes {
         pods: BTreeMap::new(),
         old_nodes: before.nodes().iter().filter_map(new_index).collect(),
     };
     for (at, workload) in new.spec.workloads.iter().enumerate() {
-        let same = |it: &Workload| it.name == workload.name && old.has_local_volumes(it);
-        let old_index = old.workloads.iter().position(same);
+        let is_same = |it: &Workload| it.name == workload.name && old.has_local_volumes(it);
+        let old_index = old.workloads.iter().position(is_same);
         let Some(old_index) = old_index.filter(|_| new.spec.has_local_volumes(workload)) else {
             continue;
         };
-        for (number, node) in (0..workload.replicas as usize).zip(&placed.pods[old_index]) {
+        for (ordinal, node) in (0..workload.replicas as usize).zip(&placed.pods[old_index]) {
             let node = node.and_then(|node| new_index(&before.nodes()[node]));
-            kept.pods.extend(node.map(|node| ((at, number), node)));
+            kept.pods.extend(node.map(|node| ((at, ordinal), node)));
         }
     }
     design.kept_volumes = kept;

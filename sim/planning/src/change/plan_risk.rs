@@ -14,15 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const YEAR_MINUTES: f64 = crate::reliability::YEAR_MINUTES;
 
-/// The risk during a plan.
 pub(super) struct PlanRisk {
     pub(super) steps: Vec<ForecastStep>,
     pub(super) least_failure_tolerance: Option<i64>,
     pub(super) zero_tolerance_minutes: f64,
-    pub(super) risk: f64,
+    pub(super) quorum_risk: f64,
 }
 
-/// Calculates the risk by following the steps in order of their earliest start.
+/// Calculates the risk, step by step in order of earliest start. `designs` and `rates` are the old, then the new.
 pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>]) -> PlanRisk {
     let starts = earliest_starts(plan);
     let mut order: Vec<usize> = (0..plan.steps.len()).collect();
@@ -37,7 +36,7 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
         least_failure_tolerance: (has_etcd && plan.steps.is_empty())
             .then(|| failure_tolerance(&voters, &serving(&voters, &restarts))),
         zero_tolerance_minutes: 0.0,
-        risk: 0.0,
+        quorum_risk: 0.0,
     };
     let end = starts
         .iter()
@@ -47,7 +46,7 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
     let end = end.unwrap_or(Span::ZERO);
     let domains = member_domains(designs, rates);
     let copying = copy_times(plan);
-    // Cache the rates, because thousands of steps leave the members unchanged.
+    // Cache the fatal failure rates, because thousands of steps leave the members unchanged.
     let mut cache = BTreeMap::<(BTreeSet<ResourceId>, i64), f64>::new();
     for (position, at) in order.iter().enumerate() {
         let step = &plan.steps[*at];
@@ -69,36 +68,36 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
             restarts.retain(|(end, _)| *end > from);
             let ends = restarts.iter().map(|(end, _)| *end);
             let until = ends.fold(next, Span::min);
-            let stretch = minutes(until - from);
+            let interval = minutes(until - from);
             let serving = serving(&voters, &restarts);
             let tolerance = failure_tolerance(&voters, &serving);
-            result.zero_tolerance_minutes += if tolerance <= 0 { stretch } else { 0.0 };
+            result.zero_tolerance_minutes += if tolerance <= 0 { interval } else { 0.0 };
             let per_year =
                 cache
                     .entry((serving, tolerance))
                     .or_insert_with_key(|(serving, tolerance)| {
                         fatal_failures_per_year(&domains, serving, *tolerance)
                     });
-            result.risk += *per_year * stretch / YEAR_MINUTES;
+            result.quorum_risk += *per_year * interval / YEAR_MINUTES;
             from = until;
         }
         if !is_read_only(step) {
-            let takes = step.expected + copying.get(at).copied().unwrap_or_default();
+            let duration = step.expected + copying.get(at).copied().unwrap_or_default();
             result
                 .steps
-                .push(forecast_step(step, start, takes, tolerance));
+                .push(forecast_step(step, start, duration, tolerance));
         }
     }
     result
 }
 
-fn forecast_step(step: &Step, start: Span, takes: Span, tolerance: Option<i64>) -> ForecastStep {
+fn forecast_step(step: &Step, start: Span, duration: Span, tolerance: Option<i64>) -> ForecastStep {
     let data = step.data.as_deref();
     ForecastStep {
         title: step.title(),
         reason: step.reason.clone(),
         start_minutes: minutes(start),
-        duration_minutes: minutes(takes),
+        duration_minutes: minutes(duration),
         reversible: step.reversible.to_string(),
         failure_tolerance: tolerance,
         data_tolerance: data.and_then(|data| data.tolerance.as_ref().map(VolumeTolerance::from)),
@@ -114,8 +113,8 @@ fn copy_times(plan: &Plan) -> BTreeMap<usize, Span> {
             .and_then(WaitCondition::completed_disruption)
             .is_some()
     });
-    let before = waits.flat_map(|wait| wait.after.iter().map(|at| (*at as usize, wait.expected)));
-    before
+    let awaited = waits.flat_map(|wait| wait.after.iter().map(|at| (*at as usize, wait.expected)));
+    awaited
         .filter(|(at, _)| matches!(plan.steps[*at].verb, Verb::Evacuate | Verb::Retire))
         .collect()
 }
@@ -131,8 +130,8 @@ fn is_read_only(step: &Step) -> bool {
 fn earliest_starts(plan: &Plan) -> Vec<Span> {
     let mut starts = Vec::<Span>::with_capacity(plan.steps.len());
     for step in &plan.steps {
-        let needs = step.after.iter().chain(&step.settled);
-        let ends = needs.map(|at| {
+        let prerequisites = step.after.iter().chain(&step.settled);
+        let ends = prerequisites.map(|at| {
             let at = *at as usize;
             starts[at] + length(&plan.steps[at])
         });
@@ -153,7 +152,6 @@ fn members(design: &Design) -> BTreeSet<ResourceId> {
     nodes.map(|at| design.nodes()[at].id.clone()).collect()
 }
 
-/// Applies a step's change to the voters.
 fn apply_member_change(change: Option<&MemberChange>, voters: &mut BTreeSet<ResourceId>) {
     match change {
         Some(MemberChange::Promote(id)) => {
@@ -193,7 +191,7 @@ fn failure_tolerance(voters: &BTreeSet<ResourceId>, serving: &BTreeSet<ResourceI
     serving.len() as i64 - quorum(voters.len()) as i64
 }
 
-/// A failure domain of either design.
+/// A failure domain of the old or the new design.
 struct MemberDomain<'a> {
     failures_per_year: f64,
     /// The control plane nodes of both designs that are in the domain.
@@ -201,19 +199,21 @@ struct MemberDomain<'a> {
 }
 
 fn member_domains<'a>(designs: &[&'a Design; 2], rates: &[Vec<f64>]) -> Vec<MemberDomain<'a>> {
-    let mut known = BTreeMap::<(DomainKind, &str), usize>::new();
+    let mut index_of = BTreeMap::<(DomainKind, &str), usize>::new();
     let mut domains: Vec<MemberDomain<'a>> = Vec::new();
     for (design, rates) in designs.iter().zip(rates) {
         let nodes = design.nodes();
         let members: BTreeSet<usize> = design.nodes_with_role(Role::ControlPlane).collect();
         for (domain, per_year) in design.domains.iter().zip(rates) {
-            let at = *known.entry((domain.kind, &domain.name)).or_insert_with(|| {
-                domains.push(MemberDomain {
-                    failures_per_year: *per_year,
-                    members: BTreeSet::new(),
+            let at = *index_of
+                .entry((domain.kind, &domain.name))
+                .or_insert_with(|| {
+                    domains.push(MemberDomain {
+                        failures_per_year: *per_year,
+                        members: BTreeSet::new(),
+                    });
+                    domains.len() - 1
                 });
-                domains.len() - 1
-            });
             let inside = domain.nodes.intersection(&members);
             let inside = inside.map(|node| &nodes[*node].id);
             domains[at].members.extend(inside);
@@ -229,8 +229,8 @@ fn fatal_failures_per_year(
     tolerance: i64,
 ) -> f64 {
     let fatal = domains.iter().filter(|domain| {
-        let hit = domain.members.iter().filter(|id| serving.contains(**id));
-        hit.count() as i64 > tolerance
+        let affected = domain.members.iter().filter(|id| serving.contains(**id));
+        affected.count() as i64 > tolerance
     });
     fatal.map(|domain| domain.failures_per_year).sum()
 }

@@ -1,6 +1,6 @@
 //! The steps of a change, or why it is refused.
 //!
-//! Also applies the checks that `quorate plan` and `quorate apply` make before planning, for which those commands use
+//! Also applies the checks that `quorate plan` and `quorate apply` make before planning. Those commands check against
 //! the state of the running cluster.
 
 use crate::design::Design;
@@ -72,8 +72,8 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     let providers: BTreeSet<&str> = created.map(|node| node.provider.as_str()).collect();
     let is_declared = |name: &str| new.spec.providers.iter().any(|one| one.name == name);
     for old in &before.manifest.spec.providers {
-        let mut same = new.spec.providers.iter().filter(|it| it.name == old.name);
-        if providers.contains(old.name.as_str()) && same.any(|it| it.kind != old.kind) {
+        let mut same_name = new.spec.providers.iter().filter(|it| it.name == old.name);
+        if providers.contains(old.name.as_str()) && same_name.any(|it| it.kind != old.kind) {
             refusals.push(format!(
                 "provider {} has machines of this cluster, so its type cannot change: add a \
                  second provider, and move the pools there",

@@ -7,7 +7,7 @@ use crate::price::{missing_sentence, price_cell};
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
-/// The report shows this many first steps, and up to as many later irreversible steps. `quorate plan` shows all.
+/// The limit on the first steps that the report shows, and on later irreversible ones. `quorate plan` shows all.
 const MAX_STEPS_SHOWN: usize = 60;
 
 /// The index of the volume tolerance column in the table of steps, next to the column for etcd.
@@ -57,7 +57,11 @@ impl ChangeForecast {
                 (true, true) => "There is nothing to do.".to_owned(),
             };
         }
-        let sentences: Vec<String> = self.trouble().into_iter().chain(self.effects()).collect();
+        let sentences: Vec<String> = self
+            .simulation_problem()
+            .into_iter()
+            .chain(self.effects())
+            .collect();
         sentences.join(" ")
     }
 
@@ -107,15 +111,15 @@ impl ChangeForecast {
                 "lowest failure tolerance of etcd",
                 TableCell::text("no etcd"),
             ),
-            Some(slack) => {
-                let tone = match slack {
+            Some(tolerance) => {
+                let tone = match tolerance {
                     ..0 => Tone::Bad,
                     0 => Tone::Warn,
                     _ => Tone::Good,
                 };
                 row(
                     "lowest failure tolerance of etcd",
-                    members(slack).toned(tone),
+                    members(tolerance).toned(tone),
                 );
             }
         }
@@ -170,11 +174,15 @@ impl ChangeForecast {
             columns,
         );
         for step in self.shown_steps() {
-            let slack = match step.failure_tolerance {
+            let etcd_margin = match step.failure_tolerance {
                 None => TableCell::text("-"),
-                Some(slack) => {
-                    let tone = if slack <= 0 { Tone::Warn } else { Tone::Plain };
-                    members(slack).toned(tone)
+                Some(etcd_margin) => {
+                    let tone = if etcd_margin <= 0 {
+                        Tone::Warn
+                    } else {
+                        Tone::Plain
+                    };
+                    members(etcd_margin).toned(tone)
                 }
             };
             let why = match step.loses.as_slice() {
@@ -189,7 +197,7 @@ impl ChangeForecast {
                 TableCell::text(&step.title),
                 minutes(step.start_minutes),
                 minutes(step.duration_minutes),
-                slack,
+                etcd_margin,
                 TableCell::text(&step.reversible),
                 why,
             ];
@@ -208,10 +216,10 @@ impl SimulatedChange {
     /// The share of failed requests, as a sentence with a leading space.
     fn requests_text(&self) -> String {
         let sum = |of: fn(&(String, u64, u64)) -> u64| self.failed.iter().map(of).sum::<u64>();
-        let (failed, all) = (sum(|one| one.1), sum(|one| one.2));
-        let percent = failed as f64 * 100.0 / all as f64;
+        let (failed, total) = (sum(|one| one.1), sum(|one| one.2));
+        let percent = failed as f64 * 100.0 / total as f64;
         let share = match percent {
-            _ if all == 0 => return String::new(),
+            _ if total == 0 => return String::new(),
             0.0 => "none".to_owned(),
             ..0.01 => "less than 0.01 %".to_owned(),
             ..10.0 => format!("{percent:.2} %"),

@@ -17,7 +17,7 @@ use std::sync::Arc;
 const LIMIT_MINUTES: u64 = 120;
 
 /// Replica moves extend the limit by this multiple of their normal time, because they are slower between providers.
-const COPY_ALLOWANCE: f64 = 6.0;
+const COPY_TIME_FACTOR: f64 = 6.0;
 
 /// The upper bound on the time limit: one week.
 const MAX_LIMIT_MINUTES: u64 = 7 * 24 * 60;
@@ -64,8 +64,8 @@ pub(super) fn simulate_change(
     if seeds == 0 {
         return None;
     }
-    let for_replicas = libm::ceil(copy_minutes * COPY_ALLOWANCE) as u64;
-    let limit = for_replicas
+    let copy_limit = libm::ceil(copy_minutes * COPY_TIME_FACTOR) as u64;
+    let limit = copy_limit
         .saturating_add(LIMIT_MINUTES)
         .min(MAX_LIMIT_MINUTES);
     let scenario = scenario(old, limit);
@@ -139,7 +139,7 @@ fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedC
             totals.1 += u64::from(*ok) + u64::from(*bad);
         }
     }
-    let broken = runs
+    let unsafe_count = runs
         .iter()
         .filter(|run| run.verdict == Verdict::FailSafety)
         .count();
@@ -159,7 +159,7 @@ fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedC
             .iter()
             .filter_map(|run| value(run, ScenarioMeasure::LostWrites))
             .sum(),
-        unsafe_runs: broken as u64,
+        unsafe_runs: unsafe_count as u64,
         cause: runs
             .iter()
             .find_map(|run| Some(run.diagnosis.cause.as_ref()?.text.clone())),

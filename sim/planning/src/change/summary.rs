@@ -10,15 +10,15 @@ use quorate_pages::{PageBlock, Summary, first_blocks, markdown_comment};
 /// The number of reasons of each kind that are printed. The rest are only counted.
 const MAX_REASONS: usize = 3;
 
-const NAMES: [&str; 2] = ["before", "after"];
+const COLUMN_NAMES: [&str; 2] = ["before", "after"];
 
 impl ChangeForecast {
     /// Returns the summary that `quorate report --change` prints.
     #[must_use]
     pub fn summary(&self, before: &PlanningReport, after: &PlanningReport) -> Summary {
         let mut groups = self.findings(before, after);
-        let more = "Use --section change for the steps, or --full for the whole report.";
-        groups.push(vec![PageBlock::Text(more.to_owned())]);
+        let hint = "Use --section change for the steps, or --full for the whole report.";
+        groups.push(vec![PageBlock::Text(hint.to_owned())]);
         Summary {
             verdict: self.verdict(after),
             groups,
@@ -30,13 +30,14 @@ impl ChangeForecast {
     #[must_use]
     pub fn comment(&self, before: &PlanningReport, after: &PlanningReport) -> String {
         let is_idle = self.steps.is_empty() && self.blocked.is_empty() && self.problems.is_empty();
-        let differing = differences(before, after, NAMES);
+        let differing = differences(before, after, COLUMN_NAMES);
         let is_same = differing.is_empty() && changed_headlines(before, after).is_empty();
-        let [was_unknown, unknown] = [before, after].map(|it| {
+        let [old_unknowns, new_unknowns] = [before, after].map(|it| {
             let inputs = it.unknown.iter().map(|input| &input.key);
             Vec::from_iter(inputs.chain(&it.unknown_verdicts))
         });
-        if is_idle && is_same && was_unknown == unknown && self.trouble().is_none() {
+        if is_idle && is_same && old_unknowns == new_unknowns && self.simulation_problem().is_none()
+        {
             return markdown_comment(&self.verdict(after), &[]);
         }
         let mut blocks = self.findings(before, after).concat();
@@ -64,7 +65,7 @@ impl ChangeForecast {
             self.irreversible_steps().count(),
         ) {
             (0, 1.., _) => "is blocked".to_owned(),
-            _ if self.trouble().is_some() => "fails when it is simulated".to_owned(),
+            _ if self.simulation_problem().is_some() => "fails when it is simulated".to_owned(),
             (_, 1.., _) => "is partly blocked".to_owned(),
             (0, 0, _) => "does not affect the infrastructure".to_owned(),
             (_, 0, 0) => format!("has {steps}"),
@@ -77,7 +78,11 @@ impl ChangeForecast {
 
     /// Returns three groups of blocks: the problems, the effects of the change, and the headline figures that differ.
     fn findings(&self, before: &PlanningReport, after: &PlanningReport) -> Vec<Vec<PageBlock>> {
-        let errors = self.problems.iter().cloned().chain(self.trouble());
+        let errors = self
+            .problems
+            .iter()
+            .cloned()
+            .chain(self.simulation_problem());
         let mut problems = first_blocks(
             errors.map(|it| PageBlock::Text(format!("✗ {it}"))),
             MAX_REASONS,
@@ -105,7 +110,7 @@ impl ChangeForecast {
 }
 
 fn changed_headlines(before: &PlanningReport, after: &PlanningReport) -> Vec<PageBlock> {
-    let mut table = headline_table(before, after, NAMES);
+    let mut table = headline_table(before, after, COLUMN_NAMES);
     table.rows.retain(|row| row[1] != row[2]);
     if table.rows.is_empty() {
         Vec::new()

@@ -20,7 +20,7 @@ const TOPICS: [&str; 5] = [
     "Monthly cost",
 ];
 
-const ABOUT_DUMPS: &str = "The cost of an existing cluster includes only its machines. Its yearly \
+const DUMP_CAVEAT: &str = "The cost of an existing cluster includes only its machines. Its yearly \
                            downtime and the loss of its provider are not evaluated, so a design's \
                            recovery time can be for a larger failure.";
 
@@ -87,7 +87,7 @@ impl<'a> Compared<'a> {
         match self {
             Self::Design(report) => {
                 let [survives, recovery, cost] = report
-                    .answers()
+                    .headline_figures()
                     .map(|it| TableCell::text(it.figure).toned(it.tone));
                 let yearly = report.yearly_downtime().unwrap_or_else(|| "-".to_owned());
                 [
@@ -197,16 +197,16 @@ impl Comparison<'_> {
     fn verdict(&self) -> String {
         let met = self.columns.iter().filter(|it| it.1.meets_objectives());
         let met: Vec<&str> = met.map(|it| it.0).collect();
-        let (all, names) = (self.columns.len(), met.join(", "));
+        let (total, names) = (self.columns.len(), met.join(", "));
         match met.len() {
-            0 => format!("None of the {all} clusters is known to meet its objectives."),
-            1 => format!("1 of {all} clusters meets its objectives: {names}."),
-            count if count == all => format!("All {all} clusters meet their objectives."),
-            count => format!("{count} of {all} clusters meet their objectives: {names}."),
+            0 => format!("None of the {total} clusters is known to meet its objectives."),
+            1 => format!("1 of {total} clusters meets its objectives: {names}."),
+            count if count == total => format!("All {total} clusters meet their objectives."),
+            count => format!("{count} of {total} clusters meet their objectives: {names}."),
         }
     }
 
-    /// Returns the table, followed by its limits if it includes an existing cluster.
+    /// Returns the table, followed by a caveat if it includes an existing cluster.
     pub(crate) fn blocks(&self) -> Vec<PageBlock> {
         let mut table = topic_table(&self.columns);
         if !self.columns.iter().any(|it| it.1.is_existing()) {
@@ -220,7 +220,7 @@ impl Comparison<'_> {
         );
         vec![
             PageBlock::Table(table),
-            PageBlock::Caution(ABOUT_DUMPS.to_owned()),
+            PageBlock::Caution(DUMP_CAVEAT.to_owned()),
         ]
     }
 
@@ -234,13 +234,13 @@ impl Comparison<'_> {
             }
             _ => None,
         });
-        let more = "Use --full for the findings and prices of each column.";
+        let hint = "Use --full for the findings and prices of each column.";
         Summary {
             verdict: self.verdict(),
             groups: vec![
                 self.blocks(),
                 first_blocks(causes, 2),
-                vec![PageBlock::Text(more.to_owned())],
+                vec![PageBlock::Text(hint.to_owned())],
             ],
         }
     }
@@ -268,7 +268,7 @@ impl Comparison<'_> {
             );
             let mut blocks = compared.problems();
             if let Compared::Design(report) = compared {
-                let answers = report.answers().into_iter();
+                let answers = report.headline_figures().into_iter();
                 let answers = answers.filter(|it| !it.details.is_empty());
                 blocks.extend(answers.map(|it| {
                     PageBlock::Text(format!(

@@ -114,9 +114,9 @@ impl super::EgressPrice {
     /// Returns a reference to this row, for a list of sources.
     #[must_use]
     pub fn used(&self) -> UsedRow {
-        let to = word(&self.to);
+        let to = variant_name(&self.to);
         let tier = format!("from {:.0} GB", self.tier_from_gb);
-        let rest = [
+        let parts = [
             self.from.as_deref(),
             Some(to.as_str()),
             self.to_region.as_deref(),
@@ -124,7 +124,7 @@ impl super::EgressPrice {
         ];
         UsedRow {
             table: DataTable::Egress,
-            row: row_label(self.provider, &rest),
+            row: row_label(self.provider, &parts),
             source: self.source.clone(),
         }
     }
@@ -139,7 +139,7 @@ impl super::OtherPrice {
             BilledItem::Address
             | BilledItem::Zone
             | BilledItem::Bucket
-            | BilledItem::BucketMinimum => word(&self.item),
+            | BilledItem::BucketMinimum => variant_name(&self.item),
         };
         UsedRow {
             table: DataTable::Prices,
@@ -149,9 +149,9 @@ impl super::OtherPrice {
     }
 }
 
-fn row_label(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<&str>]) -> String {
-    let mut text = word(&provider);
-    for part in rest.iter().flatten() {
+fn row_label(provider: quorate_manifest::manifest::ProviderKind, parts: &[Option<&str>]) -> String {
+    let mut text = variant_name(&provider);
+    for part in parts.iter().flatten() {
         text.push(' ');
         text.push_str(part);
     }
@@ -159,7 +159,7 @@ fn row_label(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<
 }
 
 /// Returns an enum variant as data files spell it.
-pub(crate) fn word(variant: &impl Serialize) -> String {
+pub(crate) fn variant_name(variant: &impl Serialize) -> String {
     match serde_json::to_value(variant) {
         Ok(serde_json::Value::String(word)) => word,
         other => panic!("a variant without fields is written as a word: {other:?}"),

@@ -72,12 +72,12 @@ pub(super) fn shift_day(day: &str, days: i64) -> Option<String> {
 }
 
 fn month_length(year: i64, month: i64) -> i64 {
-    let (next_year, next) = if month == 12 {
+    let (next_year, next_month) = if month == 12 {
         (year + 1, 1)
     } else {
         (year, month + 1)
     };
-    days_from_civil(next_year, next, 1) - days_from_civil(year, month, 1)
+    days_from_civil(next_year, next_month, 1) - days_from_civil(year, month, 1)
 }
 
 /// Days since 1970-01-01, using Howard Hinnant's `days_from_civil` (howardhinnant.github.io/date_algorithms.html), in
@@ -85,9 +85,9 @@ fn month_length(year: i64, month: i64) -> i64 {
 fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let era = year.div_euclid(400);
-    let of_era = year.rem_euclid(400);
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
+    let year_of_era = year.rem_euclid(400);
+    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
+    era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, DataError> {
         message: message.to_owned(),
         fix: "save it in the spreadsheet as `CSV UTF-8`".to_owned(),
     };
-    if WORKBOOK_MAGIC.iter().any(|begin| bytes.starts_with(begin)) {
+    if WORKBOOK_MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
         return Err(error(1, "is a workbook and not CSV"));
     }
     let decoded = to_utf8(bytes);
@@ -29,8 +29,8 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, DataError> {
     if let [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] = bytes {
         return Err(error(1, "is damaged UTF-16 text"));
     }
-    let text = std::str::from_utf8(bytes).map_err(|wrong| {
-        let before = &bytes[..wrong.valid_up_to()];
+    let text = std::str::from_utf8(bytes).map_err(|invalid| {
+        let before = &bytes[..invalid.valid_up_to()];
         let line = before.split(|byte| *byte == b'\n').count();
         error(line, "is not UTF-8, but probably Windows-1252 (\"ANSI\")")
     })?;

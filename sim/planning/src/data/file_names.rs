@@ -24,9 +24,9 @@ pub enum FileUse {
 }
 
 impl FileUse {
-    /// Classifies the file `name` in a directory that contains the files `all`. Ignores case.
+    /// Classifies the file `name` in a directory that contains the files `siblings`. Ignores case.
     #[must_use]
-    pub fn of(name: &str, all: &[String]) -> Self {
+    pub fn of(name: &str, siblings: &[String]) -> Self {
         let name = name.to_ascii_lowercase();
         // Spreadsheets put a hidden or `~` file beside each open one.
         if name.starts_with(['.', '~']) || name.starts_with("readme") {
@@ -41,12 +41,12 @@ impl FileUse {
         let looks_like_table = OTHER_EXTENSIONS.iter().any(|end| name.ends_with(end));
         let stem = name.split('.').next().unwrap_or_default();
         let csv_name = format!("{stem}.csv");
-        let known = csv_name == ROUND_TRIPS || DataTable::of_file(&csv_name).is_some();
+        let has_table_stem = csv_name == ROUND_TRIPS || DataTable::of_file(&csv_name).is_some();
         // A workbook may stay beside the table that was saved from it.
-        let has_csv = all
+        let has_csv = siblings
             .iter()
             .any(|other| other.eq_ignore_ascii_case(&csv_name));
-        if name.ends_with(".csv") || (looks_like_table && known && !has_csv) {
+        if name.ends_with(".csv") || (looks_like_table && has_table_stem && !has_csv) {
             return Self::Misnamed;
         }
         let mentions_table = DataTable::ALL.iter().any(|one| name.contains(one.name()));

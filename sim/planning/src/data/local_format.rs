@@ -46,11 +46,11 @@ pub(super) fn normalize_formats(
     }
     let error = ambiguous
         .first()
-        .map(|first| error(first, ambiguous.len() - 1));
+        .map(|first| ambiguity_error(first, ambiguous.len() - 1));
     (accepted, error)
 }
 
-fn error((row, column, cell): &AmbiguousRow, others: usize) -> DataError {
+fn ambiguity_error((row, column, cell): &AmbiguousRow, others: usize) -> DataError {
     let others = match others {
         0 => String::new(),
         1 => ", as in 1 other row".to_owned(),
@@ -96,8 +96,8 @@ fn decimal_mark(table: DataTable, separator: u8, rows: &[DataRow]) -> (char, boo
 }
 
 fn has_only_digits_and_marks(cell: &str) -> bool {
-    let fits = |byte: u8| byte.is_ascii_digit() || byte == b'.' || byte == b',';
-    !cell.is_empty() && cell.bytes().all(fits)
+    let is_allowed = |byte: u8| byte.is_ascii_digit() || byte == b'.' || byte == b',';
+    !cell.is_empty() && cell.bytes().all(is_allowed)
 }
 
 /// The decimal mark of a number, if it is unambiguous.
@@ -122,14 +122,14 @@ fn has_thousands(number: &str, mark: char) -> bool {
 
 /// Converts a number to use a decimal point. `None` if it is ambiguous.
 fn with_point(number: &str, mark: char, is_certain: bool) -> Option<String> {
-    let other = if mark == '.' { ',' } else { '.' };
-    let Some((whole, part)) = number.split_once(mark) else {
-        return (!number.contains(other)).then(|| number.to_owned());
+    let other_mark = if mark == '.' { ',' } else { '.' };
+    let Some((whole, fraction)) = number.split_once(mark) else {
+        return (!number.contains(other_mark)).then(|| number.to_owned());
     };
-    let is_unambiguous = !part.contains(['.', ','])
-        && (!whole.contains(other) || has_thousands(whole, other))
+    let is_unambiguous = !fraction.contains(['.', ','])
+        && (!whole.contains(other_mark) || has_thousands(whole, other_mark))
         && (is_certain || !has_thousands(number, mark));
-    is_unambiguous.then(|| format!("{}.{part}", whole.replace(other, "")))
+    is_unambiguous.then(|| format!("{}.{fraction}", whole.replace(other_mark, "")))
 }
 
 /// Converts `3.12.2026` to `2026-12-03`. No country writes the month first with dots as separators.
@@ -138,11 +138,11 @@ fn iso_date(cell: &str) -> Option<String> {
     let [day, month, year] = parts[..] else {
         return None;
     };
-    let digits = |part: &str, most: usize| {
-        (1..=most).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit())
+    let digits = |part: &str, max_len: usize| {
+        (1..=max_len).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit())
     };
-    let date = digits(day, 2) && digits(month, 2) && digits(year, 4) && year.len() == 4;
-    date.then(|| format!("{year}-{month:0>2}-{day:0>2}"))
+    let is_date = digits(day, 2) && digits(month, 2) && digits(year, 4) && year.len() == 4;
+    is_date.then(|| format!("{year}-{month:0>2}-{day:0>2}"))
 }
 
 #[cfg(test)]

@@ -138,14 +138,14 @@ impl MachinePrices {
     /// regions, and the built-in rows.
     fn by_priority(&self, kind: ProviderKind, region: &str) -> impl Iterator<Item = &MachinePrice> {
         let region = normalize_name(region);
-        let own = self.user_rows.iter().filter(|row| row.provider == kind);
+        let user_rows = self.user_rows.iter().filter(|row| row.provider == kind);
         let is_in_region = |row: &&MachinePrice| {
             row.region
                 .as_deref()
                 .is_some_and(|it| normalize_name(it) == region)
         };
-        let mut rows: Vec<&MachinePrice> = own.clone().filter(is_in_region).collect();
-        rows.extend(own.filter(|row| row.region.is_none()));
+        let mut rows: Vec<&MachinePrice> = user_rows.clone().filter(is_in_region).collect();
+        rows.extend(user_rows.filter(|row| row.region.is_none()));
         let site = catalog::region(kind, &region).map_or(region, |it| it.name.to_owned());
         let lists = self.lists().iter().filter(move |list| {
             list.provider == kind && (list.heading[1].is_empty() || list.heading[1] == site)
@@ -174,8 +174,9 @@ impl MachinePrices {
     /// Whether a region is one of [`MAIN_REGIONS`], or the user has prices for it.
     #[must_use]
     pub fn covers(&self, kind: ProviderKind, region: &str) -> bool {
-        let is_main =
-            |(of, regions): &(ProviderKind, &[&str])| *of == kind && regions.contains(&region);
+        let is_main = |(provider, regions): &(ProviderKind, &[&str])| {
+            *provider == kind && regions.contains(&region)
+        };
         let is_own = |row: &MachinePrice| {
             row.provider == kind && row.region.as_deref().is_none_or(|it| it == region)
         };
@@ -188,9 +189,10 @@ impl MachinePrices {
             let region = row.region.as_deref().map(str::to_ascii_lowercase);
             (row.provider, region, row.machine_type.to_ascii_lowercase())
         };
-        let own: BTreeSet<_> = self.user_rows.iter().map(key).collect();
-        let listed = self.lists().iter().flat_map(PriceList::prices);
-        let listed = listed.filter(move |row| own.is_empty() || !own.contains(&key(row)));
-        self.user_rows.iter().chain(listed)
+        let user_keys: BTreeSet<_> = self.user_rows.iter().map(key).collect();
+        let built_in = self.lists().iter().flat_map(PriceList::prices);
+        let built_in =
+            built_in.filter(move |row| user_keys.is_empty() || !user_keys.contains(&key(row)));
+        self.user_rows.iter().chain(built_in)
     }
 }

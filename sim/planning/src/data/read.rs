@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The possible column separators. If two match a header equally well, the later one wins.
 const SEPARATORS: [(u8, &str); 3] = [(b'\t', "tab"), (b';', "semicolon"), (b',', "comma")];
 
-/// The complete rows, and an error for each other row.
+/// Returns the complete rows, and errors for the other rows.
 pub(super) fn read_rows(
     table: DataTable,
     file: &str,
@@ -29,7 +29,7 @@ pub(super) fn read_rows(
         .filter_map(|column| header.iter().position(|found| found == *column))
         .collect();
     // The user's extra columns may be omitted at the end of a row.
-    let needed = order.iter().max().map_or(0, |last| last + 1);
+    let min_cells = order.iter().max().map_or(0, |last| last + 1);
     let extra: Vec<(usize, String)> = (0..header.len())
         .filter(|at| !order.contains(at))
         .map(|at| {
@@ -50,7 +50,7 @@ pub(super) fn read_rows(
         }
         let line = line_of(&text, &record);
         let cells = trim_empty_cells(record.iter().collect(), header.len());
-        if (needed..=header.len()).contains(&cells.len()) {
+        if (min_cells..=header.len()).contains(&cells.len()) {
             rows.push(DataRow {
                 cells: order.iter().map(|at| cells[*at].to_owned()).collect(),
                 file: file.to_owned(),
@@ -145,13 +145,13 @@ fn trim_empty_cells<T: AsRef<str>>(mut cells: Vec<T>, min_len: usize) -> Vec<T> 
 
 /// The separator with which the header has the most of the table's columns.
 fn separator(table: DataTable, text: &str) -> (u8, &'static str) {
-    let known = |(separator, _): &(u8, &str)| {
+    let match_count = |(separator, _): &(u8, &str)| {
         let header = header(&mut csv_reader(text, *separator));
         let found = header.iter();
         let found = found.filter(|name| table.columns().contains(&name.as_str()));
         found.count()
     };
-    let best = SEPARATORS.into_iter().max_by_key(known);
+    let best = SEPARATORS.into_iter().max_by_key(match_count);
     best.expect("there are three")
 }
 
@@ -162,8 +162,8 @@ fn line_of(text: &str, record: &csv::StringRecord) -> u64 {
     };
     let rest = &text.as_bytes()[start.byte() as usize..];
     let lines = rest.split(|byte| *byte == b'\n');
-    let before = lines.take_while(|line| line.is_empty() || line.starts_with(b"#"));
-    start.line() + before.count() as u64
+    let skipped = lines.take_while(|line| line.is_empty() || line.starts_with(b"#"));
+    start.line() + skipped.count() as u64
 }
 
 /// Checks the header. An unknown column contains remarks, unless it may be a misspelling of a missing column.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct RowChange {
     /// The current row, or `None` if the row is new.
     pub old: Option<DataRow>,
-    /// The new row, or `None` if the row is removed because its tariff is replaced.
+    /// The new row, or `None` if the row is removed because all tiers of its egress price are replaced.
     pub new: Option<DataRow>,
 }
 
@@ -186,8 +186,8 @@ impl DataTables {
         header.expect("memory can be written to");
         for row in rows {
             let remark = |column: &&str| {
-                let here = row.remarks.iter().filter(|(name, _)| name == column);
-                let texts: Vec<&str> = here.map(|(_, text)| text.as_str()).collect();
+                let matching = row.remarks.iter().filter(|(name, _)| name == column);
+                let texts: Vec<&str> = matching.map(|(_, text)| text.as_str()).collect();
                 texts.join("; ")
             };
             let written =

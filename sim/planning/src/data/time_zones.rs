@@ -55,11 +55,11 @@ fn offset_minutes(zone: &str) -> Option<i64> {
 
 /// Parses a number of one or two digits that is less than `limit`.
 fn parse_below(digits: &str, limit: i64) -> Option<i64> {
-    let plain = digits.len() <= 2 && digits.bytes().all(|byte| byte.is_ascii_digit());
+    let is_digits = digits.len() <= 2 && digits.bytes().all(|byte| byte.is_ascii_digit());
     digits
         .parse()
         .ok()
-        .filter(|number| plain && *number < limit)
+        .filter(|number| is_digits && *number < limit)
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ fn machine(cells: &mut RowReader<'_>) -> MachinePrice {
 }
 
 fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
-    let unit = 1.0 / cells.unit_factor(&[("GB", 1.0), ("GiB", 1.0 / GIB)]);
+    let gb_per_unit = 1.0 / cells.unit_factor(&[("GB", 1.0), ("GiB", 1.0 / GIB)]);
     let to = cells.word("to", EgressDestination::Internet);
     let to_region = cells.optional_text("to_region");
     if to_region.is_some()
@@ -48,8 +48,10 @@ fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
             "write a number, like `0.09`, or leave the row out",
         );
     }
-    let tier_from_gb = cells.number("tier_from") * unit;
-    let tier_to_gb = cells.optional_number("tier_to").map(|bound| bound * unit);
+    let tier_from_gb = cells.number("tier_from") * gb_per_unit;
+    let tier_to_gb = cells
+        .optional_number("tier_to")
+        .map(|bound| bound * gb_per_unit);
     if tier_to_gb.is_some_and(|end| end <= tier_from_gb) {
         cells.add_error(
             "tier_to",
@@ -65,7 +67,9 @@ fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
         tier_from_gb,
         tier_to_gb,
         tiers_per: cells.word("tiers_per", TierMeter::Account),
-        per_gb: cells.optional_number("price").map(|price| price / unit),
+        per_gb: cells
+            .optional_number("price")
+            .map(|price| price / gb_per_unit),
         currency: cells.word("currency", Currency::Usd),
         notes: cells.cell("notes").to_owned(),
         source: cells.source(),
@@ -191,7 +195,7 @@ pub(super) fn check(table: DataTable, row: &DataRow, errors: &mut Vec<DataError>
     errors.append(&mut cells.errors);
 }
 
-/// Checks that the tiers of a tariff start at zero and follow each other without a gap.
+/// Checks that the tiers of each egress price start at zero and follow each other without a gap.
 pub(super) fn check_tiers(table: DataTable, rows: &[DataRow], errors: &mut Vec<DataError>) {
     if table != DataTable::Egress {
         return;

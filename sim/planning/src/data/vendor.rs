@@ -3,7 +3,7 @@
 //!
 //! The lists have thousands of machine types. Only types that the tables already have in some region are imported.
 
-use super::age::word;
+use super::age::variant_name;
 use super::{DataRow, DataTable, DataTables};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::catalog;
@@ -27,23 +27,23 @@ pub struct VendorList<'a> {
 /// if the text has no such prices.
 #[must_use]
 pub fn vendor_rows(list: &VendorList<'_>, tables: &DataTables) -> Option<Vec<DataRow>> {
-    let found = prices(list.text);
-    if found.is_empty() {
+    let listed_prices = prices(list.text);
+    if listed_prices.is_empty() {
         return None;
     }
     let machines = DataTable::Machines;
-    let provider = word(&list.provider);
+    let provider = variant_name(&list.provider);
     let type_at = machines.column("machine_type");
-    let ours = tables
+    let types = tables
         .rows(machines)
         .filter(|row| row.cells[0] == provider)
         .map(|row| row.cells[type_at].to_ascii_lowercase());
-    let known: BTreeSet<String> = ours.collect();
-    let imported = found
+    let known_types: BTreeSet<String> = types.collect();
+    let imported = listed_prices
         .into_iter()
         .filter(|((region, name), _)| {
             let is_known_region = catalog::region(list.provider, region).is_some();
-            is_known_region && known.contains(&name.to_ascii_lowercase())
+            is_known_region && known_types.contains(&name.to_ascii_lowercase())
         })
         .filter_map(|((region, name), (price, spot))| Some((region, name, price?, spot)));
     let rows = imported
@@ -70,6 +70,7 @@ pub fn vendor_rows(list: &VendorList<'_>, tables: &DataTables) -> Option<Vec<Dat
     Some(rows.collect())
 }
 
+/// The on-demand price and the spot price, by region and machine type.
 type VendorPrices = BTreeMap<(String, String), (Option<String>, Option<String>)>;
 
 /// Collects every `"name": number` that follows a `"region": {`.
@@ -97,8 +98,8 @@ fn prices(text: &str) -> VendorPrices {
                 && price > 0.0
             {
                 let entry = found.entry((place.clone(), name.to_owned())).or_default();
-                let side = if is_spot { &mut entry.1 } else { &mut entry.0 };
-                *side = Some(price.to_string());
+                let slot = if is_spot { &mut entry.1 } else { &mut entry.0 };
+                *slot = Some(price.to_string());
             }
         }
     }

@@ -1,5 +1,5 @@
-//! The load balancer nodes of an entry point, and its backends. The failure table and the availability calculation use
-//! the same definitions.
+//! The load balancer nodes of an entry point, and its backends. The failure table (the result of losing each domain)
+//! and the availability calculation share these definitions.
 
 use super::{Design, LostParts};
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
@@ -10,10 +10,10 @@ impl Design {
     pub(crate) fn known_load_balancers(&self, balancer: &LoadBalancer) -> Vec<usize> {
         let pool_of = |at: usize| self.topology.pool_name(&self.nodes()[at]);
         let all = 0..self.nodes().len();
-        let mut names = self.manifest.spec.dns.iter();
-        if names.any(|dns| dns.load_balancer == balancer.name) {
-            let carries = |at: &usize| balancer.pools.iter().any(|pool| pool == pool_of(*at));
-            return all.filter(carries).collect();
+        let mut records = self.manifest.spec.dns.iter();
+        if records.any(|dns| dns.load_balancer == balancer.name) {
+            let is_member = |at: &usize| balancer.pools.iter().any(|pool| pool == pool_of(*at));
+            return all.filter(is_member).collect();
         }
         let mut pools = balancer.pools.iter();
         let first = pools.find_map(|pool| all.clone().find(|at| pool == pool_of(*at)));
@@ -26,13 +26,13 @@ impl Design {
             LbKind::Api => Role::ControlPlane,
             LbKind::Ingress => Role::Worker,
         };
-        let targeted = |at: &usize| {
+        let is_target = |at: &usize| {
             let pool = self.topology.pool_name(&self.nodes()[*at]);
             listener.target_pools.is_empty()
                 || listener.target_pools.iter().any(|name| name == pool)
         };
         self.nodes_with_role(backend_role)
-            .filter(targeted)
+            .filter(is_target)
             .collect()
     }
 

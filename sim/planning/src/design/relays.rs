@@ -8,11 +8,11 @@ impl Design {
     /// The remaining nodes that cannot reach each other, because their relay node is lost and the failover agents have
     /// no other relay node. Each pair appears in both orders.
     pub(super) fn separated_nodes(&self, lost: &LostParts) -> impl Iterator<Item = [usize; 2]> {
-        let has_spare = || {
-            let mut spares = failover_relay_nodes(&self.topology).into_iter();
-            spares.any(|node| lost.spares(node))
+        let has_backup = || {
+            let mut backups = failover_relay_nodes(&self.topology).into_iter();
+            backups.any(|node| lost.spares(node))
         };
-        let at_risk = (!self.relay_nodes.is_empty() && !has_spare()).then_some(&self.relay_nodes);
+        let at_risk = (!self.relay_nodes.is_empty() && !has_backup()).then_some(&self.relay_nodes);
         let pairs = at_risk.into_iter().flatten();
         let pairs = pairs.filter(move |it| !lost.spares(it.relay_node));
         pairs
@@ -23,11 +23,11 @@ impl Design {
     /// The largest number of etcd members that any remaining member can reach, including itself.
     pub(crate) fn connected_members(&self, lost: &LostParts) -> usize {
         let members = self.nodes_with_role(Role::ControlPlane);
-        let left: Vec<usize> = members.filter(|node| lost.spares(*node)).collect();
+        let remaining: Vec<usize> = members.filter(|node| lost.spares(*node)).collect();
         let pairs = self.separated_nodes(lost);
-        let pairs = pairs.filter(|ends| ends.iter().all(|node| left.contains(node)));
+        let pairs = pairs.filter(|ends| ends.iter().all(|node| remaining.contains(node)));
         let pairs: Vec<[usize; 2]> = pairs.collect();
         let unreachable = |member: &usize| pairs.iter().filter(|ends| ends[0] == *member).count();
-        left.len() - left.iter().map(unreachable).min().unwrap_or(0)
+        remaining.len() - remaining.iter().map(unreachable).min().unwrap_or(0)
     }
 }

@@ -49,23 +49,24 @@ pub(super) fn database_latencies(
             .map(|at| &design.nodes()[*at])
             .collect();
         let storage = design.manifest.spec.storage_of(workload);
-        let write = |node: &Node| {
+        let write_time = |node: &Node| {
             let replicated = storage.and_then(|_| volume_write(volumes, node));
             replicated.unwrap_or(local_disk)
         };
         let synchronous = replication.lag.0 == Span::ZERO && pods.len() > 1;
-        for (number, primary) in pods.iter().enumerate() {
+        for (index, primary) in pods.iter().enumerate() {
             let replicas = pods
                 .iter()
                 .enumerate()
-                .filter(|(at, _)| synchronous && *at != number);
-            let waits = replicas.map(|(_, it)| round_trip(design, primary, it).then(write(it)));
+                .filter(|(at, _)| synchronous && *at != index);
+            let waits =
+                replicas.map(|(_, it)| round_trip(design, primary, it).then(write_time(it)));
             let waits = [
                 waits.clone().min_by(Latency::order),
                 waits.max_by(Latency::order),
             ];
             let [nearest, farthest] =
-                waits.map(|it| write(primary).then(it.unwrap_or(Latency::NONE)));
+                waits.map(|it| write_time(primary).then(it.unwrap_or(Latency::NONE)));
             rows.push(DatabaseLatency {
                 workload: workload.name.clone(),
                 region: ProviderRegion::of(primary).name(),
@@ -84,9 +85,9 @@ pub(super) fn database_latencies(
 /// The latency of replicated storage in a node's region, or else in the slowest region. Returns `None` without such storage.
 fn volume_write(volumes: &[WriteLatency], node: &Node) -> Option<Latency> {
     let region = ProviderRegion::of(node).name();
-    let here = volumes
+    let local = volumes
         .iter()
         .find(|it| it.region == region)
         .map(|it| it.nearest);
-    here.or_else(|| volumes.iter().map(|it| it.nearest).max_by(Latency::order))
+    local.or_else(|| volumes.iter().map(|it| it.nearest).max_by(Latency::order))
 }

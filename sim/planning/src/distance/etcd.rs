@@ -100,14 +100,14 @@ fn quorum_round_trip<'a>(
 }
 
 pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdLatency> {
-    let all = members(design, &LostParts::default());
-    if all.is_empty() || design.manifest.spec.kubernetes.is_none() {
+    let voters = members(design, &LostParts::default());
+    if voters.is_empty() || design.manifest.spec.kubernetes.is_none() {
         return None;
     }
     let fsync = data.assumption("etcd.fsync").value;
     let nodes = design.nodes();
     let commit = |leader: &usize| {
-        let (latency, completes) = quorum_round_trip(design, *leader, &all, all.len())?;
+        let (latency, completes) = quorum_round_trip(design, *leader, &voters, voters.len())?;
         Some(CommitLatency {
             leader: nodes[*leader].id.to_string(),
             region: ProviderRegion::of(&nodes[*leader]).name(),
@@ -115,26 +115,33 @@ pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdL
             latency: latency.plus(fsync),
         })
     };
-    let providers: BTreeSet<&str> = all.iter().map(|at| nodes[*at].provider.as_str()).collect();
+    let providers: BTreeSet<&str> = voters
+        .iter()
+        .map(|at| nodes[*at].provider.as_str())
+        .collect();
     let without = providers.into_iter().map(|provider| {
         let domain = design.domain(DomainKind::Provider, provider);
         let lost = design.lost(&[domain.expect("a provider with machines is a domain")]);
         let alive = members(design, &lost);
         let commits = alive.iter();
         let commits =
-            commits.filter_map(|leader| quorum_round_trip(design, *leader, &alive, all.len()));
-        let enough = alive.len() >= quorum(all.len());
+            commits.filter_map(|leader| quorum_round_trip(design, *leader, &alive, voters.len()));
+        let has_quorum = alive.len() >= quorum(voters.len());
         let worst = commits.map(|(latency, _)| latency).max_by(Latency::order);
         CommitWithoutProvider {
             provider: provider.to_owned(),
-            worst: worst.filter(|_| enough).map(|latency| latency.plus(fsync)),
+            worst: worst
+                .filter(|_| has_quorum)
+                .map(|latency| latency.plus(fsync)),
         }
     });
-    let pairs = all.iter().flat_map(|a| all.iter().map(move |b| (*a, *b)));
+    let pairs = voters
+        .iter()
+        .flat_map(|a| voters.iter().map(move |b| (*a, *b)));
     let trips = pairs.map(|(a, b)| round_trip(design, &nodes[a], &nodes[b]));
     Some(EtcdLatency {
-        members: all.len(),
-        commits: all.iter().filter_map(commit).collect(),
+        members: voters.len(),
+        commits: voters.iter().filter_map(commit).collect(),
         without: without.collect(),
         farthest: trips.max_by(Latency::order).unwrap_or(Latency::NONE),
     })
@@ -142,10 +149,10 @@ pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdL
 
 /// Each member, with the network latency of a consistent read there, as a mean over all leaders.
 pub(super) fn consistent_reads(design: &Design) -> Vec<(usize, Latency)> {
-    let (all, nodes) = (members(design, &LostParts::default()), design.nodes());
-    let reads = all.iter().filter_map(|member| {
-        let by_leader = all.iter().filter_map(|leader| {
-            let (confirmation, _) = quorum_round_trip(design, *leader, &all, all.len())?;
+    let (voters, nodes) = (members(design, &LostParts::default()), design.nodes());
+    let reads = voters.iter().filter_map(|member| {
+        let by_leader = voters.iter().filter_map(|leader| {
+            let (confirmation, _) = quorum_round_trip(design, *leader, &voters, voters.len())?;
             Some(round_trip(design, &nodes[*member], &nodes[*leader]).then(confirmation))
         });
         Some((*member, Latency::mean(&by_leader.collect::<Vec<_>>())?))
@@ -172,10 +179,10 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
     if all.is_empty() || design.manifest.spec.kubernetes.is_none() {
         return Vec::new();
     }
-    let service = data.assumption("api.service").value;
+    let service_ms = data.assumption("api.service").value;
     let fsync = data.assumption("etcd.fsync").value;
     let nodes = design.nodes();
-    let mut found: Vec<ApiLatency> = Vec::new();
+    let mut rows: Vec<ApiLatency> = Vec::new();
     let mut seen = BTreeSet::new();
     for entry in entry_points(design) {
         // Entry points of one zone have the same distances.
@@ -184,10 +191,11 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
         }
         let [mut reads, mut consistent, mut writes] = [(); 3].map(|()| Vec::new());
         for server in &all {
-            let reached = round_trip(design, entry, &nodes[*server]).plus(service);
-            reads.push(reached);
+            let to_server = round_trip(design, entry, &nodes[*server]).plus(service_ms);
+            reads.push(to_server);
             for leader in &all {
-                let to_leader = reached.then(round_trip(design, &nodes[*server], &nodes[*leader]));
+                let to_leader =
+                    to_server.then(round_trip(design, &nodes[*server], &nodes[*leader]));
                 let (confirmation, _) =
                     quorum_round_trip(design, *leader, &all, all.len()).expect("all are there");
                 consistent.push(to_leader.then(confirmation));
@@ -196,7 +204,7 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
         }
         let mean = |all: &[Latency]| Latency::mean(all).expect("there is an API server");
         let worst = writes.iter().copied().max_by(Latency::order);
-        found.push(ApiLatency {
+        rows.push(ApiLatency {
             region: ProviderRegion::of(entry).name(),
             read: mean(&reads),
             consistent_read: mean(&consistent),
@@ -204,7 +212,7 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
             worst_write: worst.expect("there is an API server"),
         });
     }
-    found.sort_by(|a, b| a.region.cmp(&b.region).then(b.write.order(&a.write)));
-    found.dedup_by(|next, kept| next.region == kept.region);
-    found
+    rows.sort_by(|a, b| a.region.cmp(&b.region).then(b.write.order(&a.write)));
+    rows.dedup_by(|next, kept| next.region == kept.region);
+    rows
 }

@@ -76,11 +76,11 @@ pub(super) fn round_trip(design: &Design, a: &Node, b: &Node) -> Latency {
 /// The round-trip times between all regions. Within a region, this is the longest between its zones.
 pub(super) fn round_trip_matrix(design: &Design, regions: &[ProviderRegion]) -> Vec<Vec<Latency>> {
     let within_region = |region: &ProviderRegion| {
-        let here = design
+        let nodes = design
             .nodes()
             .iter()
             .filter(|node| ProviderRegion::of(node) == *region);
-        let zones: BTreeSet<&str> = here.map(|node| node.zone.as_str()).collect();
+        let zones: BTreeSet<&str> = nodes.map(|node| node.zone.as_str()).collect();
         if zones.len() > 1 {
             latency(catalog::BETWEEN_ZONES)
         } else {

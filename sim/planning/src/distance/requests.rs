@@ -49,12 +49,12 @@ pub struct RequestTimes {
 
 /// Returns a row for each workload that has clients.
 pub(super) fn request_latencies(design: &Design, placement: &PodPlacement) -> Vec<RequestLatency> {
-    let preferring = preferring_same_provider(design).map(|it| request_times(&it, placement));
+    let same_provider = preferring_same_provider(design).map(|it| request_times(&it, placement));
     let rows = request_times(design, placement).into_iter();
     rows.map(|(at, latency)| RequestLatency {
         workload: design.manifest.spec.workloads[at].name.clone(),
         latency,
-        with_same_provider: preferring.as_ref().and_then(|all| all[&at]),
+        with_same_provider: same_provider.as_ref().and_then(|all| all[&at]),
     })
     .collect()
 }
@@ -63,22 +63,22 @@ fn request_times(
     design: &Design,
     placement: &PodPlacement,
 ) -> BTreeMap<usize, Option<RequestTimes>> {
-    let (all, routes) = (
+    let (workloads, routes) = (
         &design.manifest.spec.workloads,
         RequestRoutes::of(design, placement),
     );
-    let needs = all.iter().map(|it| {
+    let needs = workloads.iter().map(|it| {
         it.needs()
-            .map(|need| all.iter().position(|it| it.satisfies(need)))
+            .map(|need| workloads.iter().position(|it| it.satisfies(need)))
             .collect()
     });
     let graph = CallGraph {
         design,
         needs: needs.collect(),
-        services: (0..all.len()).map(|at| routes.internal(at)).collect(),
+        services: (0..workloads.len()).map(|at| routes.internal(at)).collect(),
         reads: consistent_reads(design),
     };
-    let times = (0..all.len()).filter_map(|at| {
+    let times = (0..workloads.len()).filter_map(|at| {
         let hops = routes.ingress(at).filter(|it| !it.is_empty())?;
         Some((
             at,
@@ -122,14 +122,14 @@ impl CallGraph<'_> {
             .as_ref()?;
         let trips = call_round_trips(0, traffic.response.map_or(0, |it| it.0));
         let total: f64 = hops.iter().map(RequestHop::rate).sum();
-        let mut draws = Seed(1).stream("report", "requests");
+        let mut rng = Seed(1).stream("report", "requests");
         let (mut sample, mut round_trips) = (Vec::new(), BTreeMap::new());
         for hop in hops {
             let (entry, rate) = hop.senders.first_key_value()?;
             for _ in 0..(SAMPLE_SIZE * rate / total).round() as usize {
-                let node = pick(&hop.targets, &mut draws)?;
-                let pod = pick(node_port.used_by(node), &mut draws)?;
-                let (mut legs, reads) = self.calls(workload, pod, &mut draws)?;
+                let node = pick(&hop.targets, &mut rng)?;
+                let pod = pick(node_port.used_by(node), &mut rng)?;
+                let (mut legs, reads) = self.calls(workload, pod, &mut rng)?;
                 // A node port only translates addresses, so the load balancer's connection ends at the pod.
                 legs.extend([([*entry, node], trips), ([node, pod], trips)]);
                 sample.push(self.measure(&legs, reads, &mut round_trips));
@@ -138,18 +138,19 @@ impl CallGraph<'_> {
         Some(sample)
     }
 
-    /// Returns the calls that one request to a pod causes, and the time that etcd's members need for its reads.
+    /// Returns the calls that one request causes at the pod on `node`, and the time that etcd needs for their reads.
     fn calls(
         &self,
         workload: usize,
-        pod: usize,
-        draws: &mut SeededRng,
+        node: usize,
+        rng: &mut SeededRng,
     ) -> Option<(Vec<PathLeg>, Latency)> {
-        let (mut legs, mut reads, mut callers) = (Vec::new(), Latency::NONE, vec![(workload, pod)]);
+        let (mut legs, mut reads, mut callers) =
+            (Vec::new(), Latency::NONE, vec![(workload, node)]);
         while let Some((caller, from)) = callers.pop().filter(|_| legs.len() <= MAX_CALLS) {
             for need in &self.needs[caller] {
                 if let Some(called) = *need {
-                    let to = pick(self.services[called].used_by(from), draws)?;
+                    let to = pick(self.services[called].used_by(from), rng)?;
                     let size = self.design.manifest.spec.workloads[called].call_size;
                     let (request, response) =
                         size.map_or((0, 0), |it| (it.request.0, it.response.0));
@@ -157,7 +158,7 @@ impl CallGraph<'_> {
                     callers.push((called, to));
                 } else {
                     // Clients of the Kubernetes API and etcd keep their connections.
-                    let (server, read) = pick(&self.reads, draws)?;
+                    let (server, read) = pick(&self.reads, rng)?;
                     legs.push(([from, server], 1));
                     reads = reads.then(read);
                 }
@@ -182,11 +183,11 @@ impl CallGraph<'_> {
             let once = *cache
                 .entry(*ends)
                 .or_insert_with(|| round_trip(self.design, from, to));
-            let all = Latency {
+            let total = Latency {
                 ms: once.ms * *trips as f64,
                 ..once
             };
-            request.with_new_connections = request.with_new_connections.then(all);
+            request.with_new_connections = request.with_new_connections.then(total);
             request.with_reused_connections = request.with_reused_connections.then(once);
             request.crosses_providers |= from.provider != to.provider;
         }
@@ -194,8 +195,8 @@ impl CallGraph<'_> {
     }
 }
 
-fn pick<T: Copy>(all: &[T], draws: &mut SeededRng) -> Option<T> {
-    (!all.is_empty()).then(|| all[draws.below(all.len() as u64) as usize])
+fn pick<T: Copy>(items: &[T], rng: &mut SeededRng) -> Option<T> {
+    (!items.is_empty()).then(|| items[rng.below(items.len() as u64) as usize])
 }
 
 fn summarize(sample: Vec<SampledRequest>) -> Option<RequestTimes> {

@@ -77,14 +77,14 @@ impl DistanceCosts {
                 latency_text(slowest)
             ));
         }
-        let narrow = self
+        let slowest_flow = self
             .mesh
             .iter()
             .min_by(|a, b| a.mbit_per_s.total_cmp(&b.mbit_per_s));
-        if let Some(narrow) = narrow {
+        if let Some(slowest_flow) = slowest_flow {
             parts.push(format!(
                 "one TCP flow between the farthest regions reaches about {:.0} Mbit/s",
-                narrow.mbit_per_s
+                slowest_flow.mbit_per_s
             ));
         }
         if parts.is_empty() {
@@ -174,8 +174,8 @@ impl DistanceCosts {
         columns.extend(self.regions.iter().map(TableColumn::figures));
         let caption = "Round-trip times between regions, in ms";
         let mut table = PageTable::new("round-trips", caption, columns);
-        for (place, trips) in self.regions.iter().zip(&self.round_trips) {
-            let mut row = vec![TableCell::text(place)];
+        for (region, trips) in self.regions.iter().zip(&self.round_trips) {
+            let mut row = vec![TableCell::text(region)];
             row.extend(trips.iter().map(|trip| cell(*trip)));
             table.push(row);
         }

@@ -31,7 +31,7 @@ pub struct WriteLatency {
     pub farthest: Latency,
 }
 
-/// The machines that can store replicas, grouped by the domains of the spread, with one machine for each zone.
+/// The machines that can store replicas, by the domain over which replicas are spread, with one machine per zone.
 struct ReplicaDistances<'a> {
     design: &'a Design,
     domains: BTreeMap<String, Vec<&'a Node>>,
@@ -43,9 +43,9 @@ impl<'a> ReplicaDistances<'a> {
         let mut domains: BTreeMap<String, Vec<&Node>> = BTreeMap::new();
         for at in design.nodes_with_role(Role::Worker) {
             let node = &design.nodes()[at];
-            let alike = domains.entry(node.domain(spread)).or_default();
-            if !alike.iter().any(|one| same_zone(one, node)) {
-                alike.push(node);
+            let in_domain = domains.entry(node.domain(spread)).or_default();
+            if !in_domain.iter().any(|one| same_zone(one, node)) {
+                in_domain.push(node);
             }
         }
         let replica_count = (replicas as usize).min(domains.len());
@@ -68,11 +68,11 @@ impl<'a> ReplicaDistances<'a> {
     }
 
     /// The round-trip times from a machine to the nearest or farthest machine of each domain, in ascending order.
-    fn trips(&self, from: &Node, without: Option<&str>, farthest: bool) -> Vec<Latency> {
+    fn trips(&self, from: &Node, skipped_domain: Option<&str>, farthest: bool) -> Vec<Latency> {
         let others = self
             .domains
             .iter()
-            .filter(|(name, _)| Some(name.as_str()) != without);
+            .filter(|(name, _)| Some(name.as_str()) != skipped_domain);
         let mut trips: Vec<Latency> = others
             .filter_map(|(_, nodes)| {
                 let all = nodes.iter().map(|node| round_trip(self.design, from, node));
@@ -112,11 +112,11 @@ impl<'a> ReplicaDistances<'a> {
                 };
                 let near = to_primary.then(leg(false).unwrap_or(Latency::NONE));
                 let far = to_primary.then(leg(true).unwrap_or(Latency::NONE));
-                let shorter = |kept: &Latency| near.order(kept).is_lt();
+                let shorter = |best: &Latency| near.order(best).is_lt();
                 if nearest.as_ref().is_none_or(shorter) {
                     nearest = Some(near);
                 }
-                let longer = |kept: &Latency| far.order(kept).is_gt();
+                let longer = |best: &Latency| far.order(best).is_gt();
                 if farthest.as_ref().is_none_or(longer) {
                     farthest = Some(far);
                 }
@@ -141,9 +141,9 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
         return Vec::new();
     }
     let sync = data.assumption("storage.sync").value;
-    let mut pods: BTreeMap<ProviderRegion, &Node> = BTreeMap::new();
+    let mut pod_nodes: BTreeMap<ProviderRegion, &Node> = BTreeMap::new();
     for node in distances.domains.values().flatten() {
-        pods.entry(ProviderRegion::of(node)).or_insert(node);
+        pod_nodes.entry(ProviderRegion::of(node)).or_insert(node);
     }
     let mut writes = Vec::new();
     for workload in spec
@@ -155,8 +155,8 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
         let is_preferred = |region: &ProviderRegion| {
             preferred.is_none_or(|preferred| *preferred == region.provider)
         };
-        let none_preferred = !pods.keys().any(is_preferred);
-        for (region, pod) in pods
+        let none_preferred = !pod_nodes.keys().any(is_preferred);
+        for (region, pod) in pod_nodes
             .iter()
             .filter(|(region, _)| none_preferred || is_preferred(region))
         {

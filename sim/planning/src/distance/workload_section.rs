@@ -11,11 +11,11 @@ const NOTABLE_SHARE: f64 = 0.9;
 impl DistanceCosts {
     /// Clauses about the slowest requests and the slowest commit.
     pub(super) fn workload_clauses(&self) -> Vec<String> {
-        let known = self
+        let means = self
             .requests
             .iter()
             .filter_map(|it| Some((it, it.latency?.mean)));
-        let requests = known.max_by(|a, b| a.1.order(&b.1)).map(|(row, mean)| {
+        let requests = means.max_by(|a, b| a.1.order(&b.1)).map(|(row, mean)| {
             let better = row
                 .with_same_provider
                 .filter(|it| it.mean.ms < NOTABLE_SHARE * mean.ms);
@@ -89,18 +89,20 @@ impl DistanceCosts {
             "Network latency of a request from the load balancer, including all calls, in ms";
         let mut table = PageTable::new("request-latency", caption, columns);
         let unknown = || TableCell::unknown("unknown");
-        let known = |latency: Option<Latency>| latency.map_or_else(unknown, cell);
+        let latency_cell = |latency: Option<Latency>| latency.map_or_else(unknown, cell);
         for request in &self.requests {
             let mut row = vec![TableCell::text(&request.workload)];
             let times = request
                 .latency
                 .map(|it| [it.mean, it.p50, it.p99, it.mean_reused].map(Some));
-            row.extend(times.unwrap_or_default().map(known));
+            row.extend(times.unwrap_or_default().map(latency_cell));
             row.push(request.latency.map_or_else(unknown, |it| {
                 let percent = 100.0 * it.cross_provider_share;
                 TableCell::figure(percent, format!("{percent:.0}%")).in_unit("%")
             }));
-            row.extend(has_comparison.then(|| known(request.with_same_provider.map(|it| it.mean))));
+            row.extend(
+                has_comparison.then(|| latency_cell(request.with_same_provider.map(|it| it.mean))),
+            );
             table.push(row);
         }
         table

@@ -1,24 +1,26 @@
-//! Recognizes the commands of a data set that cannot switch anything over.
+//! Recognizes the switchover commands in `spec.migration.dataSets` that cannot switch anything over.
 
 use quorate_manifest::manifest::SwitchoverCommands;
 
 /// What people write in place of a command.
-const MARKERS: &str = "todo tbd fixme xxx changeme change-me placeholder none n/a ... …";
+const PLACEHOLDER_WORDS: &str = "todo tbd fixme xxx changeme change-me placeholder none n/a ... …";
 /// Programs that neither read nor change a database.
 const INERT: &str = "true false : echo printf exit sleep";
 
 /// Whether a command is a note for later, or only a comment.
-fn is_marker(command: &str) -> bool {
+fn is_todo(command: &str) -> bool {
     let mut lines = command.lines().map(str::trim);
     let Some(line) = lines.find(|it| !it.is_empty() && !it.starts_with('#')) else {
         return true;
     };
     let word = line.split([' ', ':', '(']).next().unwrap_or_default();
-    MARKERS.split(' ').any(|it| it.eq_ignore_ascii_case(word))
+    PLACEHOLDER_WORDS
+        .split(' ')
+        .any(|it| it.eq_ignore_ascii_case(word))
         || (line.starts_with('<') && line.ends_with('>'))
 }
 
-/// Whether a command has the same result for both sides, and no effect.
+/// Whether a command has no effect, and has the same result for the old and the new cluster.
 fn is_inert(command: &str) -> bool {
     let mut parts = command.split([';', '&', '\n']);
     !command.contains(['|', '>', '$', '`'])
@@ -38,8 +40,8 @@ pub(super) fn have_placeholder(commands: &SwitchoverCommands) -> bool {
         follow,
     } = commands;
     let mut required = [writable, stop_writes, position, promote].into_iter();
-    required.any(|it| is_marker(it) || is_inert(it))
-        || follow.as_deref().is_some_and(is_marker)
+    required.any(|it| is_todo(it) || is_inert(it))
+        || follow.as_deref().is_some_and(is_todo)
         // A command is not told which operation it is called for, so it cannot serve two different ones.
         || stop_writes == promote
         || writable == position

@@ -40,7 +40,7 @@ pub struct MoveEstimate {
 }
 
 impl MoveEstimate {
-    pub(super) fn of(old: &Inventory, both: &Comparison<'_>, assumed: MoveOptions) -> Self {
+    pub(super) fn of(old: &Inventory, clusters: &Comparison<'_>, assumed: MoveOptions) -> Self {
         let sizes = old.volumes.iter().filter_map(|it| it.bytes);
         let bytes = sizes.fold(0, u64::saturating_add);
         let claims_are_missing =
@@ -48,11 +48,11 @@ impl MoveEstimate {
         let is_size_complete =
             !claims_are_missing && old.volumes.iter().all(|it| it.bytes.is_some());
         let copy_hours = bytes as f64 * 8.0 / (assumed.copy_mbit_per_second * 1e6) / 3600.0;
-        let months = || both.columns.iter().map(|it| it.1.month().0);
+        let months = || clusters.columns.iter().map(|it| it.1.month().0);
         let monthly: f64 = months().map(|it| it.total).sum();
         let regions = old.regions.iter();
         let egress: Option<Vec<f64>> = regions
-            .map(|(kind, region)| copy_price(both.data, (*kind)?, region, bytes as f64 / 1e9))
+            .map(|(kind, region)| copy_price(clusters.data, (*kind)?, region, bytes as f64 / 1e9))
             .collect();
         Self {
             assumed,
@@ -65,7 +65,7 @@ impl MoveEstimate {
             },
             cost_of_both: monthly * (copy_hours + assumed.overlap_hours) / MONTH_HOURS,
             is_cost_complete: is_size_complete && months().all(|it| it.unknown.is_empty()),
-            currency: both.data.terms.currency,
+            currency: clusters.data.terms.currency,
         }
     }
 
@@ -88,12 +88,15 @@ impl MoveEstimate {
         };
         let is_known = self.is_size_complete && self.egress_cost.is_some();
         let egress = amount_cell(self.egress_cost.unwrap_or(0.0), is_known, self.currency);
-        let both = amount_cell(self.cost_of_both, self.is_cost_complete, self.currency);
+        let overlap_cost = amount_cell(self.cost_of_both, self.is_cost_complete, self.currency);
         let hours = self.copy_hours + self.assumed.overlap_hours;
         [
             ("Data to copy", copy),
             ("Egress cost", egress.text),
-            ("Running both", format!("{} for {hours:.1} h", both.text)),
+            (
+                "Running both",
+                format!("{} for {hours:.1} h", overlap_cost.text),
+            ),
         ]
     }
 }

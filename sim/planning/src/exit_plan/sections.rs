@@ -13,12 +13,12 @@ use quorate_pages::{ChainLink, PageBlock, PageSection, TableCell, Tone};
 impl ExitPlan {
     /// Returns all sections. The details of the two clusters come last.
     #[must_use]
-    pub fn sections(&self, both: &Comparison<'_>, new: &PlanningReport) -> Vec<PageSection> {
-        let mut blocks = vec![PageBlock::Chain(self.diagram(both))];
+    pub fn sections(&self, clusters: &Comparison<'_>, new: &PlanningReport) -> Vec<PageSection> {
+        let mut blocks = vec![PageBlock::Chain(self.diagram(clusters))];
         blocks.extend(self.cautions());
         let verdict = self.verdict(new);
         let mut sections = vec![PageSection::new("overview", "Verdict", verdict, blocks)];
-        let mut compared = both.sections().into_iter();
+        let mut compared = clusters.sections().into_iter();
         sections.extend(compared.next());
         sections.extend([
             self.copy_section(),
@@ -32,7 +32,7 @@ impl ExitPlan {
     }
 
     /// The path from the old cluster to the new one, as a chain.
-    fn diagram(&self, both: &Comparison<'_>) -> Vec<ChainLink> {
+    fn diagram(&self, clusters: &Comparison<'_>) -> Vec<ChainLink> {
         let link = |relation: &str, name: &str, detail: String| ChainLink {
             relation: relation.to_owned(),
             name: name.to_owned(),
@@ -44,7 +44,7 @@ impl ExitPlan {
             link(relation, name, format!("Monthly cost: {cost}"))
         };
         let [(_, copy), _, (_, overlap)] = self.estimate.rows();
-        let (old, new) = (both.columns.first(), both.columns.last());
+        let (old, new) = (clusters.columns.first(), clusters.columns.last());
         let links = [
             old.map(|it| cluster("", it)),
             Some(link("copy", "Data", copy)),
@@ -59,7 +59,7 @@ impl ExitPlan {
             .estimate
             .rows()
             .map(|(topic, text)| format!("{topic}: {text}."));
-        let limits = "Each volume counts with its requested size, however full it is. Data in managed \
+        let caveat = "Each volume counts with its requested size, however full it is. Data in managed \
                       databases, buckets, image registries and hostPath volumes is not included.";
         let overlap = format!(
             "Both clusters run during the copy, and for an assumed {:.1} h afterward. The traffic \
@@ -67,7 +67,7 @@ impl ExitPlan {
             self.estimate.assumed.overlap_hours
         );
         let mut blocks = vec![
-            PageBlock::Caution(limits.to_owned()),
+            PageBlock::Caution(caveat.to_owned()),
             PageBlock::Text(overlap),
         ];
         let rows = self.volumes.iter().map(|it| {

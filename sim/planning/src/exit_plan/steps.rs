@@ -1,20 +1,20 @@
-//! All steps of a move: those that Quorate performs, and the user's steps before and after them.
+//! All steps of a migration: those that Quorate performs, and the user's steps before and after them.
 
 use quorate_chaos::rehearsal::{MigrationStep, Rehearsal, steps};
 use quorate_kubernetes::ties::Ties;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 
-fn step(action: &str, way_back: &str) -> MigrationStep {
+fn step(action: &str, rollback: &str) -> MigrationStep {
     MigrationStep {
         action: action.to_owned(),
-        rollback: way_back.to_owned(),
+        rollback: rollback.to_owned(),
     }
 }
 
-/// Returns the steps in order, for a manifest that describes a move.
+/// Returns the migration's steps in order. `ties` are the old cluster's dependencies on its cloud provider.
 pub(super) fn all(
-    new: &Manifest,
+    manifest: &Manifest,
     rehearsal: &Rehearsal,
     ties: Option<&Ties>,
 ) -> Vec<MigrationStep> {
@@ -30,10 +30,10 @@ pub(super) fn all(
         "Run `quorate destroy`.",
     ));
     // If traffic is shifted, the first step of the procedure moves DNS, which does not need the workloads yet.
-    let mut procedure = steps(new).into_iter();
+    let mut procedure = steps(manifest).into_iter();
     let dns_steps = usize::from(!rehearsal.listeners.is_empty());
     all.extend(procedure.by_ref().take(dns_steps));
-    for set in new.spec.migration.iter().flat_map(|it| &it.data_sets) {
+    for set in manifest.spec.migration.iter().flat_map(|it| &it.data_sets) {
         all.push(step(
             &format!(
                 "Copy {} to the new cluster, and start its replication.",

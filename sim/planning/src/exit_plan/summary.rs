@@ -1,4 +1,4 @@
-//! The verdict of an exit plan, and its summary for the terminal.
+//! The verdict of an exit plan (the report on a migration to a new cluster), and its summary for the terminal.
 
 use super::ExitPlan;
 use crate::compare::Comparison;
@@ -13,12 +13,12 @@ pub(super) const NO_MOVE: &str = "The new manifest describes no move. Add `oldCl
 impl ExitPlan {
     /// Returns what the terminal shows without `--full`.
     #[must_use]
-    pub fn summary(&self, both: &Comparison<'_>, new: &PlanningReport) -> Summary {
-        let others = [
+    pub fn summary(&self, comparison: &Comparison<'_>, new_report: &PlanningReport) -> Summary {
+        let extra_rows = [
             ("Ties", self.ties_text()),
             ("Workloads", self.coverage_text()),
         ];
-        let rows = self.estimate.rows().into_iter().chain(others);
+        let rows = self.estimate.rows().into_iter().chain(extra_rows);
         let table = PageTable::of_words(
             ["move", "result"],
             rows.map(|(topic, text)| [topic.to_owned(), text]),
@@ -29,14 +29,14 @@ impl ExitPlan {
                 .to_owned(),
         ));
         Summary {
-            verdict: self.verdict(new),
-            groups: vec![both.blocks(), vec![PageBlock::Table(table)], notes],
+            verdict: self.verdict(new_report),
+            groups: vec![comparison.blocks(), vec![PageBlock::Table(table)], notes],
         }
     }
 
-    pub(super) fn verdict(&self, new: &PlanningReport) -> String {
+    pub(super) fn verdict(&self, new_report: &PlanningReport) -> String {
         let uncovered = self.uncovered().count();
-        let limits = [
+        let caveats = [
             (uncovered > 0).then(|| {
                 format!(
                     "leaves out {} with volumes",
@@ -46,15 +46,18 @@ impl ExitPlan {
             self.has_commands
                 .then(|| "does not run your commands".to_owned()),
         ];
-        let limits = Vec::from_iter(limits.into_iter().flatten()).join(" and ");
+        let caveats = Vec::from_iter(caveats.into_iter().flatten()).join(" and ");
         let result = match self.placeholder_text() {
             _ if self.rehearsal.is_none() => "was not rehearsed".to_owned(),
             _ if !self.passed() => "fails its simulated rehearsal".to_owned(),
             Some(placeholders) => format!("is not ready, because {placeholders}"),
-            None if limits.is_empty() => "passes its simulated rehearsal".to_owned(),
-            None => format!("passes its simulated rehearsal, which {limits}"),
+            None if caveats.is_empty() => "passes its simulated rehearsal".to_owned(),
+            None => format!("passes its simulated rehearsal, which {caveats}"),
         };
-        format!("The move {result}. The new design {}.", new.verdict())
+        format!(
+            "The move {result}. The new design {}.",
+            new_report.verdict()
+        )
     }
 
     /// Names the data sets whose commands are placeholders, as a clause.
@@ -72,10 +75,10 @@ impl ExitPlan {
     }
 
     pub(super) fn coverage_text(&self) -> String {
-        let left = self.not_rehearsed.len();
-        let all = count_text(left + self.rehearsed.len(), "workload");
+        let unrehearsed = self.not_rehearsed.len();
+        let total = count_text(unrehearsed + self.rehearsed.len(), "workload");
         format!(
-            "Not rehearsed: {left} of {all}, including {} with volumes.",
+            "Not rehearsed: {unrehearsed} of {total}, including {} with volumes.",
             self.uncovered().count()
         )
     }

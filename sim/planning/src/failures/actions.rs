@@ -33,8 +33,8 @@ pub(super) fn required_actions(
     }
     actions.extend(data_actions(design, impact));
     let nodes = lost.nodes.iter().map(|at| &design.nodes()[*at]);
-    let (own, rented): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
-    if !own.is_empty() && own.iter().any(|node| !node.roles.is_empty()) {
+    let (existing, provisioned): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
+    if !existing.is_empty() && existing.iter().any(|node| !node.roles.is_empty()) {
         actions.push("you: repair your own machines".to_owned());
     }
     let spec = &design.manifest.spec;
@@ -56,8 +56,10 @@ pub(super) fn required_actions(
     if drops_addresses {
         actions.push("quorate run: removes failed addresses from DNS".to_owned());
     }
-    let has_control_plane = rented.iter().any(|node| node.has_role(Role::ControlPlane));
-    if !rented.is_empty()
+    let has_control_plane = provisioned
+        .iter()
+        .any(|node| node.has_role(Role::ControlPlane));
+    if !provisioned.is_empty()
         && impact
             .etcd
             .is_none_or(|etcd| etcd.level() != ImpactLevel::Down)
@@ -101,9 +103,11 @@ fn data_actions(design: &Design, impact: &ClusterImpact) -> Vec<String> {
     }));
     let spec = &design.manifest.spec;
     let mut workloads = impact.workloads.iter().zip(&spec.workloads);
-    let stuck = workloads.any(|(served, it)| served.stuck > 0 && !spec.has_local_volumes(it));
-    let are_blocked =
-        stuck && impact.has_quorum() && spec.storage.is_some() && !spec.moves_volumes_by_force();
+    let has_stuck_pods = workloads.any(|(pods, it)| pods.stuck > 0 && !spec.has_local_volumes(it));
+    let are_blocked = has_stuck_pods
+        && impact.has_quorum()
+        && spec.storage.is_some()
+        && !spec.moves_volumes_by_force();
     if are_blocked && spec.moves_volumes_with_fencing() {
         actions.push("quorate run: moves pods with volumes once the provider confirms that their machine is off".to_owned());
     }

@@ -27,7 +27,7 @@ pub struct AnyTwoLosses {
     pub fatal: Vec<String>,
 }
 
-/// Evaluates the pairs of a kind. `rows[row_of[domain]]` has the impact of losing that domain alone.
+/// Evaluates pairs of domains of one kind. `rows[row_of[domain]]` has the impact of losing that domain alone.
 pub(super) fn any_two_losses(
     design: &Design,
     kind: DomainKind,

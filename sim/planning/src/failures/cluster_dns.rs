@@ -38,11 +38,12 @@ pub(super) fn interrupted_dns(
     placement: &PodPlacement,
 ) -> Option<InterruptedWorkload> {
     let first = design.nodes_with_role(Role::ControlPlane).next();
-    let from = first.filter(|node| !lost.spares(*node) && !is_on_each_node(&design.manifest))?;
-    let taint = TaintOrder::of(placement, lost).delay(from);
-    let pod = taint.map(|taint| DisplacedPod {
-        delay: taint + KubeSettings::of(&design.manifest).timers.toleration,
-        tainted_node: Some(from),
+    let lost_node =
+        first.filter(|node| !lost.spares(*node) && !is_on_each_node(&design.manifest))?;
+    let taint_delay = TaintOrder::of(placement, lost).delay(lost_node);
+    let pod = taint_delay.map(|taint_delay| DisplacedPod {
+        delay: taint_delay + KubeSettings::of(&design.manifest).timers.toleration,
+        tainted_node: Some(lost_node),
         lease_expires: None,
     });
     Some(InterruptedWorkload {

@@ -9,7 +9,7 @@ use crate::design::{Design, LostParts};
 use crate::placement::{Aftermath, PodPlacement};
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
-/// The impact of a loss, over all orders in which pods may be placed again.
+/// The impact of a loss. `aftermaths` has the outcome for each order in which the lost nodes may be detected.
 pub(super) fn cluster_impact(
     design: &Design,
     lost: &LostParts,
@@ -17,12 +17,12 @@ pub(super) fn cluster_impact(
     aftermaths: &[Aftermath],
 ) -> ClusterImpact {
     let ingress = impact::ingress_impact(design, lost);
-    let (has_quorum, hits) = (impact::can_replace_pods(design, lost), before.pods_on(lost));
-    let all = &design.manifest.spec.workloads;
-    let workloads = all.iter().enumerate().map(|(at, workload)| {
+    let (has_quorum, lost_pods) = (impact::can_replace_pods(design, lost), before.pods_on(lost));
+    let specs = &design.manifest.spec.workloads;
+    let workloads = specs.iter().enumerate().map(|(at, workload)| {
         let replication = workload.data.and_then(|data| data.replication);
-        let hit = hits[at] as u32;
-        let failover = replication.filter(|_| hit > 0);
+        let lost_count = lost_pods[at] as u32;
+        let failover = replication.filter(|_| lost_count > 0);
         let mut outcomes: Vec<_> = aftermaths
             .iter()
             .map(|it| pods_after(before, &it.placement, at))
@@ -31,15 +31,15 @@ pub(super) fn cluster_impact(
         let ((running, moved), (placed_at_best, _)) = (outcomes[0], outcomes[outcomes.len() - 1]);
         // Without writes to etcd, no replica can replace a lost primary.
         let placed = running * u32::from(has_quorum || failover.is_none());
-        let through = workload
+        let entry_name = workload
             .traffic
             .as_ref()
             .map(|traffic| traffic.through.as_str());
         let entry = ingress
             .iter()
-            .find(|entry| Some(entry.name.as_str()) == through);
-        let needs = workload.needed_pods(all);
-        let own = match placed {
+            .find(|entry| Some(entry.name.as_str()) == entry_name);
+        let needs = workload.needed_pods(specs);
+        let pod_level = match placed {
             placed if placed < needs => ImpactLevel::Down,
             placed if placed < workload.replicas => ImpactLevel::Degraded,
             _ => ImpactLevel::Unaffected,
@@ -52,12 +52,12 @@ pub(super) fn cluster_impact(
             placed_at_best,
             placed_typically: placed,
             moved,
-            stuck: hit * u32::from(before.input.pods_stay(at)),
+            stuck: lost_count * u32::from(before.input.pods_stay(at)),
             refusal: aftermaths.iter().find_map(|it| it.refusal(at)),
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),
             missing_needs: Vec::new(),
             failover,
-            level: entry.map_or(own, |entry| own.max(entry.level)),
+            level: entry.map_or(pod_level, |entry| pod_level.max(entry.level)),
         }
     });
     let after = &aftermaths[0].placement;
@@ -67,29 +67,29 @@ pub(super) fn cluster_impact(
         api: impact::api_impact(design, lost),
         cluster_dns: cluster_dns_impact(design, lost, before),
         builtin_addons: builtin_impacts(design, lost),
-        workloads: with_needs(all, workloads.collect(), has_quorum),
-        volumes: volume_impacts(all, &states),
+        workloads: propagate_outages(specs, workloads.collect(), has_quorum),
+        volumes: volume_impacts(specs, &states),
         ceph_monitors: after.ceph_monitors(),
         ingress,
     }
 }
 
-/// Marks the workloads whose dependencies are down as down. Pods reach each other and the API without an entry point.
-fn with_needs(
-    all: &[Workload],
+/// Marks a workload as down if a dependency is down. Pods need no entry point to reach each other or the API.
+fn propagate_outages(
+    workloads: &[Workload],
     mut impacts: Vec<WorkloadImpact>,
     has_quorum: bool,
 ) -> Vec<WorkloadImpact> {
-    for (at, workload) in all.iter().enumerate() {
+    for (at, workload) in workloads.iter().enumerate() {
         let name_if_down = |need: WorkloadNeed<'_>| match need {
             WorkloadNeed::Api => (!has_quorum).then(|| "api".to_owned()),
             WorkloadNeed::Etcd => (!has_quorum).then(|| "etcd".to_owned()),
             WorkloadNeed::Workload(name) => {
-                let called = impacts.iter().find(|served| served.workload == name)?;
-                (called.placed < called.needs).then(|| name.to_owned())
+                let dependency = impacts.iter().find(|impact| impact.workload == name)?;
+                (dependency.placed < dependency.needs).then(|| name.to_owned())
             }
         };
-        let needs = workload.all_needs(all).into_iter();
+        let needs = workload.all_needs(workloads).into_iter();
         let missing_needs: Vec<String> = needs.filter_map(name_if_down).collect();
         if !missing_needs.is_empty() {
             impacts[at].level = ImpactLevel::Down;

@@ -13,86 +13,89 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct NodeReplicas {
     /// The lowest replica count among these volumes.
-    fewest: Option<usize>,
+    min_replicas: Option<usize>,
     /// The number of volumes whose only replica is on this node: for pods on this node, and for other pods.
     sole_replicas: [u32; 2],
     /// Pods on this node that do not run, because no disk has enough free space for their volume.
-    idle: u32,
+    blocked_pods: u32,
 }
 
 /// Up to this many nodes, each loss whose outcome depends on where a pod happens to run is evaluated separately. With
 /// more nodes, one node stands for all nodes to which the same workloads could move.
 const MAX_NODES_EVALUATED_SINGLY: usize = 100;
 
-/// By node, then by workload.
+/// Indexed by node, then by workload.
 type ReplicasByNode = Vec<BTreeMap<usize, NodeReplicas>>;
 
 /// Returns the index of each node's group, or `None` if the node's loss has to be evaluated separately.
 pub(super) fn equal_losses(
     design: &Design,
     placement: &PodPlacement,
-    others: &OtherPlacements,
+    alternatives: &OtherPlacements,
 ) -> Vec<Option<usize>> {
     let mut groups = vec![None; design.nodes().len()];
     if placement.may_gain_from_a_loss() {
         return groups;
     }
-    let mut special: BTreeSet<usize> = design.nodes_with_role(Role::ControlPlane).collect();
+    let mut ungrouped: BTreeSet<usize> = design.nodes_with_role(Role::ControlPlane).collect();
     for balancer in &design.manifest.spec.load_balancers {
-        special.extend(design.known_load_balancers(balancer));
+        ungrouped.extend(design.known_load_balancers(balancer));
     }
     let pairs = design.relay_nodes.iter();
-    special.extend(pairs.flat_map(|pair| [pair.between[0], pair.relay_node]));
+    ungrouped.extend(pairs.flat_map(|pair| [pair.between[0], pair.relay_node]));
     let replicas = replicas_by_node(placement);
-    let mut is_short = placement.shortage_test();
-    let mut known = BTreeMap::new();
+    let mut causes_shortage = placement.shortage_test();
+    let mut group_by_key = BTreeMap::new();
     for (at, node) in design.nodes().iter().enumerate() {
-        if special.contains(&at) || is_short(&[at]) {
+        if ungrouped.contains(&at) || causes_shortage(&[at]) {
             continue;
         }
         let lost = LostParts {
             nodes: BTreeSet::from([at]),
             ..LostParts::default()
         };
-        let moves = [Luck::Bad, Luck::Good].map(|luck| others.moves(placement, &lost, luck));
+        let moves = [Luck::Bad, Luck::Good].map(|luck| alternatives.moves(placement, &lost, luck));
         if moves.iter().any(|it| !it.is_empty())
             && design.nodes().len() <= MAX_NODES_EVALUATED_SINGLY
         {
             continue;
         }
-        let moved = moves.map(|moves| Vec::from_iter(moves.into_iter().map(|it| it.0)));
+        let moved_workloads = moves.map(|moves| Vec::from_iter(moves.into_iter().map(|it| it.0)));
         let key = (
             node.pool,
             &node.region,
             &node.zone,
             placement.pods_on(&lost),
             &replicas[at],
-            moved,
+            moved_workloads,
         );
-        let next = known.len();
-        groups[at] = Some(*known.entry(key).or_insert(next));
+        let next = group_by_key.len();
+        groups[at] = Some(*group_by_key.entry(key).or_insert(next));
     }
     groups
 }
 
 fn replicas_by_node(placement: &PodPlacement) -> ReplicasByNode {
-    let mut found = ReplicasByNode::new();
-    found.resize_with(placement.input.nodes.len(), BTreeMap::new);
+    let mut by_node = ReplicasByNode::new();
+    by_node.resize_with(placement.input.nodes.len(), BTreeMap::new);
     for volume in &placement.volumes {
         let nodes = volume.nodes();
         let pod = placement.pods[volume.workload][volume.number];
         if let Some(node) = pod.filter(|_| volume.replicas == Some(VolumeReplicas::NoCapacity)) {
-            found[node].entry(volume.workload).or_default().idle += 1;
+            by_node[node]
+                .entry(volume.workload)
+                .or_default()
+                .blocked_pods += 1;
         }
         for node in nodes {
-            let here = found[*node].entry(volume.workload).or_default();
-            here.fewest = Some(here.fewest.unwrap_or(usize::MAX).min(nodes.len()));
+            let entry = by_node[*node].entry(volume.workload).or_default();
+            entry.min_replicas = Some(entry.min_replicas.unwrap_or(usize::MAX).min(nodes.len()));
             if nodes.len() == 1 {
-                here.sole_replicas[usize::from(pod != Some(*node))] += 1;
+                entry.sole_replicas[usize::from(pod != Some(*node))] += 1;
             }
         }
     }
-    found
+    by_node
 }
 
 #[cfg(test)]
@@ -139,7 +142,7 @@ mod tests {
             let mut elections = Elections::default();
             elections.set_design(&design);
             let losses = LossAnalysis::new(&design, &mut elections, Seed(1));
-            let kinds = equal_losses(&design, &losses.placement, &losses.others);
+            let kinds = equal_losses(&design, &losses.placement, &losses.alternatives);
             let mut known = BTreeMap::new();
             for (at, kind) in kinds.into_iter().enumerate() {
                 let Some(kind) = kind else { continue };

@@ -19,7 +19,7 @@ pub fn failure_table(
 ) -> FailureTable {
     let mut elections = Elections::default();
     let scope = TableScope::Full;
-    table_of(design, seed, scope, &mut elections, progress)
+    build_table(design, seed, scope, &mut elections, progress)
 }
 
 /// Like [`failure_table`], for the design search, which evaluates many designs. Reuses simulated elections, and omits
@@ -36,10 +36,10 @@ pub fn failure_table_for_search(
         Some(_) => TableScope::Objectives,
         None => TableScope::Impacts,
     };
-    table_of(design, seed, scope, elections, progress)
+    build_table(design, seed, scope, elections, progress)
 }
 
-fn table_of(
+fn build_table(
     design: &Design,
     seed: Seed,
     scope: TableScope,
@@ -49,21 +49,21 @@ fn table_of(
     elections.set_design(design);
     let mut analysis = LossAnalysis::new(design, elections, seed);
     analysis.scope = scope;
-    let all = design.domains.len();
-    let mut rows: Vec<LossRow> = Vec::with_capacity(all);
+    let total = design.domains.len();
+    let mut rows: Vec<LossRow> = Vec::with_capacity(total);
     let mut row_by_parts = BTreeMap::new();
-    let kinds = equal_losses(design, &analysis.placement, &analysis.others);
-    let mut first_of_kind = BTreeMap::new();
-    let mut singles = Vec::with_capacity(all);
+    let groups = equal_losses(design, &analysis.placement, &analysis.alternatives);
+    let mut row_by_group = BTreeMap::new();
+    let mut row_of = Vec::with_capacity(total);
     for (at, domain) in design.domains.iter().enumerate() {
-        progress(at, all);
+        progress(at, total);
         let node = domain.nodes.first();
         let node = node.filter(|_| domain.kind == DomainKind::Node);
-        if let Some(kind) = node.and_then(|node| kinds[*node]) {
-            let row = *first_of_kind.entry(kind).or_insert(rows.len());
+        if let Some(kind) = node.and_then(|node| groups[*node]) {
+            let row = *row_by_group.entry(kind).or_insert(rows.len());
             if row < rows.len() {
                 rows[row].domains[0].alike.push(domain.name.clone());
-                singles.push(row);
+                row_of.push(row);
                 continue;
             }
         }
@@ -77,15 +77,15 @@ fn table_of(
             let same = (domain.kind, domain.name.clone());
             rows[row].domains[0].same.push(same);
         }
-        singles.push(row);
+        row_of.push(row);
     }
     let (pairs, pairs_looked_at) = match scope {
-        TableScope::Full => pairs::pairs_with_more_impact(design, &rows, &singles, &mut analysis),
+        TableScope::Full => pairs::pairs_with_more_impact(design, &rows, &row_of, &mut analysis),
         TableScope::Objectives | TableScope::Impacts => (Vec::new(), 0),
     };
     let required = design.manifest.spec.resilience.survive_two;
-    let any_two = required
-        .map(|kind| any_two_losses(design, kind.into(), &rows[..], &singles[..], &analysis));
+    let any_two =
+        required.map(|kind| any_two_losses(design, kind.into(), &rows[..], &row_of[..], &analysis));
     FailureTable {
         intact: analysis.intact.clone(),
         domains: merge_equal_nodes(rows),
@@ -99,11 +99,11 @@ fn table_of(
 fn merge_equal_nodes(rows: Vec<LossRow>) -> Vec<LossRow> {
     let mut merged: Vec<LossRow> = Vec::new();
     for row in rows {
-        let alike = merged
+        let equal_row = merged
             .iter_mut()
-            .find(|known| have_equal_impact(known, &row));
-        match alike {
-            Some(known) => known.domains[0]
+            .find(|earlier| have_equal_impact(earlier, &row));
+        match equal_row {
+            Some(earlier) => earlier.domains[0]
                 .alike
                 .extend(row.domains[0].alike.iter().cloned()),
             None => merged.push(row),
@@ -120,8 +120,8 @@ fn have_equal_impact(a: &LossRow, b: &LossRow) -> bool {
         let name = &row.domains[0].name;
         name.rsplit_once('/').map(|(pool, _)| pool.to_owned())
     };
-    let nodes = [a, b]
+    let are_nodes = [a, b]
         .iter()
         .all(|row| row.domains[0].kind == DomainKind::Node);
-    nodes && pool(a) == pool(b) && a.impact == b.impact && a.actions == b.actions
+    are_nodes && pool(a) == pool(b) && a.impact == b.impact && a.actions == b.actions
 }

@@ -1,7 +1,7 @@
 //! The impact of a loss on each part of a cluster, once everything has reacted.
 //!
-//! This module only counts; `recovery` calculates how long that takes. DNS names without a name server count as lost,
-//! although resolvers cache them for one TTL.
+//! This module only counts what remains; `recovery` calculates the times. DNS names without a name server count as
+//! lost, although resolvers cache them for one TTL.
 
 use crate::design::{Design, LostParts};
 use quorate_manifest::manifest::{LbKind, LoadBalancer, Role};
@@ -55,7 +55,7 @@ impl RemainingQuorum {
         self.left as i64 - self.needed as i64
     }
 
-    /// Whether etcd accepts writes.
+    /// The impact on etcd: down without a quorum, and degraded if any member is lost.
     #[must_use]
     pub fn level(self) -> ImpactLevel {
         match self.failure_tolerance() {
@@ -103,14 +103,14 @@ pub fn remaining_quorum(design: &Design, lost: &LostParts) -> Option<RemainingQu
     design.manifest.spec.kubernetes.as_ref()?;
     let members = design.nodes_with_role(Role::ControlPlane);
     let (left, gone): (Vec<_>, Vec<_>) = members.partition(|node| lost.spares(*node));
-    let all = left.len() + gone.len();
+    let total = left.len() + gone.len();
     if !design.relay_nodes.is_empty() {
-        let connected = RemainingQuorum::new(all, design.connected_members(lost));
+        let connected = RemainingQuorum::new(total, design.connected_members(lost));
         if connected.level() == ImpactLevel::Down {
             return Some(connected);
         }
     }
-    Some(RemainingQuorum::new(all, left.len()))
+    Some(RemainingQuorum::new(total, left.len()))
 }
 
 /// Whether pods can still be replaced, which requires writes to etcd.
@@ -124,7 +124,7 @@ pub fn api_impact(design: &Design, lost: &LostParts) -> Vec<EntryPointImpact> {
     let Some(quorum) = remaining_quorum(design, lost) else {
         return Vec::new();
     };
-    let writes = quorum.level();
+    let etcd_level = quorum.level();
     let mut entries = entry_points_impact(design, lost, LbKind::Api);
     if entries.is_empty() {
         let backends = (quorum.left, quorum.members);
@@ -138,8 +138,8 @@ pub fn api_impact(design: &Design, lost: &LostParts) -> Vec<EntryPointImpact> {
     }
     for entry in &mut entries {
         // An API server without a quorum refuses every write.
-        entry.level = entry.level.max(if writes == ImpactLevel::Down {
-            writes
+        entry.level = entry.level.max(if etcd_level == ImpactLevel::Down {
+            etcd_level
         } else {
             ImpactLevel::Unaffected
         });
@@ -165,25 +165,25 @@ fn listeners_impact(
     balancer: &LoadBalancer,
     kind: LbKind,
 ) -> Vec<EntryPointImpact> {
-    let load_balancers = left_and_all(design.known_load_balancers(balancer), lost);
+    let load_balancers = count_remaining(design.known_load_balancers(balancer), lost);
     let spec = &design.manifest.spec;
-    let names = spec
+    let records = spec
         .dns
         .iter()
         .filter(|dns| dns.load_balancer == balancer.name);
-    let (served, total) = names.fold((0, 0), |(served, all), dns| {
+    let (served, total) = records.fold((0, 0), |(served, all), dns| {
         (
             served + usize::from(!lost.dns.contains(&dns.provider)),
             all + 1,
         )
     });
-    let of_kind = balancer
+    let listeners = balancer
         .listeners
         .iter()
         .filter(|listener| listener.kind == kind);
-    of_kind
+    listeners
         .map(|listener| {
-            let backends = left_and_all(design.backends(listener), lost);
+            let backends = count_remaining(design.backends(listener), lost);
             let cut_off = if (total > 0 && served == 0) || design.has_lost_relay(listener, lost) {
                 ImpactLevel::Down
             } else {
@@ -203,7 +203,7 @@ fn listeners_impact(
 }
 
 /// Returns the remaining and the total number of nodes.
-fn left_and_all(nodes: impl IntoIterator<Item = usize>, lost: &LostParts) -> (usize, usize) {
+fn count_remaining(nodes: impl IntoIterator<Item = usize>, lost: &LostParts) -> (usize, usize) {
     nodes.into_iter().fold((0, 0), |(left, all), node| {
         (left + usize::from(lost.spares(node)), all + 1)
     })

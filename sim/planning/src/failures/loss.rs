@@ -31,7 +31,7 @@ pub(super) enum TableScope {
 pub(super) struct LossAnalysis<'a> {
     design: &'a Design,
     pub(super) placement: PodPlacement,
-    pub(super) others: OtherPlacements,
+    pub(super) alternatives: OtherPlacements,
     pub(super) intact: ClusterImpact,
     elections: &'a mut Elections,
     seed: Seed,
@@ -45,7 +45,7 @@ impl<'a> LossAnalysis<'a> {
         Self {
             design,
             intact,
-            others: OtherPlacements::new(design, &placement),
+            alternatives: OtherPlacements::new(design, &placement),
             placement,
             elections,
             seed,
@@ -53,15 +53,15 @@ impl<'a> LossAnalysis<'a> {
         }
     }
 
-    /// Returns the impact for the worst-case placement of pods, that placement before the loss if it differs from the
-    /// typical one, and the aftermath.
+    /// Returns the impact for the worst-case placement of pods, that placement before the loss (`None` if it is the
+    /// typical one), and the placement and pod outcomes after the loss.
     pub(super) fn impact(
         &self,
         lost: &LostParts,
     ) -> (ClusterImpact, Option<PodPlacement>, Aftermath) {
         let (typical, after) = impact_on(self.design, &self.placement, lost);
         let [bad, good] = [Luck::Bad, Luck::Good].map(|luck| {
-            let moves = self.others.moves(&self.placement, lost, luck);
+            let moves = self.alternatives.moves(&self.placement, lost, luck);
             let before = (!moves.is_empty()).then(|| self.placement.with_moves(&moves))?;
             let (impact, after) = impact_on(self.design, &before, lost);
             Some((impact, Some(before), after))
@@ -70,8 +70,7 @@ impl<'a> LossAnalysis<'a> {
         let best = good.as_ref().map_or(&typical, |good| &good.0);
         for (at, workload) in worst.0.workloads.iter_mut().enumerate() {
             let (typical, best) = (&typical.workloads[at], &best.workloads[at]);
-            // A surviving pod takes capacity from others, so the best case for one workload can be the worst for
-            // another.
+            // A surviving pod uses capacity that others need, so one workload's best case can be another's worst.
             let at_best = workload.placed_at_best;
             for other in [typical, best] {
                 if other.level > workload.level || other.placed < workload.placed {
@@ -116,20 +115,23 @@ impl<'a> LossAnalysis<'a> {
         after: &Aftermath,
     ) -> LossRecovery {
         let before = before.unwrap_or(&self.placement);
-        let (displaced, hits) = (displaced(self.design, before, after), before.pods_on(lost));
+        let (displaced, lost_pods) = (
+            displaced_pods(self.design, before, after),
+            before.pods_on(lost),
+        );
         let interrupted = Self::interrupted(before, after, impact, &displaced);
-        let all = &self.design.manifest.spec.workloads;
-        let failovers = all.iter().zip(&impact.workloads);
+        let workloads = &self.design.manifest.spec.workloads;
+        let failovers = workloads.iter().zip(&impact.workloads);
         let failovers = failovers.filter_map(|(workload, workload_impact)| {
             let replication = workload_impact.failover?;
-            let operator = all
+            let operator = workloads
                 .iter()
                 .position(|it| Some(&it.name) == workload.operator.as_ref());
             Some(LostPrimary {
                 failover: replication.failover.0,
                 operator: operator.map(|at| PromotingOperator {
                     is_notified_early: replication.fast_failover,
-                    takeover: operator_takeover(&replication).times((hits[at] > 0).into()),
+                    takeover: operator_takeover(&replication).times((lost_pods[at] > 0).into()),
                     interrupted: interrupted.get(&at).cloned(),
                 }),
             })
@@ -165,10 +167,10 @@ impl<'a> LossAnalysis<'a> {
     ) -> BTreeMap<usize, InterruptedWorkload> {
         let mut interrupted = BTreeMap::new();
         for (at, workload) in impact.workloads.iter().enumerate() {
-            let left = before
+            let surviving = before
                 .running_pods(at)
                 .filter(|pod| !after.outcome.pod_outcomes.contains_key(pod));
-            let missing = workload.needs as usize - left.take(workload.needs as usize).count();
+            let missing = workload.needs as usize - surviving.take(workload.needs as usize).count();
             if !workload.missing_needs.is_empty() {
                 let pods = Vec::new();
                 interrupted.insert(at, InterruptedWorkload { missing: 1, pods });
@@ -206,11 +208,15 @@ pub(super) fn named_domain(design: &Design, at: usize) -> NamedDomain {
     }
 }
 
-/// The pods of each workload that recover.
-fn displaced(design: &Design, before: &PodPlacement, after: &Aftermath) -> Vec<Vec<DisplacedPod>> {
+/// The displaced pods that recover, by workload.
+fn displaced_pods(
+    design: &Design,
+    before: &PodPlacement,
+    after: &Aftermath,
+) -> Vec<Vec<DisplacedPod>> {
     let (spec, settings) = (&design.manifest.spec, KubeSettings::of(&design.manifest));
-    // The evaluator used fixed values for these two delays, which `recovery` draws at random.
-    let varying = settings.timers.detection_time() + settings.start;
+    // Subtract the evaluator's fixed values for these two delays, because `recovery` draws them at random.
+    let fixed_delays = settings.timers.detection_time() + settings.pod_start;
     let pods_of = |(at, workload): (usize, &Workload)| -> Vec<DisplacedPod> {
         let all = spec.workloads.iter();
         let operated = all.filter(|it| it.operator.as_ref() == Some(&workload.name));
@@ -219,7 +225,7 @@ fn displaced(design: &Design, before: &PodPlacement, after: &Aftermath) -> Vec<V
         let lease_expires = is_evicted_early.then(|| leases.max()).flatten();
         let pods = after.outcomes(at).filter_map(|(number, outcome)| {
             Some(DisplacedPod {
-                delay: outcome.time()? - varying,
+                delay: outcome.time()? - fixed_delays,
                 tainted_node: before.pods[at][number].filter(|_| !is_evicted_early),
                 lease_expires,
             })

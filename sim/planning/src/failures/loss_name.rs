@@ -13,11 +13,11 @@ pub(crate) fn name_cell(name: &str) -> TableCell {
     TableCell::text(name).shown_as(display_name(name))
 }
 
-/// `provider aws`, `any of 20 nodes shop/workers/1 to shop/workers/20`, `provider aws + provider gcp`.
+/// Names a loss: `provider aws`, `any of 20 nodes shop/a/1 to shop/a/20`, or `provider aws + provider gcp`.
 pub(crate) fn loss_name(domains: &[NamedDomain]) -> String {
     let parts = domains.iter().map(|named| match named.alike.as_slice() {
         [] | [_] => {
-            let same = named.same.iter().map(|(kind, name)| {
+            let aliases = named.same.iter().map(|(kind, name)| {
                 let short = name.rsplit('/').next().unwrap_or(name);
                 format!(" = {} {short}", kind.word())
             });
@@ -25,26 +25,26 @@ pub(crate) fn loss_name(domains: &[NamedDomain]) -> String {
                 "{} {}{}",
                 named.kind.word(),
                 named.name,
-                same.collect::<String>()
+                aliases.collect::<String>()
             )
         }
-        names => any_of(names),
+        names => group_name(names),
     });
     parts.collect::<Vec<_>>().join(" + ")
 }
 
 /// Names a group of two or more nodes of a pool.
-fn any_of(names: &[String]) -> String {
-    let number = |name: &str| {
+fn group_name(names: &[String]) -> String {
+    let ordinal = |name: &str| {
         let last = name.rsplit('/').next();
         last.and_then(|last| last.parse().ok()).unwrap_or(0)
     };
-    let mut nodes: Vec<(u64, &String)> = names.iter().map(|name| (number(name), name)).collect();
+    let mut nodes: Vec<(u64, &String)> = names.iter().map(|name| (ordinal(name), name)).collect();
     // Sort by number, because as text `workers/10` sorts before `workers/2`.
     nodes.sort_unstable();
-    let ((least, first), (most, last)) = (nodes[0], nodes[nodes.len() - 1]);
+    let ((lowest, first), (highest, last)) = (nodes[0], nodes[nodes.len() - 1]);
     let count = nodes.len();
-    if most - least + 1 == count as u64 {
+    if highest - lowest + 1 == count as u64 {
         format!("any of {count} nodes {first} to {last}")
     } else {
         format!("any of {count} nodes between {first} and {last}")

@@ -13,7 +13,7 @@ use quorate_model::domains::DomainKind;
 /// The maximum number of pairs to evaluate. The largest domains come first.
 const MAX_PAIRS: usize = 2_000;
 
-/// A pair with more impact than both domains alone.
+/// A pair of domains that causes an outage which neither domain causes alone.
 struct FatalPair {
     domains: (usize, usize),
     /// The number of lost nodes.
@@ -29,23 +29,23 @@ pub(super) fn pairs_with_more_impact(
     analysis: &mut LossAnalysis<'_>,
 ) -> (Vec<LossRow>, usize) {
     let intact = analysis.intact.clone();
-    let single = |at: usize| &rows[row_of[at]].impact;
+    let impact_alone = |at: usize| &rows[row_of[at]].impact;
     let candidates: Vec<usize> = (0..row_of.len())
-        .filter(|at| is_candidate(design, *at, single(*at), &intact))
+        .filter(|at| is_candidate(design, *at, impact_alone(*at), &intact))
         .collect();
     let pairs = candidates
         .iter()
         .enumerate()
         .flat_map(|(i, a)| candidates[i + 1..].iter().map(move |b| (*a, *b)))
         .filter(|(a, b)| are_comparable(design, *a, *b) && are_disjoint(design, *a, *b));
-    let (mut found, mut evaluated) = (Vec::new(), 0);
+    let (mut fatal, mut evaluated) = (Vec::new(), 0);
     for (a, b) in pairs.take(MAX_PAIRS) {
         evaluated += 1;
         let lost = design.lost(&[a, b]);
         let (impact, ..) = analysis.impact(&lost);
         let levels = impact_levels(&impact);
-        if has_more_impact(&levels, single(a), single(b)) {
-            found.push(FatalPair {
+        if has_more_impact(&levels, impact_alone(a), impact_alone(b)) {
+            fatal.push(FatalPair {
                 domains: (a, b),
                 nodes: lost.nodes.len(),
                 levels,
@@ -53,7 +53,7 @@ pub(super) fn pairs_with_more_impact(
         }
     }
     // Only these pairs are shown, so only their recovery is simulated.
-    let shown = without_redundant_pairs(design, &found);
+    let shown = without_redundant_pairs(design, &fatal);
     let shown = shown.into_iter().map(|(a, b)| analysis.row(&[a, b]));
     (shown.collect(), evaluated)
 }
@@ -66,10 +66,10 @@ fn is_candidate(
     intact: &ClusterImpact,
 ) -> bool {
     let domain = &design.domains[at];
-    let same = |other: &quorate_model::domains::FailureDomain| {
+    let is_equivalent = |other: &quorate_model::domains::FailureDomain| {
         other.kind < domain.kind && other.has_same_losses(domain)
     };
-    if domain.kind != DomainKind::Node && design.domains[..at].iter().any(same) {
+    if domain.kind != DomainKind::Node && design.domains[..at].iter().any(is_equivalent) {
         return false;
     }
     match domain.kind {
@@ -131,22 +131,22 @@ fn impact_levels(impact: &ClusterImpact) -> Vec<ImpactLevel> {
 }
 
 /// Removes each pair that contains a pair of smaller domains with the same impact.
-fn without_redundant_pairs(design: &Design, found: &[FatalPair]) -> Vec<(usize, usize)> {
+fn without_redundant_pairs(design: &Design, fatal: &[FatalPair]) -> Vec<(usize, usize)> {
     let within = |small: usize, large: usize| {
         let (small, large) = (&design.domains[small], &design.domains[large]);
         small.nodes.is_subset(&large.nodes) && small.dns.is_subset(&large.dns)
     };
-    let inside = |(a, b): (usize, usize), (c, d): (usize, usize)| {
+    let pair_within = |(a, b): (usize, usize), (c, d): (usize, usize)| {
         within(a, c) && within(b, d) || within(a, d) && within(b, c)
     };
     let is_redundant = |pair: &FatalPair| {
-        found.iter().any(|smaller| {
+        fatal.iter().any(|smaller| {
             smaller.domains != pair.domains
                 && smaller.nodes < pair.nodes
                 && smaller.levels == pair.levels
-                && inside(smaller.domains, pair.domains)
+                && pair_within(smaller.domains, pair.domains)
         })
     };
-    let kept = found.iter().filter(|pair| !is_redundant(pair));
+    let kept = fatal.iter().filter(|pair| !is_redundant(pair));
     kept.map(|pair| pair.domains).collect()
 }

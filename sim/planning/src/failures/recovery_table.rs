@@ -25,26 +25,26 @@ pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
     let mut table = PageTable::new("recovery", caption, columns);
     for row in rows {
         let recovery = &row.recovery;
-        let share = match recovery.leader_lost {
+        let leader_loss = match recovery.leader_lost {
             0.0 => TableCell::figure(0.0, "never"),
-            share => TableCell::figure(share, format!("{:.0} %", share * 100.0)),
+            leader_loss => TableCell::figure(leader_loss, format!("{:.0} %", leader_loss * 100.0)),
         };
-        let share = share.in_unit("share");
+        let leader_loss = leader_loss.in_unit("share");
         let mut entries = row.impact.api.iter().chain(&row.impact.ingress);
         let dns_placeholder = if entries.any(EntryPointImpact::is_partly_lost) {
             "never"
         } else {
             "-"
         };
-        let dns = row.impact.cluster_dns.map_or("-", |_| "never");
+        let coredns_placeholder = row.impact.cluster_dns.map_or("-", |_| "never");
         table.push(vec![
             name_cell(&loss_name(&row.domains)),
-            share,
+            leader_loss,
             recovery_cell(recovery.leader, "-"),
             recovery_cell(recovery.write, "never"),
             recovery_cell(recovery.clean, "-"),
             recovery_cell(recovery.names, dns_placeholder),
-            recovery_cell(recovery.cluster_dns, dns),
+            recovery_cell(recovery.cluster_dns, coredns_placeholder),
             recovery_cell(recovery.workloads, "never"),
             recovery_cell(recovery.pods, "-"),
             data_loss_cell(row),
@@ -89,20 +89,20 @@ pub(crate) fn duration_text(s: f64) -> String {
 }
 
 /// Describes which etcd writes are lost, and from where etcd is restored.
-fn etcd_lost(LostEtcdData { from, writes }: LostEtcdData) -> String {
+fn etcd_loss_text(LostEtcdData { from, writes }: LostEtcdData) -> String {
     let from = match from {
         RestoreSource::SurvivingDisk => "the disk of a remaining member",
         RestoreSource::Snapshot => "its last snapshot",
         RestoreSource::Nothing => return "all of etcd: no snapshot is left".to_owned(),
     };
-    let last = writes.map(distribution).unwrap_or_default();
-    format!("etcd's writes of the last {last} (restored from {from})")
+    let window = writes.map(distribution).unwrap_or_default();
+    format!("etcd's writes of the last {window} (restored from {from})")
 }
 
-/// Replicated volumes lose nothing while a replica is left, and a quorum has all acknowledged writes. A database loses
-/// its last writes in a failover, even if the machine comes back.
+/// Describes the data loss. Replicated volumes lose nothing while a replica is left, and an etcd quorum has all
+/// acknowledged writes. A database loses its last writes in a failover, even if the machine comes back.
 fn data_loss_cell(row: &LossRow) -> TableCell {
-    let gone: Vec<String> = row
+    let lost_volumes: Vec<String> = row
         .impact
         .volumes
         .iter()
@@ -112,16 +112,16 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
             format!("{volumes} of {}", volume.workload)
         })
         .collect();
-    let mut all = gone;
+    let mut losses = lost_volumes;
     if let Some(etcd) = row.recovery.etcd_data {
-        all.push(etcd_lost(etcd));
+        losses.push(etcd_loss_text(etcd));
     }
     let condition = match row.domains[0].kind {
         DomainKind::Node => "if the machine never comes back",
         DomainKind::Spot => "if the provider reclaims them",
         _ => "if it never comes back",
     };
-    let permanent = (!all.is_empty()).then(|| format!("{}, {condition}", all.join(", ")));
+    let permanent = (!losses.is_empty()).then(|| format!("{}, {condition}", losses.join(", ")));
     let lagging = row.impact.failovers().filter(|(_, it)| it.lag.0.0 > 0);
     let lagging = lagging.map(|(name, Replication { lag, .. })| {
         format!("{name}'s writes of the last {lag}, if its primary was there")

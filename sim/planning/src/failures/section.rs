@@ -58,7 +58,7 @@ impl FailureTable {
         )
     }
 
-    /// The result in a sentence or two: which losses take something down.
+    /// The section's opening sentence, which names the losses that cause an outage.
     #[must_use]
     pub fn lead(&self) -> String {
         if self.intact.level() == ImpactLevel::Down {
@@ -166,22 +166,22 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
             name_cell(&loss_name(&row.domains)),
             TableCell::figure(row.nodes as f64, row.nodes.to_string()),
             etcd,
-            entries(&impact.api),
-            entries(&impact.ingress),
-            cluster_dns(impact.cluster_dns),
-            workloads(&impact.workloads),
-            volumes(impact),
+            entry_points_cell(&impact.api),
+            entry_points_cell(&impact.ingress),
+            cluster_dns_cell(impact.cluster_dns),
+            workloads_cell(&impact.workloads),
+            volumes_cell(impact),
             actions,
         ]);
     }
     table
 }
 
-fn entries(entries: &[EntryPointImpact]) -> TableCell {
-    let Some(worst) = entries.iter().map(|entry| entry.level).max() else {
+fn entry_points_cell(entry_points_cell: &[EntryPointImpact]) -> TableCell {
+    let Some(worst) = entry_points_cell.iter().map(|entry| entry.level).max() else {
         return TableCell::text("none");
     };
-    let text = entries.iter().map(|entry| {
+    let text = entry_points_cell.iter().map(|entry| {
         let mut parts = Vec::new();
         if let Some((left, all)) = entry.load_balancers {
             let known = match entry.dns_records.1 {
@@ -207,7 +207,7 @@ fn entries(entries: &[EntryPointImpact]) -> TableCell {
     TableCell::text(text.collect::<Vec<_>>().join("; ")).toned(worst.into())
 }
 
-fn cluster_dns(level: Option<ImpactLevel>) -> TableCell {
+fn cluster_dns_cell(level: Option<ImpactLevel>) -> TableCell {
     match level {
         None => TableCell::text("none"),
         Some(ImpactLevel::Down) => TableCell::text("no answers")
@@ -219,11 +219,11 @@ fn cluster_dns(level: Option<ImpactLevel>) -> TableCell {
     }
 }
 
-fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
-    let Some(worst) = workloads.iter().map(|workload| workload.level).max() else {
+fn workloads_cell(workloads_cell: &[WorkloadImpact]) -> TableCell {
+    let Some(worst) = workloads_cell.iter().map(|workload| workload.level).max() else {
         return TableCell::text("none");
     };
-    let affected = workloads
+    let affected = workloads_cell
         .iter()
         .filter(|workload| workload.level != ImpactLevel::Unaffected || workload.moved > 0);
     let text = affected.map(|workload| {
@@ -261,7 +261,7 @@ fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
     TableCell::text(text).toned(worst.into())
 }
 
-fn volumes(impact: &ClusterImpact) -> TableCell {
+fn volumes_cell(impact: &ClusterImpact) -> TableCell {
     let levels = impact.volumes.iter().map(|volume| volume.level);
     let monitors = impact.ceph_monitors;
     let Some(worst) = levels.chain(monitors.map(RemainingMonitors::level)).max() else {

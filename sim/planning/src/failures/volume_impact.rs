@@ -27,23 +27,25 @@ impl RemainingMonitors {
 pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> Vec<VolumeImpact> {
     let impact_of = |(at, workload): (usize, &Workload)| {
         workload.data?;
-        let own: Vec<&VolumeState> = states.iter().filter(|state| state.workload == at).collect();
-        let fewest = own.iter().map(|state| state.left).min()?;
-        let replicas = own.iter().map(|state| state.replicas).max()?;
-        let count = |test: fn(&VolumeState) -> bool| own.iter().filter(|s| test(s)).count() as u32;
-        let volumes = own.len() as u32;
+        let own_states: Vec<&VolumeState> =
+            states.iter().filter(|state| state.workload == at).collect();
+        let fewest = own_states.iter().map(|state| state.left).min()?;
+        let replicas = own_states.iter().map(|state| state.replicas).max()?;
+        let count =
+            |test: fn(&VolumeState) -> bool| own_states.iter().filter(|s| test(s)).count() as u32;
+        let volumes = own_states.len() as u32;
         let unwritable = count(|state| !state.writable);
         let without_capacity = count(|state| !state.fits);
         let gone = count(|state| state.fits && state.left == 0);
         // Each volume of a database has all of the database's data.
-        let spare = if workload.is_database() {
+        let redundant = if workload.is_database() {
             volumes - 1
         } else {
             0
         };
         let level = match (unwritable, fewest < replicas) {
             (0, false) => ImpactLevel::Unaffected,
-            _ if unwritable <= spare => ImpactLevel::Degraded,
+            _ if unwritable <= redundant => ImpactLevel::Degraded,
             _ => ImpactLevel::Down,
         };
         Some(VolumeImpact {
@@ -52,10 +54,10 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
             replicas,
             fewest,
             unwritable,
-            until_rebuilt: own.iter().any(|state| state.awaits_rebuild),
+            until_rebuilt: own_states.iter().any(|state| state.awaits_rebuild),
             without_capacity,
             gone,
-            data_lost: gone > 0 && gone + without_capacity > spare,
+            data_lost: gone > 0 && gone + without_capacity > redundant,
             level,
         })
     };

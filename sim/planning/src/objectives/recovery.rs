@@ -23,7 +23,7 @@ struct RecoveringPart {
     /// The recovery time. `None` if the part does not recover, or the time is unknown.
     seconds: Option<f64>,
     /// The reason and the message to report if `seconds` is `None`.
-    otherwise: (NoRecoveryTime, &'static str),
+    no_time: (NoRecoveryTime, &'static str),
 }
 
 /// Evaluates a recovery time objective for these losses. `rto` is its text, and `limit` its value in seconds.
@@ -45,27 +45,27 @@ pub(super) fn recovery_result(rto: &str, limit: f64, rows: &[&LossRow]) -> Objec
 pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Result<(f64, u32), NoRecoveryTime>, String) {
     let is_down = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
     if rows.iter().any(is_down) {
-        let given = "after some losses the cluster does not recover automatically";
-        return (Err(NoRecoveryTime::Never), given.to_owned());
+        let description = "after some losses the cluster does not recover automatically";
+        return (Err(NoRecoveryTime::Never), description.to_owned());
     }
-    let nothing = "the verdict is unknown: the manifest has no API, ingress or workload";
+    let no_parts = "the verdict is unknown: the manifest has no API, ingress or workload";
     let mut slowest: (Result<(f64, u32), NoRecoveryTime>, String) =
-        (Err(NoRecoveryTime::Unknown), nothing.to_owned());
+        (Err(NoRecoveryTime::Unknown), no_parts.to_owned());
     for &row in rows {
         let lost = loss_name(&row.domains);
         for part in recovering_parts(row) {
-            let Some(takes) = part.seconds else {
-                let (reason, text) = part.otherwise;
+            let Some(seconds) = part.seconds else {
+                let (reason, text) = part.no_time;
                 return (Err(reason), format!("after the loss of {lost}, {text}"));
             };
-            if slowest.0.ok().is_none_or(|(known, _)| known < takes) {
-                let (takes_text, until, share) =
-                    (duration_text(takes), part.until, part.percentile);
-                let given = format!(
-                    "after the loss of {lost}, it takes {takes_text} (p{share}) \
+            if slowest.0.ok().is_none_or(|(longest, _)| longest < seconds) {
+                let (time_text, until, percentile) =
+                    (duration_text(seconds), part.until, part.percentile);
+                let description = format!(
+                    "after the loss of {lost}, it takes {time_text} (p{percentile}) \
                      until {until}"
                 );
-                slowest = (Ok((takes, share)), given);
+                slowest = (Ok((seconds, percentile)), description);
             }
         }
     }
@@ -79,7 +79,7 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         until,
         percentile: 99,
         seconds: times.map(|times| times.p99),
-        otherwise: (
+        no_time: (
             NoRecoveryTime::Unknown,
             "the verdict is unknown: without Kubernetes, nothing detects lost worker nodes",
         ),
@@ -109,7 +109,7 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
             // 9 % of resolvers cache answers beyond their TTL, which no design can change.
             percentile: 90,
             seconds: recovery.names.map(|times| times.p90),
-            otherwise: (
+            no_time: (
                 NoRecoveryTime::Never,
                 "DNS keeps returning the failed address: a DNS record has no health check, its \
                  provider does not run health checks, or `quorate run` is also down",

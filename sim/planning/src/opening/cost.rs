@@ -6,7 +6,7 @@ use crate::price::{DesignPrice, PriceGroup, price_cell};
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageAnswer, Tone};
 
-/// The total, with its unpriced items and its largest part. `priced` is `None` if the tables could not be read.
+/// The total, with its unpriced items and its largest part. `priced` is `None` if the price tables are unreadable.
 pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> PageAnswer {
     let question = "Monthly cost before tax".to_owned();
     let Some((price, data)) = priced else {
@@ -50,9 +50,9 @@ fn largest_part(price: &DesignPrice, data: &PlanningData) -> Option<String> {
     let month = &price.normal;
     let sum = |group: PriceGroup| -> f64 {
         let lines = month.lines.iter().filter(|line| line.group == group);
-        let known =
+        let amounts =
             lines.filter_map(|it| Some(data.exchange(it.amount?, it.currency?, price.currency)));
-        known.sum()
+        amounts.sum()
     };
     let parts = PriceGroup::ALL.into_iter().map(|group| (group, sum(group)));
     let (group, amount) = parts.max_by(|one, other| one.1.total_cmp(&other.1))?;

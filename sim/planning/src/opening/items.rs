@@ -1,4 +1,4 @@
-//! Converts a recording into items of the picture: the slot, health and label of each fact.
+//! Converts the facts of a recording into items of the report's picture, each with a slot (position), health and label.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::VolumeReplicaState;
@@ -14,7 +14,7 @@ use std::ops::Range;
 /// An item's health, and its description.
 type ItemState<'a> = (ItemLook, &'a str);
 
-/// All items of a recording, with their seconds. A workload that is not evaluated is shown as unknown throughout.
+/// All items, each with the seconds in which it is shown. A workload that is not evaluated is always shown as unknown.
 pub(super) fn items(
     manifest: &Manifest,
     recording: &RunRecording,
@@ -22,7 +22,7 @@ pub(super) fn items(
     let workloads = manifest.spec.workloads.iter();
     let unknown = workloads.filter(|it| it.unknown_verdict().is_some());
     let unknown: Vec<&str> = unknown.map(|it| it.name.as_str()).collect();
-    let mut all = Vec::new();
+    let mut timed_items = Vec::new();
     for (fact, seconds) in &recording.facts {
         let is_unknown = match fact {
             ClusterFact::Workload { name, .. } => unknown.contains(&name.as_str()),
@@ -31,16 +31,16 @@ pub(super) fn items(
         };
         if !is_unknown {
             let items = items_of(fact, recording).into_iter();
-            all.extend(items.map(|item| (item, seconds.clone())));
+            timed_items.extend(items.map(|item| (item, seconds.clone())));
         }
     }
     let unknown_line = |name: &str| line(PictureSlot::Workloads, name, (Unknown, "unknown"));
-    all.extend(
+    timed_items.extend(
         unknown
             .into_iter()
-            .map(|name| (unknown_line(name), 0..recording.length + 1)),
+            .map(|name| (unknown_line(name), 0..recording.duration_s + 1)),
     );
-    all
+    timed_items
 }
 
 fn item(
@@ -58,7 +58,7 @@ fn item(
     }
 }
 
-/// A line of a list, or the state of a box.
+/// An item that is drawn as text: a line in a list, or the state of a box such as a node.
 pub(super) fn line(slot: PictureSlot, label: &str, state: ItemState<'_>) -> PictureItem {
     item(slot, ItemShape::State, label, state)
 }
@@ -95,7 +95,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
         ClusterFact::Pods(pod, count) => {
             let slot = pod.machine.as_ref().map_or(PictureSlot::Unplaced, node);
             let primary = if pod.is_primary { " primary" } else { "" };
-            let label = counted(&format!("{}{primary}", pod.workload), *count);
+            let label = with_count(&format!("{}{primary}", pod.workload), *count);
             item(slot, ItemShape::Pod, &label, pod_state(pod))
         }
         ClusterFact::VolumeReplicas(replica, count) => {
@@ -105,7 +105,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
                 Some(VolumeReplicaState::Rebuilding) => (Waits, "rebuilding"),
                 Some(VolumeReplicaState::Good) => (Works, ""),
             };
-            let label = counted(&format!("{} data", replica.owner), *count);
+            let label = with_count(&format!("{} data", replica.owner), *count);
             item(node(&replica.machine), ItemShape::Replica, &label, state)
         }
         ClusterFact::Name {
@@ -133,7 +133,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
     }]
 }
 
-fn counted(name: &str, count: u32) -> String {
+fn with_count(name: &str, count: u32) -> String {
     match count {
         1 => name.to_owned(),
         count => format!("{name} ×{count}"),
@@ -204,11 +204,15 @@ fn name_items(
         .collect()
 }
 
-fn workload_item(name: &str, (working, desired): (u32, u32), missing: Option<&str>) -> PictureItem {
+fn workload_item(
+    name: &str,
+    (working, desired): (u32, u32),
+    outage_cause: Option<&str>,
+) -> PictureItem {
     let pods = format!("{working} of {desired} pods");
-    let (look, state) = match missing {
-        Some(missing) if missing == name => (Lost, format!("down, {pods}")),
-        Some(missing) => (Lost, format!("down without {missing}")),
+    let (look, state) = match outage_cause {
+        Some(outage_cause) if outage_cause == name => (Lost, format!("down, {pods}")),
+        Some(outage_cause) => (Lost, format!("down without {outage_cause}")),
         None if working < desired => (Waits, pods),
         None => (Works, pods),
     };

@@ -1,4 +1,4 @@
-//! A failure with a recorded run, as the picture shows it: its verdict, its cause, and its time axis.
+//! A failure with a recorded run, as the picture at the top of a report shows it: verdict, cause and time axis.
 
 use super::items::{items, line};
 use crate::failures::duration_text;
@@ -20,7 +20,7 @@ const MAX_GROUPS: usize = 4;
 /// The maximum number of events that a run lists. The rest are only counted.
 const MAX_EVENTS: usize = 80;
 
-/// The earliest second at which the picture starts. By then an election is over, and users notice the failure.
+/// The earliest second at which the picture starts. By then, an etcd election is over and users notice the failure.
 const EARLIEST_FIRST_SECOND: usize = 10;
 
 /// A failure of the standard suite with all its runs, and the recording of one run.
@@ -28,7 +28,7 @@ const EARLIEST_FIRST_SECOND: usize = 10;
 pub struct RecordedFailure<'a> {
     pub(crate) runs: &'a ScenarioRuns,
     pub(crate) impact: FailureImpact,
-    pub(crate) recorded: &'a RunOutcome,
+    pub(crate) recorded_run: &'a RunOutcome,
     recording: &'a RunRecording,
 }
 
@@ -41,28 +41,27 @@ pub fn seed_to_record(runs: &ScenarioRuns) -> Option<u64> {
 }
 
 impl<'a> RecordedFailure<'a> {
-    /// None if the runs are not those of a suite, or `recorded` has no recording.
+    /// Returns `None` if the runs are not those of the standard suite, or if `recorded_run` has no recording.
     #[must_use]
-    pub fn of(runs: &'a ScenarioRuns, recorded: &'a RunOutcome) -> Option<Self> {
+    pub fn of(runs: &'a ScenarioRuns, recorded_run: &'a RunOutcome) -> Option<Self> {
         Some(Self {
             runs,
             impact: FailureImpact::of(runs)?,
-            recorded,
-            recording: recorded.series.recording.as_deref()?,
+            recorded_run,
+            recording: recorded_run.series.recording.as_deref()?,
         })
     }
 
-    /// Whether the runs are conclusive.
     pub(crate) fn is_conclusive(&self) -> bool {
         self.impact.verdict < Verdict::Invalid
     }
 
-    /// How long requests fail in the worst run. `None` for changes, and if there are no clients.
-    pub(crate) fn errors_ms(&self) -> Option<u64> {
+    /// How long requests fail in the worst run. `None` for a planned change, and if there are no clients.
+    pub(crate) fn downtime_ms(&self) -> Option<u64> {
         Some(self.impact.hardest_hit.as_ref()?.recovery?.worst)
     }
 
-    /// Formats a recovery time. A run ends a failure soon after the allowed time, so a longer time is a lower bound.
+    /// Formats a recovery time. A run ends its fault soon after the allowed time, so a longer time is a lower bound.
     pub(crate) fn time_text(&self, ms: u64) -> String {
         if ms > self.impact.within_ms {
             format!("over {}", Duration(Span::from_ms(self.impact.within_ms)))
@@ -71,8 +70,8 @@ impl<'a> RecordedFailure<'a> {
         }
     }
 
-    fn wait(&self) -> String {
-        match (&self.impact.hardest_hit, self.errors_ms()) {
+    fn downtime_text(&self) -> String {
+        match (&self.impact.hardest_hit, self.downtime_ms()) {
             _ if !self.is_conclusive() => String::new(),
             (None, _) => "no users simulated".to_owned(),
             (Some(hit), _) if hit.failed == 0 => "no request fails".to_owned(),
@@ -98,17 +97,20 @@ impl<'a> RecordedFailure<'a> {
     }
 
     /// Explains why the cluster does not survive the failure, or else what users notice and why.
-    fn story(&self) -> String {
-        let all = &self.runs.runs;
-        if let Some(run) = all.iter().find(|it| !it.diagnosis.differences.is_empty()) {
+    fn explanation(&self) -> String {
+        let outcomes = &self.runs.runs;
+        if let Some(run) = outcomes
+            .iter()
+            .find(|it| !it.diagnosis.differences.is_empty())
+        {
             let differences = run.diagnosis.differences.join("; ");
             return format!("This is a bug in Quorate; please report it: {differences}.");
         }
         if let Some(run) = self.runs.missed_run() {
             let cause = self.impact.cause.as_ref();
             let cause = cause.map_or_else(|| failure_cause(run), |it| it.text.clone());
-            let missed = all.iter().filter(|it| !it.passes()).count();
-            return match (self.is_conclusive(), all.len()) {
+            let missed = outcomes.iter().filter(|it| !it.passes()).count();
+            return match (self.is_conclusive(), outcomes.len()) {
                 (false, _) => format!("The run is inconclusive: {cause}."),
                 (true, 1) => format!("The cause: {cause}."),
                 (true, runs) => format!("The cause: {cause}. It fails in {missed} of {runs} runs."),
@@ -122,17 +124,17 @@ impl<'a> RecordedFailure<'a> {
         let longest = obstacles.max().map_or(String::new(), |(seconds, text)| {
             format!(" For {}, {text}.", duration_text(seconds as f64))
         });
-        super::sentence(&self.wait()) + &longest
+        super::sentence(&self.downtime_text()) + &longest
     }
 
     /// `uncertainty` says why the cluster may not survive the failure although its runs pass.
     fn picture_run(&self, manifest: &Manifest, uncertainty: Option<String>) -> PictureRun {
         let uncertainty = uncertainty.filter(|_| self.impact.survives);
         let mut items = items(manifest, self.recording);
-        for fault in &self.recorded.series.faults {
+        for fault in &self.recorded_run.series.faults {
             let label = format!("Injected: {}", fault.label);
             let item = line(PictureSlot::Trouble, &label, (ItemLook::Lost, ""));
-            let seconds = second(fault.from) + 1..second(fault.to) + 1;
+            let seconds = whole_seconds(fault.from) + 1..whole_seconds(fault.to) + 1;
             items.extend((!seconds.is_empty()).then_some((item, seconds)));
         }
         let mut success = self.recording.success.clone();
@@ -143,19 +145,19 @@ impl<'a> RecordedFailure<'a> {
         let mut run = PictureRun {
             title: self.runs.heading().to_owned(),
             verdict: self.verdict(manifest, uncertainty.is_some()),
-            wait: self.wait(),
-            story: [self.story()]
+            wait: self.downtime_text(),
+            story: [self.explanation()]
                 .into_iter()
                 .chain(uncertainty)
                 .collect::<Vec<_>>()
                 .join(" "),
-            command: self.runs.replay(self.recorded.seed),
-            length: self.recording.length,
+            command: self.runs.replay(self.recorded_run.seed),
+            length: self.recording.duration_s,
             first_shown: 0,
-            marks: marks(self.recorded, self.recording.length),
+            marks: axis_labels(self.recorded_run, self.recording.duration_s),
             success,
             items,
-            events: events(&self.recorded.notes),
+            events: events(&self.recorded_run.notes),
         };
         if self.is_conclusive() {
             run.first_shown = busiest_second(&run);
@@ -187,24 +189,24 @@ pub(crate) fn picture_runs(
     runs.into_iter().map(|(_, run)| run).collect()
 }
 
-fn second(time: Time) -> u32 {
+fn whole_seconds(time: Time) -> u32 {
     time.since(Time::ZERO).as_secs() as u32
 }
 
 /// The labels of the time axis: the start of the second phase, and the start and end of the run if there is space.
-fn marks(run: &RunOutcome, length: u32) -> Vec<(u32, String)> {
-    let later = run
+fn axis_labels(run: &RunOutcome, length: u32) -> Vec<(u32, String)> {
+    let second_phase = run
         .series
         .phases
         .get(1)
         .map(|phase| match phase.label.as_str() {
-            "back" => (second(phase.from), "failure ends"),
-            _ => (second(phase.from), "converged or timed out"),
+            "back" => (whole_seconds(phase.from), "failure ends"),
+            _ => (whole_seconds(phase.from), "converged or timed out"),
         });
-    let at = later.map(|(at, _)| at);
+    let at = second_phase.map(|(at, _)| at);
     let start = at.is_none_or(|at| at * 4 > length).then_some((0, "start"));
     let end = (length > 0 && at.is_none_or(|at| at * 4 < length)).then_some((length, "end"));
-    let marks = [start, later, end].into_iter().flatten();
+    let marks = [start, second_phase, end].into_iter().flatten();
     marks.map(|(at, name)| (at, name.to_owned())).collect()
 }
 
@@ -229,10 +231,10 @@ fn busiest_second(run: &PictureRun) -> u32 {
             *score += u32::from(100 - share.unwrap_or(100)).div_ceil(10);
         }
     }
-    let settled = (0..)
+    let candidates = (0..)
         .zip(scores)
         .skip(EARLIEST_FIRST_SECOND.min(run.length as usize));
-    let best = settled.min_by_key(|(_, score)| Reverse(*score));
+    let best = candidates.min_by_key(|(_, score)| Reverse(*score));
     best.map_or(0, |(second, _)| second)
 }
 
@@ -247,7 +249,12 @@ fn events(notes: &[TimelineNote]) -> Vec<(u32, String)> {
         ),
         _ => true,
     });
-    let notable = notable.map(|note| (second(note.at), format!("{}: {}", note.track, note.text)));
+    let notable = notable.map(|note| {
+        (
+            whole_seconds(note.at),
+            format!("{}: {}", note.track, note.text),
+        )
+    });
     let mut events: Vec<(u32, String)> = notable.collect();
     if let Some(&(at, _)) = events.get(MAX_EVENTS) {
         let more = count_text(events.len() - MAX_EVENTS, "more event");

@@ -9,33 +9,35 @@ use std::collections::BTreeSet;
 
 const MAX_STEPS: usize = 3;
 
-/// Returns at most one step per part of the manifest, in this order: `advised`, errors, causes of required failures,
-/// warnings, `missed` objectives (only if nothing but warnings precedes them), and causes of other failures.
+/// Returns at most one step per part of the manifest, in this order: `advice_step`, errors, causes of required
+/// failures, warnings, `objective_step` (only if nothing but warnings precedes it), and causes of other failures.
 pub(crate) fn first_steps(
     manifest: &Manifest,
     failures: &[RecordedFailure<'_>],
-    advised: Option<FirstStep>,
-    missed: Option<FirstStep>,
+    advice_step: Option<FirstStep>,
+    objective_step: Option<FirstStep>,
 ) -> Vec<FirstStep> {
     let mut findings = quorate_validate::validate(manifest);
     let mut codes = BTreeSet::new();
     // A machine type that is missing from the catalogue says nothing about the design.
     findings.retain(|it| it.code != "unknown-machine-type" && codes.insert(it.code));
-    let found = |severity: Severity| {
-        let such = findings.iter().filter(move |it| it.severity == severity);
-        such.map(finding_step)
+    let finding_steps = |severity: Severity| {
+        let matching = findings.iter().filter(move |it| it.severity == severity);
+        matching.map(finding_step)
     };
-    let urgent = (advised.into_iter().chain(found(Severity::Error)))
-        .chain(cause_steps(manifest, failures, true));
-    let urgent: Vec<FirstStep> = urgent.collect();
-    let missed = missed.filter(|_| urgent.is_empty());
-    let all = urgent
+    let urgent = (advice_step
         .into_iter()
-        .chain(found(Severity::Warning).chain(missed))
+        .chain(finding_steps(Severity::Error)))
+    .chain(cause_steps(manifest, failures, true));
+    let urgent: Vec<FirstStep> = urgent.collect();
+    let objective_step = objective_step.filter(|_| urgent.is_empty());
+    let candidates = urgent
+        .into_iter()
+        .chain(finding_steps(Severity::Warning).chain(objective_step))
         .chain(cause_steps(manifest, failures, false));
     let mut steps: Vec<FirstStep> = Vec::new();
-    for step in all {
-        if steps.len() < MAX_STEPS && !steps.iter().any(|known| is_same_part(known, &step)) {
+    for step in candidates {
+        if steps.len() < MAX_STEPS && !steps.iter().any(|chosen| is_same_part(chosen, &step)) {
             steps.push(step);
         }
     }
@@ -90,8 +92,8 @@ fn cause_steps(
             cause.path.as_deref().unwrap_or_default(),
             failure.runs.heading(),
         );
-        match positions.iter_mut().find(|known| known.0 == position) {
-            Some(known) => known.2.push(title),
+        match positions.iter_mut().find(|entry| entry.0 == position) {
+            Some(entry) => entry.2.push(title),
             None => positions.push((position, cause.text.as_str(), vec![title])),
         }
     }
@@ -115,11 +117,11 @@ fn remedy(manifest: &Manifest, position: &str) -> String {
         .split(['.', '[', ']'])
         .filter(|it| !it.is_empty())
         .skip(1);
-    let list = parts.next().unwrap_or_default();
+    let section = parts.next().unwrap_or_default();
     let (index, fields): (Vec<&str>, Vec<&str>) = parts.partition(|it| it.parse::<usize>().is_ok());
     let at = index.first().and_then(|it| it.parse::<usize>().ok());
     let spec = &manifest.spec;
-    let name = at.and_then(|at| match list {
+    let name = at.and_then(|at| match section {
         "workloads" => Some(spec.workloads.get(at)?.name.clone()),
         "loadBalancers" => Some(spec.load_balancers.get(at)?.name.clone()),
         "nodePools" => Some(spec.node_pools.get(at)?.name.clone()),
@@ -127,7 +129,7 @@ fn remedy(manifest: &Manifest, position: &str) -> String {
         _ => None,
     });
     let name = name.unwrap_or_default();
-    match (list, fields.as_slice()) {
+    match (section, fields.as_slice()) {
         ("workloads", ["replicas"]) => {
             format!("run more pods of `{name}`, in different failure domains")
         }

@@ -18,11 +18,11 @@ impl Aftermath {
             template: TemplateId(at),
             id: 0,
         });
-        let fates = self.outcome.pod_outcomes.range(first..end);
-        fates.map(|(pod, outcome)| (pod.id, outcome))
+        let outcomes = self.outcome.pod_outcomes.range(first..end);
+        outcomes.map(|(pod, outcome)| (pod.id, outcome))
     }
 
-    /// Why a webhook keeps pods of a workload from being replaced.
+    /// The message of an admission webhook that prevents a workload's pods from being replaced, if any.
     pub(crate) fn refusal(&self, workload: usize) -> Option<String> {
         self.outcomes(workload)
             .find_map(|(_, outcome)| match outcome {
@@ -40,7 +40,7 @@ impl PodPlacement {
         self.aftermath(self.loss_of(&nodes)).placement
     }
 
-    /// Describes the loss of `nodes`, which are detected in this order.
+    /// Describes the loss of `nodes`, whose failures are detected in the given order.
     pub(crate) fn loss_of<'a>(&self, nodes: &'a [usize]) -> Loss<'a> {
         Loss {
             nodes,
@@ -103,7 +103,7 @@ impl PodPlacement {
         }
     }
 
-    /// Whether a pod that is pending because of a strict spread may be scheduled when a domain is lost.
+    /// Whether a pod is pending under a strict topology spread, so that the loss of a domain may let it be scheduled.
     pub(crate) fn may_gain_from_a_loss(&self) -> bool {
         let mut pending = self.queue.iter();
         pending.any(|pod| self.input.requests[pod.template.0].strict_spread.is_some())

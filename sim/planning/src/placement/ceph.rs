@@ -26,7 +26,6 @@ pub struct RemainingMonitors {
     pub needed: u32,
 }
 
-/// Ceph after a loss.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CephAfterLoss {
     pub(super) monitors: RemainingMonitors,
@@ -38,7 +37,7 @@ pub(super) struct CephAfterLoss {
     pub(super) is_damaged: bool,
 }
 
-/// A failure domain over which Ceph spreads replicas: its number of relevant nodes, and how many of them are lost.
+/// A failure domain over which Ceph spreads data or monitors: its eligible nodes, and how many of them are lost.
 #[derive(Debug, Clone, Copy)]
 struct CephDomain {
     nodes: u32,
@@ -87,8 +86,8 @@ impl SchedulerInput {
         let storage = self.ceph()?;
         let domains = self.ceph_nodes(|node| node.stores_volumes);
         let replica_count = storage.replicas.min(domains.len() as u32);
-        let fatal = (replica_count + 1).saturating_sub(storage.replicas_to_write());
-        Some((domains, fatal))
+        let fatal_domains = (replica_count + 1).saturating_sub(storage.replicas_to_write());
+        Some((domains, fatal_domains))
     }
 
     /// A typical choice of workers for the monitors: the first worker of each domain in turn.
@@ -120,15 +119,15 @@ impl SchedulerInput {
         let storage = self.ceph()?;
         let domains = self.ceph_domains(lost, |node| node.stores_volumes);
         let damaged = domains.iter().filter(|domain| domain.lost > 0).count() as u32;
-        let intact = storage.replicas.min(domains.len() as u32);
+        let replica_count = storage.replicas.min(domains.len() as u32);
         let alive = domains
             .iter()
             .filter(|domain| domain.lost < domain.nodes)
             .count() as u32;
         Some(CephAfterLoss {
             monitors: remaining_monitors(&self.ceph_domains(lost, |node| node.accepts_pods)),
-            replicas_left: intact.saturating_sub(damaged),
-            can_rebuild: damaged < intact && alive >= storage.replicas_to_write(),
+            replicas_left: replica_count.saturating_sub(damaged),
+            can_rebuild: damaged < replica_count && alive >= storage.replicas_to_write(),
             is_damaged: damaged > 0,
         })
     }
@@ -137,16 +136,16 @@ impl SchedulerInput {
     /// nodes can store. CRUSH fills domains by weight, with at most one replica of an object in each.
     pub(super) fn surviving_replicas(&self, lost: &LostParts, replicas: u32) -> (f64, u32) {
         let mut domains = self.ceph_domains(lost, |node| node.stores_volumes);
-        let all = replicas.min(domains.len() as u32);
+        let initial_replicas = replicas.min(domains.len() as u32);
         let alive = domains.iter().filter(|domain| domain.lost < domain.nodes);
         let target = replicas.min(alive.count() as u32);
         domains.sort_by_key(|domain| std::cmp::Reverse(domain.nodes));
         let mut weight = f64::from(domains.iter().map(|domain| domain.nodes).sum::<u32>());
-        let (mut replica_count, mut surviving) = (f64::from(all), 0.0);
+        let (mut unassigned, mut surviving) = (f64::from(initial_replicas), 0.0);
         for domain in domains {
             let nodes = f64::from(domain.nodes);
-            let share = (replica_count * nodes / weight).min(1.0);
-            replica_count -= share;
+            let share = (unassigned * nodes / weight).min(1.0);
+            unassigned -= share;
             weight -= nodes;
             surviving += share * f64::from(domain.nodes - domain.lost) / nodes;
         }
@@ -156,35 +155,35 @@ impl SchedulerInput {
 
 /// The worst and best case over all even spreads of the monitors, with each monitor on its own node.
 fn remaining_monitors(domains: &[CephDomain]) -> RemainingMonitors {
-    let all = CEPH_MONITORS;
-    let (left, left_at_best) = if domains.len() >= all as usize {
+    let total = CEPH_MONITORS;
+    let (left, left_at_best) = if domains.len() >= total as usize {
         let count = |test: fn(&&CephDomain) -> bool| domains.iter().filter(test).count() as u32;
         let damaged = count(|domain| domain.lost > 0);
         let alive = count(|domain| domain.lost < domain.nodes);
-        (all.saturating_sub(damaged), all.min(alive))
+        (total.saturating_sub(damaged), total.min(alive))
     } else {
         // Each domain has one monitor, and one domain also has the remaining monitors.
-        let with_others = |full: usize| {
+        let left_with_extras = |crowded: usize| {
             let mut left = (0, 0);
             for (at, domain) in domains.iter().enumerate() {
-                let here = 1 + u32::from(at == full) * (all - domains.len() as u32);
-                if here > domain.nodes {
+                let monitors = 1 + u32::from(at == crowded) * (total - domains.len() as u32);
+                if monitors > domain.nodes {
                     return None;
                 }
-                left.0 += here.saturating_sub(domain.lost);
-                left.1 += here.min(domain.nodes - domain.lost);
+                left.0 += monitors.saturating_sub(domain.lost);
+                left.1 += monitors.min(domain.nodes - domain.lost);
             }
             Some(left)
         };
-        let spreads = (0..domains.len()).filter_map(with_others);
+        let spreads = (0..domains.len()).filter_map(left_with_extras);
         let extremes = spreads.reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
         extremes.unwrap_or_default()
     };
     RemainingMonitors {
-        monitors: all,
+        monitors: total,
         left,
         left_at_best,
-        needed: quorum(all),
+        needed: quorum(total),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The free capacity of nodes, read from the scheduler's state by the indices of a design.
+//! The free capacity of nodes, read from the scheduler's state. Nodes and workloads have their indices in the design.
 
 use super::SchedulerInput;
 use quorate_placement::{Cluster, NodeId, NodeState, ResourceList, TemplateId};
@@ -46,7 +46,7 @@ impl FreeCapacity<'_> {
     }
 
     /// The number of a workload's pods on a node.
-    pub(crate) fn placed(self, workload: usize, node: usize) -> u64 {
+    pub(crate) fn pod_count(self, workload: usize, node: usize) -> u64 {
         let pods = self.cluster.pods_on(NodeId(node)).iter();
         pods.filter(|it| it.pod.template.0 == workload).count() as u64
     }

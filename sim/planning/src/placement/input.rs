@@ -35,7 +35,7 @@ pub(crate) struct SchedulerNode {
     pub(crate) allocatable: (u64, u64),
     /// The node accepts pods that tolerate no taint, such as the storage engine's pods.
     pub(crate) accepts_pods: bool,
-    /// The node accepts such pods, or the pods of some workload.
+    /// The node accepts pods without tolerations, or the pods of some workload.
     pub(crate) is_usable: bool,
     /// The node can store volume replicas.
     pub(crate) stores_volumes: bool,
@@ -53,10 +53,10 @@ pub(crate) struct WorkloadRequest {
     pub(crate) replicas: u32,
     /// The CPU of a pod in thousandths of a core, and its memory in bytes.
     pub(crate) pod: (u64, u64),
-    /// A `DoNotSchedule` spread. If there are two, this is the workload's own.
+    /// A `DoNotSchedule` topology spread. If there are two, this is the one that the workload declares itself.
     pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
-    pub(crate) data: Option<u64>,
+    pub(crate) volume_bytes: Option<u64>,
     /// The volumes are on the nodes of their pods, and have no other replicas.
     pub(crate) is_local: bool,
     pods_stay_on_lost_node: bool,
@@ -80,12 +80,12 @@ impl SchedulerInput {
         Self::with_workloads(design, &design.manifest.spec.workloads, true)
     }
 
-    /// Creates the input with other pod counts, to test whether the pods fit. In a large cluster, this ignores spreads
-    /// that are only preferred.
-    pub(crate) fn with_pod_counts(design: &Design, pods: &[u64]) -> Arc<Self> {
-        let workloads = design.manifest.spec.workloads.iter().zip(pods);
-        let workloads = workloads.map(|(workload, pods)| Workload {
-            replicas: u32::try_from(*pods).unwrap_or(u32::MAX),
+    /// Creates the input with the given pod count for each workload, to test whether the pods fit. In a large cluster,
+    /// this ignores topology spreads that are only preferred.
+    pub(crate) fn with_pod_counts(design: &Design, counts: &[u64]) -> Arc<Self> {
+        let workloads = design.manifest.spec.workloads.iter().zip(counts);
+        let workloads = workloads.map(|(workload, counts)| Workload {
+            replicas: u32::try_from(*counts).unwrap_or(u32::MAX),
             ..workload.clone()
         });
         let workloads: Vec<Workload> = workloads.collect();
@@ -112,7 +112,7 @@ impl SchedulerInput {
                 pod: (workload.requests.cpu.0, workload.requests.memory.0),
                 strict_spread: spreads
                     .find(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule),
-                data: workload.data.map(|data| data.size.0),
+                volume_bytes: workload.data.map(|data| data.size.0),
                 is_local: manifest.spec.has_local_volumes(workload),
                 is_daemon_set: workload.is_daemon_set(),
                 pods_stay_on_lost_node: pods_stay(&manifest.spec, workload),
@@ -170,7 +170,7 @@ fn add_nodes(design: &Design, cluster: &mut Cluster) -> Vec<SchedulerNode> {
         if !node.has_role(Role::ControlPlane) && !node.has_role(Role::Worker) {
             cluster.set_state(id, NodeState::Deleted);
         }
-        let all = |resource| cluster.free(id, resource);
+        let allocatable = |resource| cluster.free(id, resource);
         let accepts_pods = spec.node_pools[node.pool].takes_pods();
         let mut templates = (0..spec.workloads.len()).map(TemplateId);
         let (zone, region) = (labels.index_of(&node.zone), labels.index_of(&node.region));
@@ -180,7 +180,10 @@ fn add_nodes(design: &Design, cluster: &mut Cluster) -> Vec<SchedulerNode> {
         domains[Domain::Region as usize] = region;
         domains[Domain::Provider as usize] = providers.index_of(&node.provider);
         SchedulerNode {
-            allocatable: (all(ResourceList::CPU), all(ResourceList::MEMORY)),
+            allocatable: (
+                allocatable(ResourceList::CPU),
+                allocatable(ResourceList::MEMORY),
+            ),
             accepts_pods,
             is_usable: accepts_pods || templates.any(|it| cluster.is_eligible(it, id)),
             stores_volumes: disks[node.pool].0,

@@ -1,6 +1,6 @@
 //! Tests quickly whether all pods still fit after a loss, thousands of times for one placement.
 //!
-//! It works like [`PodPlacement::rescheduled`], but reuses one copy of the scheduler's state and undoes each change.
+//! A trial works like [`PodPlacement::rescheduled`], but reuses one copy of the scheduler's state and undoes changes.
 
 use super::{FreeCapacity, PodPlacement, SEED};
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
@@ -22,16 +22,16 @@ impl<'a> LossTrial<'a> {
         }
     }
 
-    /// The first workload that has a pending pod without these nodes.
+    /// The first workload that has a pending pod after the loss of these nodes.
     pub(crate) fn first_pending_workload(&mut self, lost: &BTreeSet<usize>) -> Option<usize> {
-        self.after(lost, |_, _| ()).err()
+        self.inspect_after(lost, |_, _| ()).err()
     }
 
     /// Calls `inspect` with the free capacity after losing these nodes, and with the nodes whose pods changed.
     ///
     /// # Errors
     /// The first workload with a pod that does not fit.
-    pub(crate) fn after<R>(
+    pub(crate) fn inspect_after<R>(
         &mut self,
         lost: &BTreeSet<usize>,
         inspect: impl FnOnce(FreeCapacity<'_>, BTreeSet<usize>) -> R,
@@ -53,15 +53,15 @@ impl<'a> LossTrial<'a> {
 
 /// Makes nodes unreachable in the given order, and unbinds and returns their pods.
 pub(super) fn lose_nodes(cluster: &mut Cluster, nodes: impl Iterator<Item = usize>) -> Vec<Pod> {
-    let mut lost = Vec::new();
+    let mut pods = Vec::new();
     for node in nodes.map(NodeId) {
         if cluster.state(node) == NodeState::Present {
             cluster.set_state(node, NodeState::Unreachable);
         }
         for bound in cluster.pods_on(node).to_vec() {
             cluster.unbind(bound.pod, node);
-            lost.push(bound.pod);
+            pods.push(bound.pod);
         }
     }
-    lost
+    pods
 }

@@ -1,9 +1,9 @@
 //! Alternative placements of pods, and their effect on a loss.
 //!
-//! A cluster's history decides between nodes that are equally good by a workload's rules. A loss is therefore also
-//! evaluated with one pod of each workload moved, if that pod decides the outcome: once to a lost node, and once to a
-//! remaining node. Node load can outweigh the rules, so in a small cluster the scheduler also places all pods with
-//! other seeds. One pod can be moved in each of those placements, too.
+//! Which of several equally good nodes a pod gets depends on the cluster's history. A loss is therefore also evaluated
+//! with one pod of each workload moved, if that pod decides the outcome: once to a lost node, and once to a remaining
+//! node. Node load can outweigh a workload's scheduling rules, so in a small cluster the scheduler also places all pods
+//! with other seeds. One pod can be moved in each of those placements, too.
 
 use super::{PodPlacement, SEED, VolumeReplicas};
 use crate::design::{Design, LostParts};
@@ -31,10 +31,10 @@ type OtherNodes = Vec<(usize, Vec<NodeId>)>;
 
 /// The alternative nodes for the pods of one placement.
 pub(crate) struct OtherPlacements {
-    /// By workload.
+    /// The alternative nodes, by workload.
     nodes: Vec<OtherNodes>,
-    /// By workload: the counts of lost pods that change the outcome. These are the count that takes it down, the first
-    /// pod if it has data (it may be the primary, or stay on its node), and the last pod of a webhook.
+    /// By workload: the counts of lost pods at which the outcome changes. These are the count that takes the workload
+    /// down, 1 if it has data (the pod may be the primary, or stay on its node), and all pods if it serves a webhook.
     thresholds: Vec<BTreeSet<usize>>,
     /// By workload: its layouts with other seeds. Their alternative nodes are computed lazily, as few losses need them.
     layouts: Vec<BTreeMap<Layout, OnceCell<OtherNodes>>>,
@@ -51,7 +51,7 @@ const MAX_PODS: usize = 2_000;
 
 impl OtherPlacements {
     pub(crate) fn new(design: &Design, placement: &PodPlacement) -> Self {
-        let all = &design.manifest.spec.workloads;
+        let workloads = &design.manifest.spec.workloads;
         let mut empty = placement.input.empty.clone();
         let nodes = placement.pods.iter().enumerate().map(|(at, pods)| {
             let mut others = empty.trial(|it| placement.other_nodes(it, at, pods.iter().copied()));
@@ -62,23 +62,26 @@ impl OtherPlacements {
             }
             others
         });
-        let webhooks = all.iter().flat_map(|it| it.webhooks());
+        let webhooks = workloads.iter().flat_map(|it| it.webhooks());
         let backends: BTreeSet<&String> = webhooks.flat_map(|it| &it.backends).collect();
-        let decisive = all.iter().zip(&placement.pods).map(|(workload, pods)| {
-            let placed = pods.iter().flatten().count();
-            let fatal = (placed + 1).saturating_sub(workload.needed_pods(all) as usize);
-            let with_data =
-                (workload.is_stateful() || workload.is_stateful_set_without_data()).then_some(1);
-            let as_webhook = backends.contains(&workload.name).then_some(placed);
-            with_data
-                .into_iter()
-                .chain(as_webhook)
-                .chain([fatal])
-                .collect()
-        });
+        let thresholds = workloads
+            .iter()
+            .zip(&placement.pods)
+            .map(|(workload, pods)| {
+                let placed = pods.iter().flatten().count();
+                let fatal = (placed + 1).saturating_sub(workload.needed_pods(workloads) as usize);
+                let with_data = (workload.is_stateful() || workload.is_stateful_set_without_data())
+                    .then_some(1);
+                let as_webhook = backends.contains(&workload.name).then_some(placed);
+                with_data
+                    .into_iter()
+                    .chain(as_webhook)
+                    .chain([fatal])
+                    .collect()
+            });
         Self {
             nodes: nodes.collect(),
-            thresholds: decisive.collect(),
+            thresholds: thresholds.collect(),
             layouts: other_layouts(design, placement),
         }
     }
@@ -86,44 +89,50 @@ impl OtherPlacements {
     /// The moves that change the outcome of a loss.
     pub(crate) fn moves(
         &self,
-        placed: &PodPlacement,
+        placement: &PodPlacement,
         lost: &LostParts,
         luck: Luck,
     ) -> Vec<PodMove> {
-        let is_from = |node: usize| lost.spares(node) == (luck == Luck::Bad);
-        let hits = placed.pods_on(lost);
+        let is_source = |node: usize| lost.spares(node) == (luck == Luck::Bad);
+        let lost_pods = placement.pods_on(lost);
         let (mut moves, mut empty) = (Vec::new(), None);
-        for (workload, pods) in placed.pods.iter().enumerate() {
-            let impact = |hit: usize| self.thresholds[workload].range(..=hit).count();
-            let before = impact(hits[workload]);
-            let gain = |hit: usize, moved: usize| match luck {
-                Luck::Bad => impact(hit + moved).saturating_sub(before),
-                Luck::Good => before.saturating_sub(impact(hit.saturating_sub(moved))),
+        for (workload, pods) in placement.pods.iter().enumerate() {
+            let impact = |lost_count: usize| self.thresholds[workload].range(..=lost_count).count();
+            let before = impact(lost_pods[workload]);
+            let gain = |lost_count: usize, moved: usize| match luck {
+                Luck::Bad => impact(lost_count + moved).saturating_sub(before),
+                Luck::Good => before.saturating_sub(impact(lost_count.saturating_sub(moved))),
             };
-            let by_one = gain(hits[workload], 1);
-            let one = (by_one > 0).then(|| one_move(&self.nodes[workload], |id| pods[id], is_from));
-            let mut best = Vec::from_iter(one.flatten());
-            let mut gained = gain(hits[workload], best.len());
-            let max_gain = gain(hits[workload], pods.len());
+            let single_gain = gain(lost_pods[workload], 1);
+            let single_move = (single_gain > 0)
+                .then(|| one_move(&self.nodes[workload], |id| pods[id], is_source));
+            let mut best = Vec::from_iter(single_move.flatten());
+            let mut best_gain = gain(lost_pods[workload], best.len());
+            let max_gain = gain(lost_pods[workload], pods.len());
             for (layout, others) in self.layouts[workload].iter().rev() {
-                if gained == max_gain {
+                if best_gain == max_gain {
                     break;
                 }
-                let hit = layout.iter().filter(|node| !lost.spares(**node)).count();
-                let mut one = None;
-                if gain(hit, 1) > gained.max(gain(hit, 0)) {
+                let lost_count = layout.iter().filter(|node| !lost.spares(**node)).count();
+                let mut single_move = None;
+                if gain(lost_count, 1) > best_gain.max(gain(lost_count, 0)) {
                     let others = others.get_or_init(|| {
-                        let empty = empty.get_or_insert_with(|| placed.input.empty.clone());
+                        let empty = empty.get_or_insert_with(|| placement.input.empty.clone());
                         empty.trial(|it| {
-                            placed.other_nodes(it, workload, layout.iter().copied().map(Some))
+                            placement.other_nodes(it, workload, layout.iter().copied().map(Some))
                         })
                     });
-                    one = one_move(others, |id| Some(layout[id]), is_from);
+                    single_move = one_move(others, |id| Some(layout[id]), is_source);
                 }
-                let by_layout = gain(hit, usize::from(one.is_some()));
-                if by_layout > gained {
-                    gained = by_layout;
-                    best = layout.iter().copied().enumerate().chain(one).collect();
+                let layout_gain = gain(lost_count, usize::from(single_move.is_some()));
+                if layout_gain > best_gain {
+                    best_gain = layout_gain;
+                    best = layout
+                        .iter()
+                        .copied()
+                        .enumerate()
+                        .chain(single_move)
+                        .collect();
                 }
             }
             moves.extend(best.into_iter().map(|(id, to)| (workload, id, to)));
@@ -132,16 +141,16 @@ impl OtherPlacements {
     }
 }
 
-/// Finds a pod that can move off the nodes that satisfy `is_from`. Returns its ordinal and its new node.
+/// Finds a pod that can move off the nodes that satisfy `is_source`. Returns its ordinal and its new node.
 fn one_move(
     others: &OtherNodes,
     node_of: impl Fn(usize) -> Option<usize>,
-    is_from: impl Fn(usize) -> bool,
+    is_source: impl Fn(usize) -> bool,
 ) -> Option<(usize, usize)> {
     let mut others = others
         .iter()
-        .filter(|(id, _)| node_of(*id).is_some_and(&is_from));
-    others.find_map(|(id, nodes)| Some((*id, nodes.iter().find(|it| !is_from(it.0))?.0)))
+        .filter(|(id, _)| node_of(*id).is_some_and(&is_source));
+    others.find_map(|(id, nodes)| Some((*id, nodes.iter().find(|it| !is_source(it.0))?.0)))
 }
 
 /// By workload: where the scheduler puts all of its pods if it breaks ties in other ways.
@@ -182,20 +191,20 @@ impl PodPlacement {
         workload: usize,
         pods: impl Iterator<Item = Option<usize>>,
     ) -> OtherNodes {
-        let (template, mut last) = (TemplateId(workload), BTreeMap::new());
+        let (template, mut pod_by_node) = (TemplateId(workload), BTreeMap::new());
         for (id, node) in pods.enumerate() {
             if let Some(node) = node.map(NodeId) {
                 empty.bind(Pod { template, id }, node);
-                last.insert(node, id);
+                pod_by_node.insert(node, id);
             }
         }
-        let step = last.len().div_ceil(MAX_NODES).max(1);
-        let each = last.into_iter().step_by(step).map(|(node, id)| {
+        let step = pod_by_node.len().div_ceil(MAX_NODES).max(1);
+        let alternatives = pod_by_node.into_iter().step_by(step).map(|(node, id)| {
             let mut nodes = empty.equally_good_nodes(Pod { template, id }, node);
             nodes.retain(|node| self.can_store_volume(workload, node.0));
             (id, nodes)
         });
-        each.collect()
+        alternatives.collect()
     }
 
     /// Returns a copy with these pods moved, together with the nearest replica of each pod's volume. Each pod fits on
@@ -213,10 +222,10 @@ impl PodPlacement {
                 Some(VolumeReplicas::Local(node)) => *node = to,
                 Some(VolumeReplicas::Whole(nodes)) if !nodes.contains(&to) => {
                     let domain_of = |node: usize| self.input.replica_domain(node);
-                    let near = nodes
+                    let same_domain = nodes
                         .iter()
                         .position(|node| domain_of(*node) == domain_of(to));
-                    if let Some(replica) = nodes.get_mut(near.unwrap_or(0)) {
+                    if let Some(replica) = nodes.get_mut(same_domain.unwrap_or(0)) {
                         *replica = to;
                     }
                 }
@@ -229,10 +238,12 @@ impl PodPlacement {
     fn can_store_volume(&self, workload: usize, node: usize) -> bool {
         let node = &self.input.nodes[node];
         let request = &self.input.requests[workload];
-        request.data.is_none_or(|bytes| match node.local_capacity {
-            Some(capacity) if request.is_local => capacity >= bytes,
-            _ if self.ceph.is_some() && !request.is_local => true,
-            _ => node.stores_volumes && node.volume_capacity >= bytes,
-        })
+        request
+            .volume_bytes
+            .is_none_or(|bytes| match node.local_capacity {
+                Some(capacity) if request.is_local => capacity >= bytes,
+                _ if self.ceph.is_some() && !request.is_local => true,
+                _ => node.stores_volumes && node.volume_capacity >= bytes,
+            })
     }
 }

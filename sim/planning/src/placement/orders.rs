@@ -16,8 +16,8 @@ const MAX_NODES_FOR_ALL_ORDERS: usize = 4;
 const MAX_ORDERS: usize = 24;
 
 impl PodPlacement {
-    /// Returns the aftermath of a loss in the order of its nodes, followed by those of other orders if the order can
-    /// change which pods are placed.
+    /// Returns the aftermath of a loss with its nodes detected by ascending index, followed by those of other orders if
+    /// the order can change which pods are placed. `is_frozen` means that etcd has no quorum, so no pod is replaced.
     pub(crate) fn aftermaths(&self, lost: &LostParts, is_frozen: bool) -> Vec<Aftermath> {
         let in_order = |nodes: &[usize]| {
             self.aftermath(Loss {
@@ -30,7 +30,7 @@ impl PodPlacement {
         let is_empty = |node: &usize| self.cluster.pods_on(NodeId(*node)).is_empty();
         let (empty, used): (Vec<usize>, Vec<usize>) = nodes.into_iter().partition(is_empty);
         if used.len() > 1 && self.order_may_matter(lost, &all[0].outcome) {
-            let others = orders(&used).into_iter();
+            let others = other_orders(&used).into_iter();
             all.extend(others.map(|order| in_order(&[&order[..], &empty[..]].concat())));
         }
         all
@@ -44,31 +44,31 @@ impl PodPlacement {
         let bound = scheduled.bound.iter().map(|(pod, _)| pod);
         let pods: Vec<Pod> = bound.chain(&scheduled.pending).copied().collect();
         let templates: BTreeSet<_> = pods.iter().map(|pod| pod.template).collect();
-        let mut left = self.cluster.clone();
+        let mut remaining = self.cluster.clone();
         for node in &lost.nodes {
-            left.set_state(NodeId(*node), NodeState::Deleted);
+            remaining.set_state(NodeId(*node), NodeState::Deleted);
         }
-        !left.fit_in_any_order(&Vec::from_iter(templates), &pods)
+        !remaining.fit_in_any_order(&Vec::from_iter(templates), &pods)
     }
 }
 
 /// Returns orders of `nodes` other than the given one.
-fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
+fn other_orders(nodes: &[usize]) -> Vec<Vec<usize>> {
     if nodes.len() <= MAX_NODES_FOR_ALL_ORDERS {
         let mut all = vec![Vec::new()];
         for node in nodes {
             all = all
                 .iter()
-                .flat_map(|order| inserted(order, *node))
+                .flat_map(|order| insertions(order, *node))
                 .collect();
         }
         all.retain(|order| order != nodes);
         return all;
     }
     let offsets = (0..nodes.len()).step_by(nodes.len().div_ceil(MAX_ORDERS / 2));
-    let rotated = offsets.map(|by| {
+    let rotated = offsets.map(|offset| {
         let mut order = nodes.to_vec();
-        order.rotate_left(by);
+        order.rotate_left(offset);
         order
     });
     let both = rotated.flat_map(|order| [order.clone(), order.into_iter().rev().collect()]);
@@ -76,29 +76,29 @@ fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
 }
 
 /// Returns every order that results from inserting `node` into `order`.
-fn inserted(order: &[usize], node: usize) -> Vec<Vec<usize>> {
+fn insertions(order: &[usize], node: usize) -> Vec<Vec<usize>> {
     let at = |position| {
-        let mut more = order.to_vec();
-        more.insert(position, node);
-        more
+        let mut extended = order.to_vec();
+        extended.insert(position, node);
+        extended
     };
     (0..=order.len()).map(at).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::orders;
+    use super::other_orders;
 
     #[test]
     fn orders_are_complete_up_to_four_nodes() {
-        assert_eq!(orders(&[1, 2]), [vec![2, 1]]);
-        let mut three = orders(&[1, 2, 3]);
+        assert_eq!(other_orders(&[1, 2]), [vec![2, 1]]);
+        let mut three = other_orders(&[1, 2, 3]);
         three.sort();
         three.dedup();
         assert_eq!(three.len(), 5);
         assert!(!three.contains(&vec![1, 2, 3]));
         let nodes: Vec<usize> = (0..100).collect();
-        let some = orders(&nodes);
+        let some = other_orders(&nodes);
         assert!((10..=24).contains(&some.len()), "{}", some.len());
         for mut order in some {
             assert_ne!(order, nodes);

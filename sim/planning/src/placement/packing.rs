@@ -86,7 +86,7 @@ pub(super) fn search(capacity: FreeCapacity<'_>, steps: u64) -> SearchResult {
 /// The identical pods of a workload.
 #[derive(Debug)]
 struct PackedWorkload {
-    pod: Amounts,
+    request: Amounts,
     /// For each node, whether labels and taints allow the pods to run there.
     is_eligible: Vec<bool>,
     replicas: usize,
@@ -101,19 +101,18 @@ struct StrictSpread {
     domain_count: usize,
 }
 
-/// A pod in the search: its workload, its node, and the kinds of nodes that have been tried.
+/// A pod in the search: its workload and ordinal, its node, and the free capacity and class of each node tried.
 #[derive(Debug)]
 struct PackingStep {
-    item: usize,
-    number: usize,
-    /// The next node to try.
-    next: usize,
+    workload: usize,
+    ordinal: usize,
+    next_node: usize,
     node: Option<usize>,
     tried: Vec<(Amounts, usize)>,
 }
 
 struct PackingSearch {
-    items: Vec<PackedWorkload>,
+    workloads: Vec<PackedWorkload>,
     /// The free capacity of each node, fullest first.
     free: Vec<Amounts>,
     /// Nodes of one class differ only in free capacity.
@@ -147,7 +146,7 @@ impl PackingSearch {
                     .enumerate()
                     .filter(|it| is_eligible[it.0]);
                 PackedWorkload {
-                    pod: amounts(&|resource| requests.get(resource).copied().unwrap_or(0)),
+                    request: amounts(&|resource| requests.get(resource).copied().unwrap_or(0)),
                     replicas: request.replicas as usize,
                     strict: (request.strict_spread)
                         .map(|it| strict_spread(capacity.input, eligible, it)),
@@ -156,9 +155,10 @@ impl PackingSearch {
             });
         let mut items: Vec<PackedWorkload> = items.collect();
         // Start with the workload whose pods are largest as a share of the whole cluster.
-        let all = sum(free.iter().map(|free| (*free, 1)));
+        let total_free = sum(free.iter().map(|free| (*free, 1)));
         items.sort_by_key(|item| {
-            let share = |at: usize| u128::from(item.pod[at]) * 1_000_000_000 / (all[at] + 1);
+            let share =
+                |at: usize| u128::from(item.request[at]) * 1_000_000_000 / (total_free[at] + 1);
             std::cmp::Reverse((0..RESOURCES).map(share).max())
         });
         let mut classes = BTreeMap::new();
@@ -177,7 +177,7 @@ impl PackingSearch {
                 .iter()
                 .map(|item| vec![0; item.strict.as_ref().map_or(0, |strict| strict.domain_count)])
                 .collect(),
-            items,
+            workloads: items,
             steps_left: steps,
         }
     }
@@ -192,14 +192,14 @@ impl PackingSearch {
         let mut steps = vec![first];
         while let Some(step) = steps.last_mut() {
             if let Some(node) = step.node.take() {
-                let (item, before) = (step.item, self.free[node]);
-                let pod = self.items[item].pod;
+                let (workload, before) = (step.workload, self.free[node]);
+                let pod = self.workloads[workload].request;
                 self.free[node] = std::array::from_fn(|at| before[at] + pod[at]);
-                if let Some(strict) = &self.items[item].strict {
-                    self.pods_by_domain[item][strict.domain_of[&node]] -= 1;
+                if let Some(strict) = &self.workloads[workload].strict {
+                    self.pods_by_domain[workload][strict.domain_of[&node]] -= 1;
                 }
             }
-            let Some(node) = self.choose(step) else {
+            let Some(node) = self.place_next(step) else {
                 if self.steps_left == 0 {
                     return SearchResult::Unknown;
                 }
@@ -207,11 +207,11 @@ impl PackingSearch {
                 continue;
             };
             step.node = Some(node);
-            let (item, number) = (step.item, step.number + 1);
-            let next = if number < self.items[item].replicas {
-                self.step_for(item, number, node)
-            } else if self.may_fit(item + 1) {
-                match self.step_for(item + 1, 0, 0) {
+            let (workload, ordinal) = (step.workload, step.ordinal + 1);
+            let next = if ordinal < self.workloads[workload].replicas {
+                self.step_for(workload, ordinal, node)
+            } else if self.may_fit(workload + 1) {
+                match self.step_for(workload + 1, 0, 0) {
                     Some(next) => Some(next),
                     None => return SearchResult::Yes,
                 }
@@ -224,47 +224,47 @@ impl PackingSearch {
     }
 
     /// The step for the next pod to place, or `None` if all pods are placed.
-    fn step_for(&self, item: usize, number: usize, next: usize) -> Option<PackingStep> {
-        (item < self.items.len()).then_some(PackingStep {
-            item,
-            number,
-            next,
+    fn step_for(&self, workload: usize, ordinal: usize, next_node: usize) -> Option<PackingStep> {
+        (workload < self.workloads.len()).then_some(PackingStep {
+            workload,
+            ordinal,
+            next_node,
             node: None,
             tried: Vec::new(),
         })
     }
 
     /// Puts a pod on the next untried node. `None` if all nodes have been tried.
-    fn choose(&mut self, step: &mut PackingStep) -> Option<usize> {
-        let pod = self.items[step.item].pod;
-        while step.next < self.free.len() {
-            let node = step.next;
+    fn place_next(&mut self, step: &mut PackingStep) -> Option<usize> {
+        let pod = self.workloads[step.workload].request;
+        while step.next_node < self.free.len() {
+            let node = step.next_node;
             self.steps_left = self.steps_left.checked_sub(1)?;
-            step.next += 1;
-            let alike = (self.free[node], self.class[node]);
-            if !self.items[step.item].is_eligible[node]
-                || !fits(alike.0, pod)
-                || step.tried.contains(&alike)
+            step.next_node += 1;
+            let node_key = (self.free[node], self.class[node]);
+            if !self.workloads[step.workload].is_eligible[node]
+                || !fits(node_key.0, pod)
+                || step.tried.contains(&node_key)
             {
                 continue;
             }
-            step.tried.push(alike);
-            if !self.count_if_spread_holds(step, node) {
+            step.tried.push(node_key);
+            if !self.try_count_pod(step, node) {
                 continue;
             }
-            self.free[node] = std::array::from_fn(|at| alike.0[at] - pod[at]);
+            self.free[node] = std::array::from_fn(|at| node_key.0[at] - pod[at]);
             return Some(node);
         }
         None
     }
 
     /// Counts a pod in its failure domain, if the remaining pods can still satisfy the spread.
-    fn count_if_spread_holds(&mut self, step: &PackingStep, node: usize) -> bool {
-        let item = &self.items[step.item];
-        let Some(strict) = &item.strict else {
+    fn try_count_pod(&mut self, step: &PackingStep, node: usize) -> bool {
+        let workload = &self.workloads[step.workload];
+        let Some(strict) = &workload.strict else {
             return true;
         };
-        let counts = &mut self.pods_by_domain[step.item];
+        let counts = &mut self.pods_by_domain[step.workload];
         counts[strict.domain_of[&node]] += 1;
         let most = counts.iter().copied().max().unwrap_or(0);
         let floor = most.saturating_sub(strict.max_skew);
@@ -272,28 +272,28 @@ impl PackingSearch {
             .iter()
             .map(|pods| u64::from(floor.saturating_sub(*pods)));
         let missing: u64 = missing.sum();
-        let is_satisfiable = missing <= (item.replicas - step.number - 1) as u64;
+        let is_satisfiable = missing <= (workload.replicas - step.ordinal - 1) as u64;
         if !is_satisfiable {
             counts[strict.domain_of[&node]] -= 1;
         }
         is_satisfiable
     }
 
-    /// A quick test of whether the remaining workloads could fit: each on its own, and all by their total requests.
+    /// A quick test of whether the workloads from index `from` on could fit: each alone, and by total requests.
     fn may_fit(&mut self, from: usize) -> bool {
-        let items = &self.items[from..];
+        let items = &self.workloads[from..];
         let cost = self.free.len() as u64 * (items.len() as u64 + 1);
         self.steps_left = self.steps_left.saturating_sub(cost);
-        let least = |at: usize| items.iter().map(|item| item.pod[at]).min().unwrap_or(0);
-        let least: Amounts = std::array::from_fn(least);
-        let usable = self.free.iter().filter(|free| fits(**free, least));
+        let min_request = |at: usize| items.iter().map(|item| item.request[at]).min().unwrap_or(0);
+        let min_request: Amounts = std::array::from_fn(min_request);
+        let usable = self.free.iter().filter(|free| fits(**free, min_request));
         let usable = sum(usable.map(|free| (*free, 1)));
-        let requested = sum(items.iter().map(|item| (item.pod, item.replicas)));
-        let together = requested
+        let requested = sum(items.iter().map(|item| (item.request, item.replicas)));
+        let total_fits = requested
             .iter()
             .zip(usable)
             .all(|(requested, all)| *requested <= all);
-        together
+        total_fits
             && items
                 .iter()
                 .all(|item| self.pods_that_fit(item) >= item.replicas as u64)
@@ -306,12 +306,12 @@ impl PackingSearch {
             .iter()
             .enumerate()
             .filter(|it| item.is_eligible[it.0]);
-        let each = nodes.map(|(node, free)| (node, pods_per_node(*free, item.pod)));
+        let per_node = nodes.map(|(node, free)| (node, pods_per_node(*free, item.request)));
         let Some(strict) = &item.strict else {
-            return each.map(|it| it.1).fold(0, u64::saturating_add);
+            return per_node.map(|it| it.1).fold(0, u64::saturating_add);
         };
         let mut domains = vec![0u64; strict.domain_count];
-        for (node, count) in each {
+        for (node, count) in per_node {
             let domain = &mut domains[strict.domain_of[&node]];
             *domain = domain.saturating_add(count);
         }
@@ -322,11 +322,11 @@ impl PackingSearch {
     }
 }
 
-/// How many such pods fit into the free capacity.
+/// How many pods with the requests `pod` fit into the free capacity.
 fn pods_per_node(free: Amounts, pod: Amounts) -> u64 {
-    let each = free.iter().zip(pod);
-    let each = each.filter_map(|(free, pod)| free.checked_div(pod));
-    each.min().unwrap_or(u64::MAX)
+    let per_resource = free.iter().zip(pod);
+    let per_resource = per_resource.filter_map(|(free, pod)| free.checked_div(pod));
+    per_resource.min().unwrap_or(u64::MAX)
 }
 
 fn fits(free: Amounts, pod: Amounts) -> bool {
@@ -346,16 +346,16 @@ fn strict_spread(
     nodes: impl Iterator<Item = (usize, usize)>,
     spread: Spread,
 ) -> StrictSpread {
-    let mut numbers = BTreeMap::new();
+    let mut indices = BTreeMap::new();
     let domain_of = nodes.map(|(node, at)| {
         let label = input.nodes[at].labels[spread.across as usize];
-        let next = numbers.len();
-        (node, *numbers.entry(label).or_insert(next))
+        let next = indices.len();
+        (node, *indices.entry(label).or_insert(next))
     });
     let domain_of = domain_of.collect();
     StrictSpread {
         max_skew: spread.max_skew,
         domain_of,
-        domain_count: numbers.len(),
+        domain_count: indices.len(),
     }
 }

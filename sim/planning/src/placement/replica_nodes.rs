@@ -81,7 +81,7 @@ impl ReplicaNodes {
         let mut used = existing.to_vec();
         let mut chosen = Vec::new();
         for _ in 0..missing {
-            let Some(node) = self.best(&used, bytes) else {
+            let Some(node) = self.best_node(&used, bytes) else {
                 break;
             };
             self.store(node, bytes);
@@ -91,10 +91,10 @@ impl ReplicaNodes {
         chosen
     }
 
-    fn best(&self, used: &[usize], bytes: u64) -> Option<usize> {
-        let taken: Vec<_> = used.iter().map(|node| self.domain_of[*node]).collect();
+    fn best_node(&self, used: &[usize], bytes: u64) -> Option<usize> {
+        let used_domains: Vec<_> = used.iter().map(|node| self.domain_of[*node]).collect();
         let best = self.domains.iter().filter_map(|(domain, nodes)| {
-            let shared = taken.contains(&Some(*domain));
+            let shared = used_domains.contains(&Some(*domain));
             let mut nodes = nodes.iter().filter(|_| self.may_share || !shared);
             let (stored, node) =
                 nodes.find(|(_, node)| !used.contains(node) && self.has_space(*node, bytes))?;

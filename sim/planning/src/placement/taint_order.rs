@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 /// The delays from NotReady until the taint, for the lost nodes that are tainted.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TaintOrder {
-    /// By zone, then by slot.
+    /// By zone, then by position in the zone's order.
     delays: Vec<Vec<Span>>,
-    /// The zone and the slot of each node.
+    /// The indices into `delays` for each node.
     slots: BTreeMap<usize, (usize, usize)>,
 }
 
 impl TaintOrder {
-    /// The evaluator's delays if nodes are tainted in the order of the design.
+    /// The delays that `quorate_impact` calculates if nodes are tainted by ascending index.
     pub(crate) fn of(placement: &PodPlacement, lost: &LostParts) -> Self {
         let (evaluator, nodes) = (
             &placement.evaluator,

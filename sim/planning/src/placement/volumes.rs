@@ -91,24 +91,24 @@ impl SchedulerInput {
     /// nodes have to differ, Longhorn still prefers another zone.
     pub(super) fn replica_domain(&self, node: usize) -> usize {
         let spread = self.storage.as_ref().map_or(Domain::Node, |it| it.spread);
-        let scale = match spread {
+        let domain = match spread {
             Domain::Node => Domain::Zone,
             Domain::Zone | Domain::Region | Domain::Provider => spread,
         };
-        self.nodes[node].labels[scale as usize]
+        self.nodes[node].labels[domain as usize]
     }
 }
 
 impl PodPlacement {
     /// The volume of a pod, if its workload has data.
     #[must_use]
-    pub fn volume(&self, workload: usize, number: usize) -> Option<&PlacedVolume> {
-        self.input.requests[workload].data?;
-        let before = self.input.requests[..workload].iter();
-        let before = before.filter(|request| request.data.is_some());
-        let first: usize = before.map(|request| request.replicas as usize).sum();
-        let found = &self.volumes[first + number];
-        assert_eq!((found.workload, found.number), (workload, number));
+    pub fn volume(&self, workload: usize, ordinal: usize) -> Option<&PlacedVolume> {
+        self.input.requests[workload].volume_bytes?;
+        let earlier = self.input.requests[..workload].iter();
+        let earlier = earlier.filter(|request| request.volume_bytes.is_some());
+        let first: usize = earlier.map(|request| request.replicas as usize).sum();
+        let found = &self.volumes[first + ordinal];
+        assert_eq!((found.workload, found.number), (workload, ordinal));
         Some(found)
     }
 
@@ -122,7 +122,7 @@ impl PodPlacement {
         let mut volumes = std::mem::take(&mut self.volumes);
         if volumes.is_empty() {
             for (workload, request) in self.input.requests.iter().enumerate() {
-                let Some(bytes) = request.data else {
+                let Some(bytes) = request.volume_bytes else {
                     continue;
                 };
                 volumes.extend((0..request.replicas as usize).map(|number| PlacedVolume {
@@ -257,7 +257,7 @@ impl PodPlacement {
         };
         let mut nodes_left = self.replica_nodes(&self.volumes);
         let (surviving, target) = self.input.surviving_replicas(&self.lost, storage.replicas);
-        let is_damaged = self.ceph.is_some_and(|ceph| ceph.is_damaged);
+        let ceph_is_damaged = self.ceph.is_some_and(|ceph| ceph.is_damaged);
         let remaining = || {
             let nodes = 0..self.input.nodes.len();
             nodes.filter(|node| self.input.nodes[*node].stores_volumes && self.lost.spares(*node))
@@ -269,14 +269,14 @@ impl PodPlacement {
                 Some(VolumeReplicas::Whole(nodes))
                     if state.left > 0 && state.left < state.replicas =>
                 {
-                    let left = nodes.iter().copied().filter(|n| self.lost.spares(*n));
-                    let left: Vec<usize> = left.collect();
+                    let live_replicas = nodes.iter().copied().filter(|n| self.lost.spares(*n));
+                    let live_replicas: Vec<usize> = live_replicas.collect();
                     let missing = state.replicas - state.left;
-                    let onto = nodes_left.choose(&left, missing as usize, volume.bytes);
+                    let onto = nodes_left.choose(&live_replicas, missing as usize, volume.bytes);
                     let copied = onto.len() as u32;
                     (volume.bytes * u64::from(copied), onto, missing - copied)
                 }
-                Some(VolumeReplicas::Parts) if state.left > 0 && is_damaged => {
+                Some(VolumeReplicas::Parts) if state.left > 0 && ceph_is_damaged => {
                     let share = (f64::from(target) - surviving).max(0.0);
                     let bytes = libm::round(volume.bytes as f64 * share) as u64;
                     (bytes, remaining().collect(), storage.replicas - target)

@@ -22,7 +22,7 @@ const SMALL_BYTES: f64 = 48.0 + TUNNEL_BYTES;
 
 impl TrafficModel<'_> {
     /// Adds the pings and polls of all agents.
-    pub(super) fn agents(&self, flows: &mut TrafficVolumes) {
+    pub(super) fn add_agents(&self, flows: &mut TrafficVolumes) {
         let (manifest, nodes) = (&self.design.manifest, self.design.nodes());
         let Some(failover) = manifest
             .spec

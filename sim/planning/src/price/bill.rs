@@ -1,15 +1,15 @@
-//! The items of a month other than traffic: machines, addresses, DNS zones. Disks are in `disks`.
+//! The items of a month other than traffic: machines, addresses, DNS zones. Disks are in `add_disks`.
 
 use super::{PriceGroup, PriceLine, UnknownPrice};
 use crate::data::{
-    BilledItem, Currency, MONTH_HOURS, MachinePrice, OtherPrice, PlanningData, word,
+    BilledItem, Currency, MONTH_HOURS, MachinePrice, OtherPrice, PlanningData, variant_name,
 };
 use crate::design::Design;
 use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};
 use quorate_manifest::units::MoneyCurrency;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The items that have been added so far.
+/// A bill under construction: its lines so far, and the items without a price.
 pub(super) struct MonthlyBill<'a> {
     pub(super) manifest: &'a Manifest,
     pub(super) data: &'a PlanningData,
@@ -67,9 +67,9 @@ fn stated_price(pool: &NodePool) -> Option<(f64, Currency)> {
     Some((f64::from(price.cents) / 100.0, currency))
 }
 
-/// If a provider is the user's own hardware and all its pools state a price, which includes traffic, returns the
-/// currency.
-pub(super) fn flat_rate(
+/// Returns the currency if a provider is the user's own hardware and all its pools state a price, which includes
+/// traffic.
+pub(super) fn flat_rate_currency(
     manifest: &Manifest,
     provider: &str,
     kind: ProviderKind,
@@ -105,14 +105,14 @@ impl MonthlyBill<'_> {
         let pools: Vec<_> = pools.filter(|(_, size)| *size > 0.0).collect();
         let mut addresses: BTreeMap<&str, f64> = BTreeMap::new();
         for &(pool, size) in &pools {
-            self.machines(pool, size);
+            self.add_machines(pool, size);
             if !pool.is_private() {
                 *addresses.entry(&pool.provider).or_default() += size;
             }
         }
-        self.disks(&pools);
+        self.add_disks(&pools);
         for (provider, count) in addresses {
-            self.addresses(provider, count);
+            self.add_addresses(provider, count);
         }
         let zones: BTreeSet<(&str, &str)> = manifest
             .spec
@@ -121,12 +121,12 @@ impl MonthlyBill<'_> {
             .map(|dns| (dns.provider.as_str(), dns.zone.as_str()))
             .collect();
         for (provider, zone) in zones {
-            self.zone(provider, zone);
+            self.add_zone(provider, zone);
         }
         self.lines.sort_by_key(|line| line.group);
     }
 
-    fn machines(&mut self, pool: &NodePool, size: f64) {
+    fn add_machines(&mut self, pool: &NodePool, size: f64) {
         let kind = self.kind(&pool.provider);
         let region = pool.region.as_deref();
         let name = priced_type(pool);
@@ -150,9 +150,9 @@ impl MonthlyBill<'_> {
         let what = format!("{}: {name}{location}{spot}{origin}", pool.name);
         if price.is_none() {
             let column = if pool.spot { "spot_price" } else { "price" };
-            let word = word(&kind);
+            let word = variant_name(&kind);
             let region = region.map_or_else(String::new, |region| format!(" region {region},"));
-            let kind_of = match (&pool.machine_type, pool.spot) {
+            let prefix = match (&pool.machine_type, pool.spot) {
                 (None, _) => "the machines of ",
                 (Some(_), true) => "spot ",
                 (Some(_), false) => "",
@@ -160,21 +160,21 @@ impl MonthlyBill<'_> {
             let fix = format!(
                 "`{column}` in `machines.csv` with provider {word},{region} machine_type {name}"
             );
-            let machine_type = format!("{kind_of}{name}{location}");
+            let machine_type = format!("{prefix}{name}{location}");
             self.unknown
                 .insert(UnknownPrice::machines(&pool.name, &what, machine_type, fix));
         }
-        let role = |role| pool.roles.contains(&role);
-        let group = if role(Role::ControlPlane) {
+        let has_role = |has_role| pool.roles.contains(&has_role);
+        let group = if has_role(Role::ControlPlane) {
             PriceGroup::ControlPlane
-        } else if role(Role::Worker) {
+        } else if has_role(Role::Worker) {
             PriceGroup::Workers
-        } else if role(Role::LoadBalancer) {
+        } else if has_role(Role::LoadBalancer) {
             PriceGroup::LoadBalancers
         } else {
             PriceGroup::OtherMachines
         };
-        let known = row.filter(|_| price.is_some());
+        let priced_row = row.filter(|_| price.is_some());
         self.lines.push(PriceLine {
             group,
             provider: pool.provider.clone(),
@@ -182,10 +182,10 @@ impl MonthlyBill<'_> {
             quantity: size,
             unit: "machine-months",
             amount: price.map(|price| price * size),
-            currency: known.map(|row| row.currency).or(stated.map(|it| it.1)),
+            currency: priced_row.map(|row| row.currency).or(stated.map(|it| it.1)),
             steps: Vec::new(),
             purpose: None,
-            rows: known.map(MachinePrice::used).into_iter().collect(),
+            rows: priced_row.map(MachinePrice::used).into_iter().collect(),
         });
     }
 
@@ -211,7 +211,7 @@ impl MonthlyBill<'_> {
         });
     }
 
-    fn addresses(&mut self, provider: &str, count: f64) {
+    fn add_addresses(&mut self, provider: &str, count: f64) {
         let kind = self.kind(provider);
         if is_own_hardware(kind) {
             return;
@@ -225,7 +225,7 @@ impl MonthlyBill<'_> {
                 format!("addresses at {provider}"),
                 format!(
                     "a row of `prices.csv` with provider {}, item address",
-                    word(&kind)
+                    variant_name(&kind)
                 ),
             );
         }
@@ -234,7 +234,7 @@ impl MonthlyBill<'_> {
         self.add_item(PriceGroup::Addresses, provider, what, quantity, price);
     }
 
-    fn zone(&mut self, provider: &str, zone: &str) {
+    fn add_zone(&mut self, provider: &str, zone: &str) {
         let kind = self.kind(provider);
         // The user's own name servers run on machines that are already on the bill.
         if matches!(kind, ProviderKind::Builtin | ProviderKind::Rfc2136) {
@@ -249,7 +249,7 @@ impl MonthlyBill<'_> {
                 format!("zone {zone} at {provider}"),
                 format!(
                     "a row of `prices.csv` with provider {}, item zone",
-                    word(&kind)
+                    variant_name(&kind)
                 ),
             );
         }

@@ -1,6 +1,6 @@
 //! The price of copying data out of a cloud.
 
-use super::bill::flat_rate;
+use super::bill::flat_rate_currency;
 use super::tariff::{tier_steps, tiers};
 use super::zone::ProviderZone;
 use crate::data::{EgressDestination, PlanningData, UsedRow};
@@ -23,8 +23,8 @@ pub(crate) fn copy_price(
     Some(data.exchange(amount?, tiers.first()?.currency, data.terms.currency))
 }
 
-/// The marginal price of a GB from a node to another node or to the internet, with its row. `None` if it is unknown.
-/// Uses the most expensive tier, because other traffic may have used up a free allowance.
+/// The marginal price of a GB from a node to another node, or to the internet if `to` is `None`, with the price table
+/// row. `None` if it is unknown. Uses the dearest tier, because other traffic may have used up a free allowance.
 pub(crate) fn egress_rate(
     manifest: &Manifest,
     data: &PlanningData,
@@ -53,6 +53,6 @@ pub(crate) fn egress_rate(
             data.exchange(rate, tier.currency, data.terms.currency),
             Some(tier.used()),
         )),
-        None => flat_rate(manifest, &from.provider, kind).map(|_| (0.0, None)),
+        None => flat_rate_currency(manifest, &from.provider, kind).map(|_| (0.0, None)),
     }
 }

@@ -6,7 +6,7 @@ use quorate_manifest::manifest::Workload;
 
 impl TrafficModel<'_> {
     /// Adds the writes that a database's primary sends to each of its other pods.
-    pub(super) fn database_replication(
+    pub(super) fn add_database_writes(
         &self,
         workload: &Workload,
         machines: &[PodMachine<'_>],

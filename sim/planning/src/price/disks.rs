@@ -2,7 +2,7 @@
 
 use super::bill::{MonthlyBill, is_own_hardware};
 use super::{PriceGroup, PriceLine};
-use crate::data::{BilledItem, GIB, OtherPrice, PlanningData, word};
+use crate::data::{BilledItem, GIB, OtherPrice, PlanningData, variant_name};
 use quorate_manifest::manifest::{NodePool, ProviderKind};
 use quorate_model::catalog::billed_disk_type;
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ pub struct PoolDisk {
     pub disk_type: Option<String>,
 }
 
-/// The disks that are billed beside each machine of a pool.
+/// The disks of each machine of a pool that are billed separately from the machine.
 #[must_use]
 pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> Vec<PoolDisk> {
     if is_own_hardware(kind) {
@@ -60,8 +60,8 @@ fn boot_gb(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> Option<f
     if let Some(size) = pool.system_disk.filter(|_| is_volume) {
         return Some(kind.disk_gib(size) as f64 * GIB);
     }
-    let size =
-        is_billed_separately.then(|| data.assumption(&format!("disk.boot.{}", word(&kind))))?;
+    let size = is_billed_separately
+        .then(|| data.assumption(&format!("disk.boot.{}", variant_name(&kind))))?;
     Some(size.value * if size.unit == "GiB" { GIB } else { 1.0 })
 }
 
@@ -77,24 +77,24 @@ struct DiskItem<'a> {
 }
 
 impl MonthlyBill<'_> {
-    /// Adds the disks of pools, each with its machine-months.
-    pub(super) fn disks(&mut self, pools: &[(&NodePool, f64)]) {
+    /// Adds the disks of these pools. Each pool comes with its machine-months.
+    pub(super) fn add_disks(&mut self, pools: &[(&NodePool, f64)]) {
         let mut items = BTreeMap::<(bool, &str, String), DiskItem<'_>>::new();
-        for &(pool, size) in pools {
+        for &(pool, months) in pools {
             let kind = self.kind(&pool.provider);
             let region = pool.region.as_deref().unwrap_or_default();
             for disk in pool_disks(kind, pool, self.data) {
-                let typed = disk.disk_type.as_ref().map(|name| format!(" ({name})"));
-                let (name, typed) = (&pool.name, typed.unwrap_or_default());
+                let type_note = disk.disk_type.as_ref().map(|name| format!(" ({name})"));
+                let (name, type_note) = (&pool.name, type_note.unwrap_or_default());
                 let (what, unpriced_name) = if disk.boot {
                     (
-                        format!("boot disks{typed} in {region}, one for each machine"),
-                        format!("boot disks{typed} in {region}"),
+                        format!("boot disks{type_note} in {region}, one for each machine"),
+                        format!("boot disks{type_note} in {region}"),
                     )
                 } else {
                     (
-                        format!("{name}: additional disks{typed}"),
-                        format!("disks{typed} of {name} in {region}"),
+                        format!("{name}: additional disks{type_note}"),
+                        format!("disks{type_note} of {name} in {region}"),
                     )
                 };
                 let item = items.entry((disk.boot, pool.provider.as_str(), what));
@@ -106,27 +106,27 @@ impl MonthlyBill<'_> {
                     disk_months: 0.0,
                     gb_months: 0.0,
                 });
-                item.disk_months += size;
-                item.gb_months += disk.gb * size;
+                item.disk_months += months;
+                item.gb_months += disk.gb * months;
             }
         }
         for ((_, provider, what), item) in items {
-            self.disk_line(provider, what, item);
+            self.add_disk_line(provider, what, item);
         }
     }
 
-    fn disk_line(&mut self, provider: &str, what: String, item: DiskItem<'_>) {
+    fn add_disk_line(&mut self, provider: &str, what: String, item: DiskItem<'_>) {
         let (kind, region, disk_type) = (item.kind, item.region, item.disk_type.as_deref());
         let data = self.data;
         let price_of =
             |disk_type| data.other_price(kind, BilledItem::Disk, disk_type, Some(region));
-        // If a provider has disk types, a row for all types can only be the user's, so it takes priority.
+        // If a provider has disk types, a price row without a type can only come from the user, so it takes priority.
         let price = price_of(None).or_else(|| price_of(disk_type));
         if price.is_none() {
-            let (word, name) = (word(&kind), OtherPrice::disk_item(disk_type));
-            let row =
+            let (word, name) = (variant_name(&kind), OtherPrice::disk_item(disk_type));
+            let fix =
                 format!("a row of `prices.csv` with provider {word}, region {region}, item {name}");
-            self.add_unknown(item.unpriced_name, row);
+            self.add_unknown(item.unpriced_name, fix);
         }
         self.lines.push(PriceLine {
             group: PriceGroup::Disks,
@@ -134,14 +134,14 @@ impl MonthlyBill<'_> {
             what,
             quantity: item.gb_months,
             unit: "GB-months",
-            amount: price.map(|row| {
-                if row.per_gb {
-                    row.monthly * item.gb_months
+            amount: price.map(|fix| {
+                if fix.per_gb {
+                    fix.monthly * item.gb_months
                 } else {
-                    row.monthly * item.disk_months
+                    fix.monthly * item.disk_months
                 }
             }),
-            currency: price.map(|row| row.currency),
+            currency: price.map(|fix| fix.currency),
             steps: Vec::new(),
             purpose: None,
             rows: price.map(OtherPrice::used).into_iter().collect(),

@@ -1,7 +1,7 @@
 //! The price of an existing cluster's machines, from the labels of its nodes.
 
 use super::{MonthPrice, PriceGroup, PriceLine, UnknownPrice};
-use crate::data::{Currency, PlanningData, word};
+use crate::data::{Currency, PlanningData, variant_name};
 use quorate_kubernetes::{Node, Objects, ServiceType};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::text::count_text;
@@ -41,7 +41,7 @@ fn machine_type(node: &Node) -> Option<&str> {
     values.find(|it| !it.is_empty()).map(String::as_str)
 }
 
-/// Returns the cloud that a node names, or else the only cloud that has its machine type in its region.
+/// Returns the cloud that a node's provider ID or labels name, or else the only one with its type in its region.
 pub(crate) fn cloud_of(node: &Node, data: &PlanningData) -> Option<ProviderKind> {
     let mut texts = node.provider_id.iter().chain(node.placement.labels.keys());
     let named = texts.find_map(|text| PREFIXES.into_iter().find(|it| text.starts_with(it.0)));
@@ -84,7 +84,7 @@ pub(crate) fn existing_month(
                 what,
                 what,
                 what.clone(),
-                billed.fix(),
+                billed.missing_price_fix(),
             ));
         }
         lines.push(line);
@@ -95,8 +95,8 @@ pub(crate) fn existing_month(
 impl BilledNode<'_> {
     fn line(&self, count: f64, data: &PlanningData) -> PriceLine {
         let region = self.region.unwrap_or_default();
-        let known = self.kind.zip(self.machine_type);
-        let row = known.and_then(|(kind, name)| data.machines.find(kind, region, name));
+        let type_key = self.kind.zip(self.machine_type);
+        let row = type_key.and_then(|(kind, name)| data.machines.find(kind, region, name));
         let price = row.and_then(|row| {
             if self.is_spot {
                 row.spot_monthly
@@ -117,7 +117,7 @@ impl BilledNode<'_> {
             group: self.group,
             provider: self
                 .kind
-                .map_or_else(|| "unknown".to_owned(), |it| word(&it)),
+                .map_or_else(|| "unknown".to_owned(), |it| variant_name(&it)),
             what: format!("{spot}{name}{location}"),
             quantity: count,
             unit: "machine-months",
@@ -129,13 +129,13 @@ impl BilledNode<'_> {
         }
     }
 
-    fn fix(&self) -> String {
+    fn missing_price_fix(&self) -> String {
         match (self.machine_type, self.region) {
             (None, _) => format!("the label `{INSTANCE_TYPE}` on the nodes"),
             (_, None) => format!("the label `{}` on the nodes", label::REGION),
             (Some(name), Some(region)) => {
                 let column = if self.is_spot { "spot_price" } else { "price" };
-                let kind = word(&self.kind.unwrap_or(ProviderKind::Static));
+                let kind = variant_name(&self.kind.unwrap_or(ProviderKind::Static));
                 format!(
                     "`{column}` in `machines.csv` with provider {kind}, region {region}, machine_type {name}"
                 )

@@ -29,7 +29,7 @@ pub(super) struct TrafficModel<'a> {
 }
 
 impl<'a> TrafficModel<'a> {
-    /// Creates the model for `hours` hours without the `lost` parts. `before` is the placement with all nodes.
+    /// Creates the model for `hours` hours without the `lost` parts. `before` is the placement before the loss.
     pub(super) fn new(
         design: &'a Design,
         before: &PodPlacement,
@@ -75,7 +75,7 @@ impl<'a> TrafficModel<'a> {
     }
 
     /// Remaining machines with this role.
-    pub(super) fn alive(&self, role: Role) -> Vec<(&str, ProviderZone)> {
+    pub(super) fn remaining_machines(&self, role: Role) -> Vec<(&str, ProviderZone)> {
         let nodes = self
             .design
             .nodes_with_role(role)
@@ -92,31 +92,31 @@ impl<'a> TrafficModel<'a> {
         for (at, workload) in self.topology().manifest.spec.workloads.iter().enumerate() {
             let machines = self.pod_machines(at);
             let pods: u32 = self.placement.nodes_of(at).values().sum();
-            self.replication(workload, &machines, pods, &mut flows);
-            self.database_replication(workload, &machines, pods, &mut flows);
+            self.add_replication(workload, &machines, pods, &mut flows);
+            self.add_database_writes(workload, &machines, pods, &mut flows);
         }
-        self.requests(&mut flows);
-        self.agents(&mut flows);
-        self.etcd(&mut flows);
+        self.add_requests(&mut flows);
+        self.add_agents(&mut flows);
+        self.add_etcd(&mut flows);
         flows
     }
 
     /// The machines with pods of a workload, with their shares.
     pub(super) fn pod_machines(&self, workload: usize) -> Vec<PodMachine<'_>> {
         let nodes = self.placement.nodes_of(workload);
-        let all: u32 = nodes.values().sum();
-        let home = |(at, pods): (usize, u32)| {
+        let total: u32 = nodes.values().sum();
+        let to_machine = |(at, pods): (usize, u32)| {
             let node = &self.design.nodes()[at];
             (
                 node.id.as_str(),
                 ProviderZone::of(node),
-                f64::from(pods) / f64::from(all),
+                f64::from(pods) / f64::from(total),
             )
         };
-        nodes.into_iter().map(home).collect()
+        nodes.into_iter().map(to_machine).collect()
     }
 
-    /// Adds a hop whose requests and responses have these sizes on the wire.
+    /// Adds the traffic of one hop of a request's route. The sizes are bytes on the wire.
     pub(super) fn add_hop(
         &self,
         hop: &RequestHop,
@@ -127,9 +127,9 @@ impl<'a> TrafficModel<'a> {
         let (rate, mut received) = (hop.rate(), NodeRates::new());
         hop.deliver(&mut received);
         let [senders, targets] = [&hop.senders, &received].map(|rates| {
-            let machines = rates.iter().map(|(at, own)| {
+            let machines = rates.iter().map(|(at, node_rate)| {
                 let node = &self.design.nodes()[*at];
-                (node.id.as_str(), ProviderZone::of(node), own / rate)
+                (node.id.as_str(), ProviderZone::of(node), node_rate / rate)
             });
             machines.collect::<Vec<_>>()
         });
@@ -138,20 +138,20 @@ impl<'a> TrafficModel<'a> {
     }
 
     /// Adds the leader's entries and heartbeats, and the members' responses. Every member leads equally often.
-    fn etcd(&self, flows: &mut TrafficVolumes) {
+    fn add_etcd(&self, flows: &mut TrafficVolumes) {
         if self.topology().manifest.spec.kubernetes.is_none() {
             return;
         }
-        let members = self.alive(Role::ControlPlane);
+        let members = self.remaining_machines(Role::ControlPlane);
         let value = |key: &str| self.data.assumption(key).value;
         let nodes = (0..self.design.nodes().len()).filter(|at| self.lost.spares(*at));
         let writes = value("etcd.writes.base") + value("etcd.writes.node") * nodes.count() as f64;
         let interval = EtcdTiming::of(&self.topology().manifest).heartbeat;
-        let beats = 1e9 / interval.0.max(1) as f64;
-        let beat = value("etcd.heartbeat.bytes");
-        let entry = value("etcd.write.bytes");
-        let from_leader = writes * entry + beats * beat;
-        let to_leader = (writes + beats) * beat;
+        let heartbeat_rate = 1e9 / interval.0.max(1) as f64;
+        let beat_bytes = value("etcd.heartbeat.bytes");
+        let entry_bytes = value("etcd.write.bytes");
+        let from_leader = writes * entry_bytes + heartbeat_rate * beat_bytes;
+        let to_leader = (writes + heartbeat_rate) * beat_bytes;
         let leader_share = 1.0 / members.len() as f64;
         for (from, (id, zone)) in members.iter().enumerate() {
             for (to, (_, other)) in members.iter().enumerate() {
@@ -179,13 +179,13 @@ pub(super) fn add_evenly(
     for (_, zone, share) in receivers {
         *zones.entry(zone).or_default() += share;
     }
-    for (id, from_zone, sent) in senders {
-        for (to_zone, received) in &zones {
+    for (id, from_zone, from_share) in senders {
+        for (to_zone, to_share) in &zones {
             flows.add(
                 (*id, from_zone),
                 Some(*to_zone),
                 purpose,
-                gb * sent * received,
+                gb * from_share * to_share,
             );
         }
     }

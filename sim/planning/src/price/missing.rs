@@ -18,18 +18,23 @@ impl MonthPrice {
     /// Lists the unpriced items that differ between this month and `other`. `None` if the difference is exact.
     #[must_use]
     pub fn missing_in_difference(&self, other: &Self) -> Option<String> {
-        if self.more_than(other).is_some() && other.more_than(self).is_some() {
+        if self.max_extra_cost(other).is_some() && other.max_extra_cost(self).is_some() {
             return None;
         }
-        let both: Vec<&UnknownPrice> = self.unknown.union(&other.unknown).collect();
+        let all_items: Vec<&UnknownPrice> = self.unknown.union(&other.unknown).collect();
         let differs = |one: &&UnknownPrice| {
             self.unknown.contains(*one) != other.unknown.contains(*one)
                 || self.machine_months(one) != other.machine_months(one)
         };
-        let differing = missing_text(both.iter().copied().filter(differs));
-        // If no item differs, the amount of unpriced disks or traffic does.
-        differing
-            .or_else(|| missing_text(both.into_iter().filter(|one| one.machine_type.is_none())))
+        let differing = missing_text(all_items.iter().copied().filter(differs));
+        // If both months list the same items, they differ in their quantity of unpriced disks or traffic.
+        differing.or_else(|| {
+            missing_text(
+                all_items
+                    .into_iter()
+                    .filter(|one| one.machine_type.is_none()),
+            )
+        })
     }
 
     /// The machine-months of an unpriced item. `None` if the item is not for machines.

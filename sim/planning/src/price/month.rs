@@ -16,10 +16,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A month without failures.
 pub(crate) fn normal_month(design: &Design, data: &PlanningData, currency: Currency) -> MonthPrice {
     let sizes = bill::pool_sizes(design, |_| false, 0.0);
-    let nothing = LostParts::default();
-    let placed = PodPlacement::scheduled(design, &nothing);
-    let intact = TrafficModel::new(design, &placed, data, &nothing, MONTH_HOURS);
-    month(design, data, currency, &sizes, &intact.flows())
+    let no_loss = LostParts::default();
+    let placement = PodPlacement::scheduled(design, &no_loss);
+    let intact = TrafficModel::new(design, &placement, data, &no_loss, MONTH_HOURS);
+    price_month(design, data, currency, &sizes, &intact.flows())
 }
 
 /// The most expensive month in which one provider is lost. `None` if only one provider has machines.
@@ -54,28 +54,32 @@ pub(super) fn most_expensive_failover(
 /// have their maximum size.
 fn failover_month(
     design: &Design,
-    placed: &PodPlacement,
+    placement: &PodPlacement,
     data: &PlanningData,
     currency: Currency,
-    at: usize,
+    lost_domain: usize,
     hours: f64,
 ) -> MonthPrice {
-    let provider = design.domains[at].name.as_str();
+    let provider = design.domains[lost_domain].name.as_str();
     let bursting = |pool: &NodePool| pool.provider != provider;
     let sizes = bill::pool_sizes(design, bursting, hours);
     let grown = with_largest_pools(design, provider);
-    let lost_now = grown.domain(DomainKind::Provider, provider);
-    let lost = grown.lost(&[lost_now.expect("a provider has machines at every size")]);
-    let before = design.lost(&[at]);
-    let nothing = LostParts::default();
-    let mut flows = TrafficModel::new(design, placed, data, &nothing, MONTH_HOURS - hours).flows();
-    let on_grown = PodPlacement::scheduled(&grown, &nothing);
-    flows.merge(TrafficModel::new(&grown, &on_grown, data, &lost, hours).flows());
+    let grown_domain = grown.domain(DomainKind::Provider, provider);
+    let grown_loss = grown.lost(&[grown_domain.expect("a provider has machines at every size")]);
+    let initial_loss = design.lost(&[lost_domain]);
+    let no_loss = LostParts::default();
+    let mut flows =
+        TrafficModel::new(design, placement, data, &no_loss, MONTH_HOURS - hours).flows();
+    let grown_pods = PodPlacement::scheduled(&grown, &no_loss);
+    flows.merge(TrafficModel::new(&grown, &grown_pods, data, &grown_loss, hours).flows());
     if hours > 0.0 {
-        let intact = TrafficModel::new(design, placed, data, &nothing, hours);
-        flows.merge(TrafficModel::new(design, placed, data, &before, hours).rebuild(&intact));
+        let intact = TrafficModel::new(design, placement, data, &no_loss, hours);
+        flows.merge(
+            TrafficModel::new(design, placement, data, &initial_loss, hours)
+                .rebuild_traffic(&intact),
+        );
     }
-    month(design, data, currency, &sizes, &flows)
+    price_month(design, data, currency, &sizes, &flows)
 }
 
 /// The design with all autoscaled pools at other providers at their maximum size.
@@ -95,7 +99,7 @@ fn with_largest_pools(design: &Design, provider: &str) -> Design {
     Design::with_pool_sizes(&design.manifest, sizes).unwrap_or_else(|_| design.clone())
 }
 
-fn month(
+fn price_month(
     design: &Design,
     data: &PlanningData,
     currency: Currency,

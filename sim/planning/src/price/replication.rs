@@ -7,12 +7,12 @@ use quorate_manifest::manifest::{DataSet, Domain, Role, StorageEngine, Workload}
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
-/// Shares by zone.
+/// Each zone's share of a set of workers.
 type ZoneShares = BTreeMap<ProviderZone, f64>;
 
 impl TrafficModel<'_> {
     /// The domains that can store a replica, each with the share of its workers in each zone.
-    fn domains(&self, spread: Domain) -> BTreeMap<String, ZoneShares> {
+    fn storage_domains(&self, spread: Domain) -> BTreeMap<String, ZoneShares> {
         let mut domains: BTreeMap<String, ZoneShares> = BTreeMap::new();
         for at in self
             .design
@@ -30,7 +30,7 @@ impl TrafficModel<'_> {
         domains
     }
 
-    pub(super) fn replication(
+    pub(super) fn add_replication(
         &self,
         workload: &Workload,
         machines: &[PodMachine<'_>],
@@ -45,20 +45,20 @@ impl TrafficModel<'_> {
             return;
         };
         let gb = gb * times_stored(data, pods);
-        let domains = self.domains(storage.spread);
+        let domains = self.storage_domains(storage.spread);
         let replicas = (storage.replicas as usize).min(domains.len());
-        let others = replicas.saturating_sub(1) as f64;
+        let other_replicas = replicas.saturating_sub(1) as f64;
         let count = domains.len() as f64;
-        let all = weighted_sum(domains.values().map(|zones| (zones, 1.0)));
+        let all_shares = weighted_sum(domains.values().map(|zones| (zones, 1.0)));
         for (id, from_zone, share) in machines {
             let gb = gb * share;
-            let own = self.domain_of(id, storage.spread);
-            let rest = without(&all, domains.get(&own));
+            let own_domain = self.domain_of(id, storage.spread);
+            let other_shares = subtract_shares(&all_shares, domains.get(&own_domain));
             match storage.engine {
                 // One replica is beside the pod, and the pod's node sends to all others.
                 StorageEngine::Longhorn => {
-                    for (to_zone, share) in &rest {
-                        let gb = gb * others * share / (count - 1.0);
+                    for (to_zone, share) in &other_shares {
+                        let gb = gb * other_replicas * share / (count - 1.0);
                         flows.add(
                             (*id, from_zone),
                             Some(to_zone),
@@ -69,7 +69,7 @@ impl TrafficModel<'_> {
                 }
                 // The pod writes to the primary replica, which sends to the others.
                 StorageEngine::RookCeph => {
-                    for (to_zone, share) in &rest {
+                    for (to_zone, share) in &other_shares {
                         let gb = gb * share / count;
                         flows.add(
                             (*id, from_zone),
@@ -82,7 +82,13 @@ impl TrafficModel<'_> {
             }
         }
         if storage.engine == StorageEngine::RookCeph {
-            self.add_primary_traffic(&domains, &all, gb * others, flows, storage.spread);
+            self.add_primary_traffic(
+                &domains,
+                &all_shares,
+                gb * other_replicas,
+                flows,
+                storage.spread,
+            );
         }
     }
 
@@ -90,21 +96,21 @@ impl TrafficModel<'_> {
     fn add_primary_traffic(
         &self,
         domains: &BTreeMap<String, ZoneShares>,
-        all: &ZoneShares,
+        all_shares: &ZoneShares,
         gb: f64,
         flows: &mut TrafficVolumes,
         spread: Domain,
     ) {
-        let workers = self.alive(Role::Worker);
+        let workers = self.remaining_machines(Role::Worker);
         let count = domains.len() as f64;
         let mut sizes: BTreeMap<String, f64> = BTreeMap::new();
         for (id, _) in &workers {
             *sizes.entry(self.domain_of(id, spread)).or_default() += 1.0;
         }
         for (id, zone) in &workers {
-            let own = self.domain_of(id, spread);
-            let sent = gb / count / sizes[&own];
-            for (to_zone, share) in without(all, domains.get(&own)) {
+            let own_domain = self.domain_of(id, spread);
+            let sent = gb / count / sizes[&own_domain];
+            for (to_zone, share) in subtract_shares(all_shares, domains.get(&own_domain)) {
                 let gb = sent * share / (count - 1.0);
                 flows.add((*id, zone), Some(&to_zone), TrafficPurpose::Replication, gb);
             }
@@ -136,33 +142,36 @@ impl TrafficModel<'_> {
 
     /// The traffic for rebuilding lost replicas: on the remaining domains if there are enough of them for all replicas,
     /// or else on the lost domains when they return.
-    pub(super) fn rebuild(&self, intact: &TrafficModel<'_>) -> TrafficVolumes {
+    pub(super) fn rebuild_traffic(&self, intact: &TrafficModel<'_>) -> TrafficVolumes {
         let mut flows = TrafficVolumes::default();
         let spec = &self.topology().manifest.spec;
         let Some(storage) = &spec.storage else {
             return flows;
         };
-        let (left, before) = (self.domains(storage.spread), intact.domains(storage.spread));
-        let lost = before.len() - left.len();
+        let (left, before) = (
+            self.storage_domains(storage.spread),
+            intact.storage_domains(storage.spread),
+        );
+        let lost_count = before.len() - left.len();
         let replicas = (storage.replicas as usize).min(before.len());
-        if lost == 0 || left.is_empty() {
+        if lost_count == 0 || left.is_empty() {
             return flows;
         }
         let has_enough_domains = left.len() >= replicas;
-        let returned = before.iter().filter(|(name, _)| !left.contains_key(*name));
+        let lost_domains = before.iter().filter(|(name, _)| !left.contains_key(*name));
         let target = if has_enough_domains {
             weighted_sum(left.values().map(|zones| (zones, 1.0 / left.len() as f64)))
         } else {
-            weighted_sum(returned.map(|(_, zones)| (zones, 1.0 / lost as f64)))
+            weighted_sum(lost_domains.map(|(_, zones)| (zones, 1.0 / lost_count as f64)))
         };
         let overhead = self.data.assumption("mesh.overhead").value;
-        let senders = self.alive(Role::Worker);
+        let senders = self.remaining_machines(Role::Worker);
         for workload in &spec.workloads {
             let Some(data) = workload.data.filter(|it| !it.local) else {
                 continue;
             };
             let bytes = data.size.0 as f64 * times_stored(data, workload.replicas);
-            let share = replicas as f64 * lost as f64 / before.len() as f64;
+            let share = replicas as f64 * lost_count as f64 / before.len() as f64;
             let gb = bytes * overhead * share / 1e9 / senders.len() as f64;
             for (id, zone) in &senders {
                 for (to_zone, share) in &target {
@@ -184,7 +193,6 @@ fn times_stored(data: DataSet, pods: u32) -> f64 {
     data.replication.map_or(1.0, |_| f64::from(pods))
 }
 
-/// The weighted sum of shares.
 fn weighted_sum<'a>(parts: impl Iterator<Item = (&'a ZoneShares, f64)>) -> ZoneShares {
     let mut all = ZoneShares::new();
     for (zones, weight) in parts {
@@ -196,7 +204,7 @@ fn weighted_sum<'a>(parts: impl Iterator<Item = (&'a ZoneShares, f64)>) -> ZoneS
 }
 
 /// The shares of all domains, minus those of one domain.
-fn without(all: &ZoneShares, own: Option<&ZoneShares>) -> ZoneShares {
+fn subtract_shares(all: &ZoneShares, own: Option<&ZoneShares>) -> ZoneShares {
     let mut rest = all.clone();
     for (zone, share) in own.into_iter().flatten() {
         if let Some(left) = rest.get_mut(zone) {

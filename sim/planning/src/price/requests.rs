@@ -10,41 +10,45 @@ use quorate_manifest::units::Bytes;
 use std::cmp::Reverse;
 
 impl TrafficModel<'_> {
-    /// Follows the requests of all clients through the workloads.
-    pub(super) fn requests(&self, flows: &mut TrafficVolumes) {
-        let all = &self.design.manifest.spec.workloads;
-        if all.iter().all(|it| it.traffic.is_none()) {
+    /// Adds the traffic of all client requests, following their calls through the workloads.
+    pub(super) fn add_requests(&self, flows: &mut TrafficVolumes) {
+        let workloads = &self.design.manifest.spec.workloads;
+        if workloads.iter().all(|it| it.traffic.is_none()) {
             return;
         }
         let routes = RequestRoutes::of(self.design, &self.placement);
-        let mut received: Vec<_> = (0..all.len())
-            .map(|at| self.responses(&routes, at, flows))
+        let mut received: Vec<_> = (0..workloads.len())
+            .map(|at| self.add_responses(&routes, at, flows))
             .collect();
         // A caller has more dependencies than each workload that it calls, so it comes first.
-        let mut order: Vec<usize> = (0..all.len()).collect();
-        order.sort_by_cached_key(|at| Reverse(all[*at].all_needs(all).len()));
+        let mut order: Vec<usize> = (0..workloads.len()).collect();
+        order.sort_by_cached_key(|at| Reverse(workloads[*at].all_needs(workloads).len()));
         for caller in order {
-            let callers = std::mem::take(&mut received[caller]);
-            let needs = all[caller].needs().filter(|_| !callers.is_empty());
-            for called in needs.filter_map(|need| all.iter().position(|it| it.satisfies(need))) {
-                let size = all[called].call_size;
+            let caller_rates = std::mem::take(&mut received[caller]);
+            let needs = workloads[caller]
+                .needs()
+                .filter(|_| !caller_rates.is_empty());
+            for callee in
+                needs.filter_map(|need| workloads.iter().position(|it| it.satisfies(need)))
+            {
+                let size = workloads[callee].call_size;
                 if size.is_none() {
-                    let what = format!("calls to `{}`", all[called].name);
+                    let what = format!("calls to `{}`", workloads[callee].name);
                     flows.add_unknown(what, "their size", "`callSize` in the manifest");
                 }
                 let bytes = size.map_or([0.0; 2], |it| {
                     [it.request, it.response].map(|it| self.mesh_bytes(it))
                 });
-                for hop in routes.internal(called).hops(&callers) {
+                for hop in routes.internal(callee).hops(&caller_rates) {
                     self.add_hop(&hop, TrafficPurpose::Calls, bytes, flows);
-                    hop.deliver(&mut received[called]);
+                    hop.deliver(&mut received[callee]);
                 }
             }
         }
     }
 
     /// Adds the responses to the clients of a workload, and returns the requests that its pods receive from them.
-    fn responses(
+    fn add_responses(
         &self,
         routes: &RequestRoutes<'_>,
         at: usize,

@@ -8,7 +8,7 @@ use quorate_pages::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-fn amount(line: Option<&PriceLine>) -> TableCell {
+fn amount_cell(line: Option<&PriceLine>) -> TableCell {
     match line {
         None => TableCell::text("-"),
         Some(line) => match (line.amount, line.currency) {
@@ -26,12 +26,12 @@ pub(crate) fn price_cell(amount: f64, currency: Currency) -> TableCell {
     TableCell::figure(amount, text).in_unit(currency.to_string())
 }
 
-fn quantity(line: &PriceLine) -> TableCell {
+fn quantity_cell(line: &PriceLine) -> TableCell {
     let text = format!("{:.1} {}", line.quantity, line.unit);
     TableCell::figure(line.quantity, text).in_unit(line.unit)
 }
 
-/// The dates of the rows behind an item.
+/// The dates of the price table rows that an item is based on.
 fn row_dates(line: &PriceLine) -> String {
     let dates: BTreeSet<&str> = line
         .rows
@@ -45,7 +45,7 @@ fn row_dates(line: &PriceLine) -> String {
     text
 }
 
-/// The items of both months side by side.
+/// The lines of the normal month and the failover month side by side, keyed by group, provider and item.
 struct LinePairs<'a>(BTreeMap<(PriceGroup, &'a str, &'a str), [Option<&'a PriceLine>; 2]>);
 
 impl<'a> LinePairs<'a> {
@@ -72,7 +72,7 @@ impl DesignPrice {
     pub fn section(&self, data: &PlanningData) -> PageSection {
         let mut blocks = vec![
             PageBlock::Table(self.totals_table(data)),
-            PageBlock::Table(self.table()),
+            PageBlock::Table(self.items_table()),
             PageBlock::Chart(self.chart(data)),
         ];
         let unknown: BTreeSet<_> = self.months().flat_map(|month| &month.unknown).collect();
@@ -89,7 +89,7 @@ impl DesignPrice {
             blocks.push(PageBlock::Caution(text));
         }
         blocks.push(PageBlock::Heading("Traffic".to_owned()));
-        blocks.push(PageBlock::Table(self.egress()));
+        blocks.push(PageBlock::Table(self.egress_table()));
         blocks.push(PageBlock::Text(
             "Responses travel from a pod through the node that received the request to an entry point, and \
              from there to clients. Requests follow `trafficDistribution` and the settings of each Service. \
@@ -180,7 +180,7 @@ impl DesignPrice {
         )
     }
 
-    fn table(&self) -> PageTable {
+    fn items_table(&self) -> PageTable {
         let columns = vec![
             TableColumn::words("Item"),
             TableColumn::words("Part").shown_as("Category"),
@@ -199,9 +199,9 @@ impl DesignPrice {
                 TableCell::text(*what),
                 TableCell::text(group.word()),
                 TableCell::text(*provider),
-                quantity(line),
-                amount(pair[0]),
-                amount(pair[1]),
+                quantity_cell(line),
+                amount_cell(pair[0]),
+                amount_cell(pair[1]),
                 TableCell::text(row_dates(line)),
             ]);
         }
@@ -211,16 +211,16 @@ impl DesignPrice {
             .collect();
         for currency in &currencies {
             let total = |month: &MonthPrice| month.totals.get(currency).copied().unwrap_or(0.0);
-            table.push(self.total(format!("Total in {currency}"), *currency, total));
+            table.push(self.total_row(format!("Total in {currency}"), *currency, total));
         }
         if currencies.iter().any(|it| *it != self.currency) {
             let name = format!("Total, all in {}", self.currency);
-            table.push(self.total(name, self.currency, |month| month.total));
+            table.push(self.total_row(name, self.currency, |month| month.total));
         }
         table
     }
 
-    fn total(
+    fn total_row(
         &self,
         name: String,
         currency: Currency,
@@ -241,7 +241,7 @@ impl DesignPrice {
         ]
     }
 
-    fn egress(&self) -> PageTable {
+    fn egress_table(&self) -> PageTable {
         let columns = vec![
             TableColumn::words("Traffic"),
             TableColumn::words("Provider"),
@@ -268,10 +268,10 @@ impl DesignPrice {
                 TableCell::text(*what),
                 TableCell::text(*provider),
                 gb(pair[0]),
-                TableCell::text(pair[0].map_or_else(String::new, tiers)),
-                amount(pair[0]),
+                TableCell::text(pair[0].map_or_else(String::new, tiers_text)),
+                amount_cell(pair[0]),
                 gb(pair[1]),
-                amount(pair[1]),
+                amount_cell(pair[1]),
                 TableCell::text(row_dates(LinePairs::either(pair))),
             ]);
         }
@@ -299,14 +299,14 @@ impl DesignPrice {
                 bars.push((name, bar(&failover.month)));
             }
         }
-        let known = if self.months().all(|month| month.unknown.is_empty()) {
+        let subject = if self.months().all(|month| month.unknown.is_empty()) {
             "Price"
         } else {
             "Known prices"
         };
         PageChart::new(
             "price-by-provider",
-            format!("{known} by provider, in a normal month and in one with a failover"),
+            format!("{subject} by provider, in a normal month and in one with a failover"),
             ChartDrawing::Bars {
                 unit: format!("{} a month", self.currency),
                 parts: PriceGroup::ALL
@@ -359,7 +359,7 @@ impl DesignPrice {
 }
 
 /// `100 GB at 0, 52.4 GB at 0.09`.
-fn tiers(line: &PriceLine) -> String {
+fn tiers_text(line: &PriceLine) -> String {
     let steps = line.steps.iter().map(|step| match step.per_gb {
         Some(price) => format!("{:.1} GB at {price:.4}", step.gb),
         None => format!("{:.1} GB beyond the last known tier", step.gb),

@@ -17,10 +17,10 @@ impl MonthPrice {
         let mut items = BTreeMap::<(PriceGroup, &str, &str), &PriceLine>::new();
         for line in self.lines.iter().chain(&other.lines) {
             let item = (line.group, line.provider.as_str(), line.what.as_str());
-            let known = items.entry(item).or_insert(line);
+            let highest = items.entry(item).or_insert(line);
             // For an unpriced item, the larger quantity counts.
-            if (known.amount, known.quantity) < (line.amount, line.quantity) {
-                *known = line;
+            if (highest.amount, highest.quantity) < (line.amount, line.quantity) {
+                *highest = line;
             }
         }
         let lines = items.into_values().cloned().collect();

@@ -23,16 +23,16 @@ pub struct TierStep {
 /// of literal characters in the best pattern, or `usize::MAX` for an exact match.
 fn pattern_match(patterns: &str, name: &str) -> Option<usize> {
     let name = name.to_ascii_lowercase();
-    let one = |pattern: &str| {
+    let specificity = |pattern: &str| {
         let pattern = pattern.trim().to_ascii_lowercase();
         let Some((head, tail)) = pattern.split_once('*') else {
             return (pattern == name).then_some(usize::MAX);
         };
-        let long = name.len() >= head.len() + tail.len();
-        let fits = long && name.starts_with(head) && name.ends_with(tail);
+        let is_long_enough = name.len() >= head.len() + tail.len();
+        let fits = is_long_enough && name.starts_with(head) && name.ends_with(tail);
         fits.then_some(head.len() + tail.len())
     };
-    patterns.split(';').filter_map(one).max()
+    patterns.split(';').filter_map(specificity).max()
 }
 
 /// The tiers of the tariff that matches a route from a region most specifically.
@@ -42,16 +42,20 @@ pub(super) fn tiers<'a>(
     (to, to_region): (EgressDestination, Option<&str>),
 ) -> Vec<&'a EgressPrice> {
     let rank = |row: &EgressPrice| {
-        let there = match (&row.to_region, to_region) {
+        let target_rank = match (&row.to_region, to_region) {
             (None, _) => 0,
-            (Some(row_region), Some(there)) if row_region.eq_ignore_ascii_case(there) => 1,
+            (Some(row_region), Some(target_rank))
+                if row_region.eq_ignore_ascii_case(target_rank) =>
+            {
+                1
+            }
             (Some(_), _) => return None,
         };
         let source_rank = row
             .from
             .as_deref()
             .map_or(Some(0), |from| pattern_match(from, region))?;
-        (row.provider == kind && row.to == to).then_some((there, source_rank))
+        (row.provider == kind && row.to == to).then_some((target_rank, source_rank))
     };
     let Some(best) = data.egress.iter().filter_map(&rank).max() else {
         return Vec::new();
@@ -69,10 +73,10 @@ pub(super) fn tiers<'a>(
 /// The volume in each tier.
 pub(super) fn tier_steps(tiers: &[&EgressPrice], gb: f64) -> Vec<TierStep> {
     let mut steps = Vec::new();
-    let mut end = 0.0;
+    let mut tier_end = 0.0;
     for tier in tiers {
-        end = tier.tier_to_gb.unwrap_or(f64::INFINITY);
-        let within = (gb.min(end) - tier.tier_from_gb).max(0.0);
+        tier_end = tier.tier_to_gb.unwrap_or(f64::INFINITY);
+        let within = (gb.min(tier_end) - tier.tier_from_gb).max(0.0);
         if within > 0.0 {
             steps.push(TierStep {
                 gb: within,
@@ -80,9 +84,9 @@ pub(super) fn tier_steps(tiers: &[&EgressPrice], gb: f64) -> Vec<TierStep> {
             });
         }
     }
-    if gb > end {
+    if gb > tier_end {
         steps.push(TierStep {
-            gb: gb - end,
+            gb: gb - tier_end,
             per_gb: None,
         });
     }
@@ -92,7 +96,7 @@ pub(super) fn tier_steps(tiers: &[&EgressPrice], gb: f64) -> Vec<TierStep> {
 /// A route, and the GB that each machine sends on it.
 type SentTraffic<'a> = (&'a TrafficRoute, &'a BTreeMap<String, f64>);
 
-/// Traffic that fills the same tiers: provider, destination, sending regions, receiving region.
+/// Identifies traffic that counts toward the same tiers: provider, destination, sending regions, receiving region.
 type MeterKey = (String, EgressDestination, Option<String>, Option<String>);
 
 /// The items for all traffic, and the traffic without a price.
@@ -110,18 +114,23 @@ pub(super) fn traffic_lines(
         if receiver.is_some_and(|it| data.terms.waives_egress(route.from.kind, it.kind)) {
             let currency = tiers.first().map_or(Currency::Eur, |tier| tier.currency);
             let gb = senders.values().sum();
-            let mut waived = line(route, gb, Some(free(gb, currency)));
+            let mut waived = line(route, gb, Some(free_traffic(gb, currency)));
             waived.what.push_str(", fee waived");
             lines.push(waived);
             continue;
         }
         let Some(first) = tiers.first() else {
-            let flat = super::bill::flat_rate(manifest, &route.from.provider, route.from.kind);
+            let flat =
+                super::bill::flat_rate_currency(manifest, &route.from.provider, route.from.kind);
             if flat.is_none() {
-                unknown.insert(unpriced(route));
+                unknown.insert(unpriced_item(route));
             }
             let gb = senders.values().sum();
-            lines.push(line(route, gb, flat.map(|currency| free(gb, currency))));
+            lines.push(line(
+                route,
+                gb,
+                flat.map(|currency| free_traffic(gb, currency)),
+            ));
             continue;
         };
         let key = (
@@ -155,19 +164,19 @@ fn add_metered_lines(
     unknown: &mut BTreeSet<UnknownPrice>,
 ) {
     let tiers = tiers_of(routes[0].0, data);
-    let mut machines: BTreeMap<&str, f64> = BTreeMap::new();
+    let mut gb_by_meter: BTreeMap<&str, f64> = BTreeMap::new();
     for (_, senders) in routes {
         for (node, gb) in *senders {
             let name = match tiers[0].tiers_per {
                 TierMeter::Account => "",
                 TierMeter::Machine => node.as_str(),
             };
-            *machines.entry(name).or_default() += gb;
+            *gb_by_meter.entry(name).or_default() += gb;
         }
     }
-    let total: f64 = machines.values().sum();
+    let total: f64 = gb_by_meter.values().sum();
     let mut merged: Vec<TierStep> = Vec::new();
-    for gb in machines.values() {
+    for gb in gb_by_meter.values() {
         for step in tier_steps(&tiers, *gb) {
             match merged.iter_mut().find(|one| one.per_gb == step.per_gb) {
                 Some(same) => same.gb += step.gb,
@@ -184,7 +193,7 @@ fn add_metered_lines(
         });
         let route_steps: Vec<TierStep> = route_steps.collect();
         if route_steps.iter().any(|step| step.per_gb.is_none()) {
-            unknown.insert(unpriced(route));
+            unknown.insert(unpriced_item(route));
         }
         let rows = tiers.iter().filter(|tier| tier.tier_from_gb <= total);
         let rows = rows.map(|tier| tier.used()).collect();
@@ -199,25 +208,29 @@ fn add_metered_lines(
 type PricedTraffic = (Vec<TierStep>, Currency, Vec<UsedRow>);
 
 /// Traffic that costs nothing, and does not count toward any tier.
-fn free(gb: f64, currency: Currency) -> PricedTraffic {
+fn free_traffic(gb: f64, currency: Currency) -> PricedTraffic {
     let per_gb = Some(0.0);
     (vec![TierStep { gb, per_gb }], currency, Vec::new())
 }
 
 /// A line of the bill for traffic. Its amount includes only the tiers with a known price.
 fn line(route: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine {
-    let there = route
+    let destination = route
         .receiver
         .as_ref()
         .map_or_else(|| "clients".to_owned(), super::zone::ProviderZone::name);
-    let there = match route.to {
-        EgressDestination::Zone => format!("{there}, another zone"),
+    let destination = match route.to {
+        EgressDestination::Zone => format!("{destination}, another zone"),
         EgressDestination::Internet
         | EgressDestination::Region
         | EgressDestination::Continent
-        | EgressDestination::OtherProvider => there,
+        | EgressDestination::OtherProvider => destination,
     };
-    let what = format!("{}: {} to {there}", route.purpose.word(), route.from.name());
+    let what = format!(
+        "{}: {} to {destination}",
+        route.purpose.word(),
+        route.from.name()
+    );
     let (steps, currency, rows) = match priced {
         Some((steps, currency, rows)) => (steps, Some(currency), rows),
         None => (Vec::new(), None, Vec::new()),
@@ -240,10 +253,10 @@ fn line(route: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLi
     }
 }
 
-fn unpriced(route: &TrafficRoute) -> UnknownPrice {
-    let kind = crate::data::word(&route.from.kind);
+fn unpriced_item(route: &TrafficRoute) -> UnknownPrice {
+    let kind = crate::data::variant_name(&route.from.kind);
     let region = &route.from.region;
-    let to = crate::data::word(&route.to);
+    let to = crate::data::variant_name(&route.to);
     UnknownPrice::new(
         format!("traffic from {} ({to})", route.from.name()),
         format!("a row of `egress.csv` with provider {kind}, from {region}, to {to}"),
@@ -261,11 +274,11 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
         row.to == EgressDestination::OtherProvider
             && !data.terms.waived_egress.contains(&row.provider)
             && regions.iter().any(|(kind, region)| {
-                let here = row
+                let in_region = row
                     .from
                     .as_deref()
                     .is_none_or(|from| pattern_match(from, region).is_some());
-                *kind == row.provider && here
+                *kind == row.provider && in_region
             })
     });
     let descriptions = rows.map(|row| {
@@ -273,7 +286,7 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
             || "no list price".to_owned(),
             |price| format!("{price} {} per GB", row.currency),
         );
-        let provider = crate::data::word(&row.provider);
+        let provider = crate::data::variant_name(&row.provider);
         format!("{provider}: {price}, {}", row.notes)
     });
     descriptions.collect::<BTreeSet<_>>().into_iter().collect()

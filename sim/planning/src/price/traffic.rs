@@ -71,25 +71,25 @@ pub(super) struct TrafficVolumes {
 impl TrafficVolumes {
     pub(super) fn add(
         &mut self,
-        node: (&str, &ProviderZone),
+        sender: (&str, &ProviderZone),
         to: Option<&ProviderZone>,
         purpose: TrafficPurpose,
         gb: f64,
     ) {
         let route = match to {
             None => Some(EgressDestination::Internet),
-            Some(receiver) => node.1.egress_destination(receiver),
+            Some(receiver) => sender.1.egress_destination(receiver),
         };
         let Some(route) = route else { return };
         if gb <= 0.0 {
             return;
         }
         // The receiver's zone does not matter once the destination category is known.
-        let receiver = to.cloned().map(|mut place| {
-            place.zone = String::new();
-            place
+        let receiver = to.cloned().map(|mut location| {
+            location.zone = String::new();
+            location
         });
-        let mut from = node.1.clone();
+        let mut from = sender.1.clone();
         from.zone = String::new();
         let route = TrafficRoute {
             from,
@@ -98,7 +98,7 @@ impl TrafficVolumes {
             purpose,
         };
         let senders = self.gb.entry(route).or_default();
-        *senders.entry(node.0.to_owned()).or_default() += gb;
+        *senders.entry(sender.0.to_owned()).or_default() += gb;
     }
 
     /// Records traffic that cannot be priced because a figure is missing from the manifest.

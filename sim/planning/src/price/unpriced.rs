@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// The relative tolerance for comparing quantities, which may have been summed in a different order.
 const ROUNDING: f64 = 1e-6;
 
-/// Group, provider and item. Traffic has no item: its routes change with every machine.
+/// A group, provider and item. For traffic, the item is empty, because its routes change with every machine.
 type BillPart<'a> = (PriceGroup, &'a str, &'a str);
 
 impl PriceLine {
@@ -26,14 +26,14 @@ impl MonthPrice {
     ///
     /// Usage that the manifest does not specify, such as response sizes, counts as equal in both months.
     #[must_use]
-    pub fn more_than(&self, other: &Self) -> Option<f64> {
+    pub fn max_extra_cost(&self, other: &Self) -> Option<f64> {
         let other_unpriced = other.unpriced();
-        let known = self.unpriced().into_iter().all(|(part, quantity)| {
+        let is_bounded = self.unpriced().into_iter().all(|(part, quantity)| {
             let other_quantity = other_unpriced.get(&part).copied().unwrap_or(0.0);
             quantity <= other_quantity * (1.0 + ROUNDING)
         });
-        let listed = self.unknown.is_subset(&other.unknown);
-        (known && listed).then_some(self.total - other.total)
+        let has_no_new_items = self.unknown.is_subset(&other.unknown);
+        (is_bounded && has_no_new_items).then_some(self.total - other.total)
     }
 
     fn unpriced(&self) -> BTreeMap<BillPart<'_>, f64> {
@@ -41,8 +41,8 @@ impl MonthPrice {
         for line in &self.lines {
             let quantity = line.unpriced();
             if quantity > 0.0 {
-                let traffic = line.group == PriceGroup::Egress;
-                let what = if traffic { "" } else { line.what.as_str() };
+                let is_traffic = line.group == PriceGroup::Egress;
+                let what = if is_traffic { "" } else { line.what.as_str() };
                 let part = (line.group, line.provider.as_str(), what);
                 *parts.entry(part).or_default() += quantity;
             }
@@ -80,11 +80,19 @@ mod tests {
     #[test]
     fn more_than_needs_every_price_that_is_added() {
         let (one, two) = (month(1.0, None), month(2.0, None));
-        assert_eq!(two.more_than(&one), None, "the second machine is not free");
-        assert_eq!(one.more_than(&two), Some(0.0), "no more than before");
-        assert_eq!(one.more_than(&one), Some(0.0));
+        assert_eq!(
+            two.max_extra_cost(&one),
+            None,
+            "the second machine is not free"
+        );
+        assert_eq!(one.max_extra_cost(&two), Some(0.0), "no more than before");
+        assert_eq!(one.max_extra_cost(&one), Some(0.0));
         let priced = month(1.0, Some(50.0));
-        assert_eq!(month(2.0, Some(50.0)).more_than(&priced), Some(50.0));
-        assert_eq!(one.more_than(&priced), None, "another type without a price");
+        assert_eq!(month(2.0, Some(50.0)).max_extra_cost(&priced), Some(50.0));
+        assert_eq!(
+            one.max_extra_cost(&priced),
+            None,
+            "another type without a price"
+        );
     }
 }

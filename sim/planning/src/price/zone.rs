@@ -61,8 +61,8 @@ enum Continent {
 
 /// Derives the continent from the catalog's coordinates. The borders are straight: no known region is near one.
 fn continent(kind: ProviderKind, region: &str) -> Option<Continent> {
-    let place = catalog::region(kind, region)?;
-    Some(match (place.latitude, place.longitude) {
+    let location = catalog::region(kind, region)?;
+    Some(match (location.latitude, location.longitude) {
         (_, east) if east < -30.0 => Continent::Americas,
         (_, east) if east > 60.0 => Continent::AsiaPacific,
         (north, _) if north > 36.0 => Continent::Europe,

@@ -13,7 +13,7 @@ use quorate_world::traffic::{ForwardSettings, PopulationSettings, ResolverSettin
 pub(super) fn first_write(
     design: &Design,
     lost: &LostParts,
-    gaps: &[Option<Span>],
+    leaderless: &[Option<Span>],
     seed: Seed,
     name: &str,
 ) -> Option<RecoveryTimes> {
@@ -21,16 +21,16 @@ pub(super) fn first_write(
         .into_iter()
         .find(|entry| entry.level != ImpactLevel::Down)?;
     let mut rng = seed.stream(name, "first write");
-    let connect = slowest_check(design, LbKind::Api, &[&entry]).connect_timeout;
-    let samples = gaps.iter().map(|gap| {
-        let path = match entry.load_balancers {
+    let lb_timeout = slowest_check(design, LbKind::Api, &[&entry]).connect_timeout;
+    let samples = leaderless.iter().map(|gap| {
+        let connect_time = match entry.load_balancers {
             Some(balancers) => {
                 time_on_dead_addresses(balancers, &mut rng, client_connect_timeout())
-                    + time_on_dead_addresses(entry.backends, &mut rng, connect)
+                    + time_on_dead_addresses(entry.backends, &mut rng, lb_timeout)
             }
             None => time_on_dead_addresses(entry.backends, &mut rng, client_connect_timeout()),
         };
-        path.max(gap.unwrap_or(Span::ZERO))
+        connect_time.max(gap.unwrap_or(Span::ZERO))
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -63,8 +63,8 @@ pub(super) fn ingress_recovery(
     let samples = detected.iter().map(|detected| {
         // The first check may be due at any instant of the interval; the next ones follow at the
         // faster interval.
-        let first = Span(rng.below(check.interval.0.max(1)));
-        (first + time_to_mark_down(&check)).max(*detected)
+        let first_check = Span(rng.below(check.interval.0.max(1)));
+        (first_check + time_to_mark_down(&check)).max(*detected)
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -80,19 +80,19 @@ pub(super) fn dns_recovery(
     let entries = ingress_impact(design, lost)
         .into_iter()
         .chain(api_impact(design, lost));
-    let half_lost: Vec<EntryPointImpact> =
+    let partly_lost: Vec<EntryPointImpact> =
         entries.filter(EntryPointImpact::is_partly_lost).collect();
     let points_to_lost = |dns: &&Dns| {
-        let mut balancers = half_lost
+        let mut balancers = partly_lost
             .iter()
             .filter_map(|entry| entry.name.split('/').next());
         balancers.any(|name| name == dns.load_balancer) && !lost.dns.contains(&dns.provider)
     };
-    let names = design.manifest.spec.dns.iter().filter(points_to_lost);
+    let records = design.manifest.spec.dns.iter().filter(points_to_lost);
     let spec = &design.manifest.spec;
-    let is_stopped = lost.services.stops_orchestrator(spec);
-    let times = names.map(|dns| {
-        if is_stopped && spec.is_checked_by_orchestrator(dns) {
+    let orchestrator_down = lost.services.stops_orchestrator(spec);
+    let times = records.map(|dns| {
+        if orchestrator_down && spec.is_checked_by_orchestrator(dns) {
             None
         } else {
             lost_address_lifetime(design, dns, seed, name)
@@ -103,23 +103,23 @@ pub(super) fn dns_recovery(
 }
 
 /// Returns the time until a DNS name's health check fails, plus the remaining TTL in the client's resolver. Returns
-/// `None` without a health check: the name then points to the lost address for the whole outage.
+/// `None` without a health check: the DNS name then points to the lost address for the whole outage.
 fn lost_address_lifetime(
     design: &Design,
     dns: &Dns,
     seed: Seed,
     name: &str,
 ) -> Option<RecoveryTimes> {
-    let checks = design.manifest.spec.checks_addresses(&dns.provider);
-    let check = dns.health_check.filter(|_| checks)?;
+    let is_supported = design.manifest.spec.checks_addresses(&dns.provider);
+    let check = dns.health_check.filter(|_| is_supported)?;
     let mut rng = seed.stream(name, "names");
     let samples = (0..LOSS_SAMPLES).map(|_| {
-        let first = Span(rng.below(check.interval.0.0.max(1)));
-        let more = check
+        let first_check = Span(rng.below(check.interval.0.0.max(1)));
+        let retries = check
             .interval
             .0
             .times(u64::from(check.threshold.max(1)) - 1);
-        first + more + check.timeout.0 + cached_answer_lifetime(dns, &mut rng)
+        first_check + retries + check.timeout.0 + cached_answer_lifetime(dns, &mut rng)
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -154,7 +154,7 @@ fn client_connect_timeout() -> Span {
     default_timeout.expect("clients try the next address")
 }
 
-/// Returns the forwarding settings of these entry points' load balancer that is slowest to detect a dead node.
+/// Returns the forwarding settings of whichever of these entry points' load balancers detects a dead node last.
 fn slowest_check(design: &Design, kind: LbKind, entries: &[&EntryPointImpact]) -> ForwardSettings {
     let mut balancers: Vec<&LoadBalancer> = design.manifest.spec.load_balancers.iter().collect();
     balancers.retain(|balancer| {
@@ -169,6 +169,6 @@ fn slowest_check(design: &Design, kind: LbKind, entries: &[&EntryPointImpact]) -
 
 /// Returns the time from the first check of a dead node until the node gets no more connections.
 fn time_to_mark_down(check: &ForwardSettings) -> Span {
-    let more = check.fast_interval.times(u64::from(check.fall) - 1);
-    more + check.check_connect_timeout.times(u64::from(check.fall))
+    let retries = check.fast_interval.times(u64::from(check.fall) - 1);
+    retries + check.check_connect_timeout.times(u64::from(check.fall))
 }

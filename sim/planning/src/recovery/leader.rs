@@ -11,7 +11,7 @@ use quorate_world::etcd::comparison::election::{ElectionSetting, leader_losses};
 use quorate_world::etcd::{EtcdOptions, EtcdRelease};
 use std::collections::BTreeMap;
 
-/// The number of simulated leader losses for each setting. Later draws sample their results.
+/// The number of simulated leader losses for each cache entry. Each simulated loss then picks one of their results.
 const ELECTION_SAMPLES: usize = 400;
 
 /// The duration of a synced write on a member's disk: between a good SSD (below 1 ms) and a busy shared disk (4.5 ms).
@@ -29,47 +29,47 @@ pub struct Elections {
 pub(super) struct LeaderLoss<'a> {
     /// The share of losses that include the leader. Every member is equally likely to be the leader.
     pub(super) share: f64,
-    gaps: &'a [Span],
+    leaderless: &'a [Span],
 }
 
 impl LeaderLoss<'_> {
     /// Draws the time without a leader for one loss. Returns `None` if the leader is not lost.
     pub(super) fn draw(&self, rng: &mut SeededRng) -> Option<Span> {
-        let lost = rng.chance(self.share);
-        let gap = rng.below(self.gaps.len().max(1) as u64) as usize;
-        self.gaps.get(gap).copied().filter(|_| lost)
+        let is_lost = rng.chance(self.share);
+        let index = rng.below(self.leaderless.len().max(1) as u64) as usize;
+        self.leaderless.get(index).copied().filter(|_| is_lost)
     }
 }
 
 impl Elections {
     /// Sets the timers of the design's members. Cached results are kept, because many designs have the same latencies.
     pub fn set_design(&mut self, design: &Design) {
-        self.options = options(design);
+        self.options = etcd_options(design);
     }
 
-    /// Without a quorum, or without a lost member, there is no election.
+    /// Returns the leaderless times for a loss. Without a quorum, or without a lost member, there is no election.
     pub(super) fn leader_loss(
         &mut self,
         design: &Design,
         lost: &LostParts,
         seed: Seed,
     ) -> LeaderLoss<'_> {
-        let none = LeaderLoss {
+        let no_election = LeaderLoss {
             share: 0.0,
-            gaps: &[],
+            leaderless: &[],
         };
         let Some(quorum) =
             remaining_quorum(design, lost).filter(|quorum| quorum.level() == ImpactLevel::Degraded)
         else {
-            return none;
+            return no_election;
         };
         let Some(options) = self.options else {
-            return none;
+            return no_election;
         };
         let one_way = median_one_way(design, lost);
         let timers = (options.heartbeat_ms, options.election_ms);
         let key = (quorum.members, one_way.0, timers.0, timers.1);
-        let gaps = self.results.entry(key).or_insert_with(|| {
+        let leaderless = self.results.entry(key).or_insert_with(|| {
             let setting = ElectionSetting {
                 members: quorum.members,
                 options,
@@ -82,13 +82,13 @@ impl Elections {
         });
         LeaderLoss {
             share: (quorum.members - quorum.left) as f64 / quorum.members as f64,
-            gaps,
+            leaderless,
         }
     }
 }
 
 /// The etcd options that the engine would choose for the design.
-fn options(design: &Design) -> Option<EtcdOptions> {
+fn etcd_options(design: &Design) -> Option<EtcdOptions> {
     let kubernetes = design.manifest.spec.kubernetes.as_ref()?;
     let version = match &kubernetes.etcd.version {
         Some(version) => version.parse().ok()?,

@@ -23,46 +23,48 @@ const MAX_DEVIATIONS: f64 = 8.6;
 /// no lost node has pods, or if there is no quorum to detect the loss.
 pub(super) fn detection_times(
     design: &Design,
-    lost: &LostParts,
-    controllers_lost: f64,
+    controller_lost: &LostParts,
+    p_controller_lost: f64,
     seed: Seed,
     name: &str,
 ) -> Option<Vec<Span>> {
-    let workers = design
+    let lost_workers = design
         .nodes_with_role(Role::Worker)
-        .filter(|at| !lost.spares(*at))
+        .filter(|at| !controller_lost.spares(*at))
         .count();
-    let quorum = remaining_quorum(design, lost)?;
-    if workers == 0 || quorum.level() == ImpactLevel::Down {
+    let quorum = remaining_quorum(design, controller_lost)?;
+    if lost_workers == 0 || quorum.level() == ImpactLevel::Down {
         return None;
     }
-    let times = KubeSettings::of(&design.manifest);
+    let settings = KubeSettings::of(&design.manifest);
     let mut rng = seed.stream(name, "leases of nodes");
     let samples = (0..LOSS_SAMPLES).map(|_| {
         // The node controller may be lost as well. Another instance takes over when the leader lease has expired, and
         // then waits the whole grace period for every node.
-        let lost = rng.chance(controllers_lost);
-        let takeover = if lost {
-            let since = Span(rng.below(times.timers.leader_retry.0));
-            let retry = Span(rng.below(times.timers.leader_retry.0));
-            (times.timers.leader_lease - since) + retry
+        let controller_lost = rng.chance(p_controller_lost);
+        let takeover = if controller_lost {
+            let since = Span(rng.below(settings.timers.leader_retry.0));
+            let retry = Span(rng.below(settings.timers.leader_retry.0));
+            (settings.timers.leader_lease - since) + retry
         } else {
             Span::ZERO
         };
-        let renewed = (0..workers).map(|_| Span(rng.below(times.lease.0))).min();
-        let renewed = if lost {
+        let lease_age = (0..lost_workers)
+            .map(|_| Span(rng.below(settings.lease.0)))
+            .min();
+        let lease_age = if controller_lost {
             Span::ZERO
         } else {
-            renewed.unwrap_or(Span::ZERO)
+            lease_age.unwrap_or(Span::ZERO)
         };
-        let monitor_wait = Span(rng.below(times.timers.monitor.0));
-        takeover + (times.timers.grace - renewed) + monitor_wait + times.proxy_lag
+        let monitor_wait = Span(rng.below(settings.timers.monitor.0));
+        takeover + (settings.timers.grace - lease_age) + monitor_wait + settings.proxy_lag
     });
     Some(samples.collect())
 }
 
-/// Returns, for each of etcd's leaderless `gaps`, when failover agents have removed the lost pods from the endpoints of
-/// their Services. Returns `None` without such agents.
+/// Returns, for each simulated loss, when failover agents have removed the lost pods from the endpoints of their
+/// Services. `gaps` has etcd's time without a leader in each loss. Returns `None` without such agents.
 pub(super) fn endpoint_removal_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
     design.manifest.spec.failover.filter(|it| it.endpoints)?;
     let lag = KubeSettings::of(&design.manifest).endpoint_removal_lag;
@@ -92,7 +94,7 @@ pub(super) fn pod_recovery(
     name: &str,
 ) -> Option<RecoveryTimes> {
     let detected = detected.filter(|_| !displaced.is_empty())?;
-    let times = KubeSettings::of(&design.manifest);
+    let settings = KubeSettings::of(&design.manifest);
     let mut rng = seed.stream(name, "pods start");
     // Among pods that start at the same time only the slowest counts, so one `exp` call is enough for all of them.
     let mut starts: Vec<Span> = Vec::new();
@@ -105,7 +107,8 @@ pub(super) fn pod_recovery(
         })
     };
     // A pod that starts much earlier than another is never the last to be ready.
-    let cutoff = displaced.iter().map(|pod| pod.delay).max()? - start_time(MAX_DEVIATIONS, &times);
+    let cutoff =
+        displaced.iter().map(|pod| pod.delay).max()? - start_time(MAX_DEVIATIONS, &settings);
     let late = displaced.iter().filter(|pod| pod.delay >= cutoff);
     let groups: Vec<usize> = late.map(group).collect();
     let samples = detected.iter().map(|detected| {
@@ -114,9 +117,9 @@ pub(super) fn pod_recovery(
             slowest[*group] = rng.normal_at_least(slowest[*group]);
         }
         let ready = starts.iter().zip(slowest);
-        let ready = ready.map(|(start, slowest)| *start + start_time(slowest, &times));
+        let ready = ready.map(|(start, slowest)| *start + start_time(slowest, &settings));
         let last = ready.max().unwrap_or(Span::ZERO);
-        *detected + times.sync + last
+        *detected + settings.sync_lag + last
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -124,7 +127,7 @@ pub(super) fn pod_recovery(
 /// Returns the time until every workload has as many ready pods as it needs, or `None` if one never does.
 pub(super) fn workload_recovery(
     design: &Design,
-    assumed: &TaintOrder,
+    base_order: &TaintOrder,
     detected: Option<&[Span]>,
     interrupted: &[InterruptedWorkload],
     seed: Seed,
@@ -133,11 +136,11 @@ pub(super) fn workload_recovery(
     if interrupted.is_empty() {
         return RecoveryTimes::of(vec![Span::ZERO; LOSS_SAMPLES]);
     }
-    let times = KubeSettings::of(&design.manifest);
+    let settings = KubeSettings::of(&design.manifest);
     let mut rng = seed.stream(name, "workloads recover");
-    let (mut drawn, mut orders) = (assumed.clone(), seed.stream(name, "order of taints"));
+    let (mut drawn, mut order_rng) = (base_order.clone(), seed.stream(name, "order of taints"));
     let samples = detected?.iter().map(|detected| {
-        drawn.shuffle(&mut orders);
+        drawn.shuffle(&mut order_rng);
         let mut last = Span::ZERO;
         for workload in interrupted {
             let pods = workload.pods.iter();
@@ -148,20 +151,20 @@ pub(super) fn workload_recovery(
                         .and_then(|it| order.delay(it))
                         .unwrap_or_default()
                 };
-                let delay = pod.delay + taint(&drawn) - taint(assumed);
-                PodOutcome::Recovers(start + delay + start_time(rng.normal(), &times))
+                let delay = pod.delay + taint(&drawn) - taint(base_order);
+                PodOutcome::Recovers(start + delay + start_time(rng.normal(), &settings))
             });
             let ready: Vec<PodOutcome> = ready.collect();
             last =
                 last.max(PodOutcome::of_group(ready.iter().map(Some), workload.missing)?.time()?);
         }
-        Some(times.sync + last)
+        Some(settings.sync_lag + last)
     });
     RecoveryTimes::of(samples.collect::<Option<_>>()?)
 }
 
 /// How long a pod takes to start, at this number of standard deviations from the median.
-fn start_time(deviations: f64, times: &KubeSettings) -> Span {
-    let factor = libm::exp(times.start_sigma * deviations);
-    Span((factor * times.start.0 as f64) as u64)
+fn start_time(deviations: f64, settings: &KubeSettings) -> Span {
+    let factor = libm::exp(settings.start_sigma * deviations);
+    Span((factor * settings.pod_start.0 as f64) as u64)
 }

@@ -1,7 +1,7 @@
 //! Storage for decision diagrams: each node exists once and is found by its content.
 //!
-//! Two hash tables with open addressing, hashed by the engine's own [`mix`]. They are never
-//! iterated, so no result depends on their order. Does not know what a diagram means.
+//! The nodes and the operation cache are hash tables with open addressing, hashed by the engine's own [`mix`]. No
+//! result depends on their slot order. This module does not know what a diagram means.
 
 use quorate_model::random::mix;
 

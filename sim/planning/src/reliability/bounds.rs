@@ -37,46 +37,46 @@ impl Interval {
     }
 }
 
-/// Returns an interval that contains the formula's probability, after at most `splits` splits. Stops early if the
-/// interval gets narrower than a thousandth of its lower bound.
+/// Bounds the formula's probability, given each event's failure probability, with at most `splits` splits. Stops early
+/// if the interval gets narrower than a thousandth of its lower bound.
 ///
 /// # Panics
-/// If `failed` has no entry for an event of the formula.
+/// If `p_failed` has no entry for an event of the formula.
 #[must_use]
-pub fn bounds(formula: &FailureFormula, failed: &[f64], splits: usize) -> Interval {
+pub fn bounds(formula: &FailureFormula, p_failed: &[f64], splits: usize) -> Interval {
     let pivots = repeated_events(formula);
     let case = |given: Vec<bool>, mass: f64| {
         let fixed = pivots.iter().copied().zip(given.iter().copied()).collect();
-        let at = interval(formula, failed, &fixed).0;
+        let range = interval(formula, p_failed, &fixed).0;
         SplitCase {
-            width: mass * (at.high - at.low),
+            width: mass * (range.high - range.low),
             mass,
-            interval: at,
+            interval: range,
             given,
         }
     };
     let mut open = BinaryHeap::from([case(Vec::new(), 1.0)]);
-    let mut done = Interval::exact(0.0);
+    let mut exact_sum = Interval::exact(0.0);
     for _ in 0..splits {
-        let current = sum_of_cases(&open, done);
+        let current = sum_of_cases(&open, exact_sum);
         if current.high - current.low <= 1e-3 * current.low {
             break;
         }
         let Some(widest) = open.pop() else { break };
         let Some(pivot) = pivots.get(widest.given.len()) else {
             // No event occurs twice any more: this case is exact.
-            done.low += widest.mass * widest.interval.low;
-            done.high += widest.mass * widest.interval.high;
+            exact_sum.low += widest.mass * widest.interval.low;
+            exact_sum.high += widest.mass * widest.interval.high;
             continue;
         };
-        let p = failed[pivot.0];
+        let p = p_failed[pivot.0];
         for (value, share) in [(true, p), (false, 1.0 - p)] {
             let mut given = widest.given.clone();
             given.push(value);
             open.push(case(given, widest.mass * share));
         }
     }
-    sum_of_cases(&open, done)
+    sum_of_cases(&open, exact_sum)
 }
 
 /// Recomputes the sum from scratch, because a running sum would lose the digits of small probabilities.
@@ -133,7 +133,7 @@ fn repeated_events(formula: &FailureFormula) -> Vec<FailureEventId> {
     let mut counts = BTreeMap::new();
     count(formula, &mut counts);
     let mut found: Vec<_> = counts.into_iter().filter(|found| found.1 > 1).collect();
-    found.sort_by_key(|(event, places)| (std::cmp::Reverse(*places), *event));
+    found.sort_by_key(|(event, occurrences)| (std::cmp::Reverse(*occurrences), *event));
     found.into_iter().map(|(event, _)| event).collect()
 }
 
@@ -141,14 +141,14 @@ type Support = BTreeSet<FailureEventId>;
 
 fn interval(
     formula: &FailureFormula,
-    failed: &[f64],
+    p_failed: &[f64],
     fixed: &BTreeMap<FailureEventId, bool>,
 ) -> (Interval, Support) {
     let (parts, needed) = match formula {
         FailureFormula::Event(event) => {
             return match fixed.get(event) {
                 Some(value) => (Interval::exact(f64::from(u8::from(*value))), Support::new()),
-                None => (Interval::exact(failed[event.0]), Support::from([*event])),
+                None => (Interval::exact(p_failed[event.0]), Support::from([*event])),
             };
         }
         FailureFormula::Any(parts) => (parts, 1),
@@ -159,7 +159,7 @@ fn interval(
     let mut intervals = Vec::with_capacity(parts.len());
     let mut disjoint = true;
     for part in parts {
-        let (part_interval, part_support) = interval(part, failed, fixed);
+        let (part_interval, part_support) = interval(part, p_failed, fixed);
         disjoint &= part_support.is_disjoint(&support);
         support.extend(part_support);
         intervals.push(part_interval);
@@ -176,8 +176,8 @@ fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
     let mut high: Vec<f64> = parts.iter().map(|part| part.high).collect();
     if independent {
         return Interval {
-            low: tail(&low, needed),
-            high: tail(&high, needed),
+            low: tail_probability(&low, needed),
+            high: tail_probability(&high, needed),
         };
     }
     low.sort_by(f64::total_cmp);
@@ -185,9 +185,9 @@ fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
     // By association, the product of the `needed` likeliest parts is a lower bound.
     let low = low.iter().rev().take(needed).product();
     // Upper bounds: one of any n - needed + 1 parts must have failed, and Markov's inequality.
-    let few = &high[..=parts.len() - needed];
-    let any = 1.0 - few.iter().map(|p| 1.0 - p).product::<f64>();
-    let sum: f64 = few.iter().sum();
+    let rarest = &high[..=parts.len() - needed];
+    let any = 1.0 - rarest.iter().map(|p| 1.0 - p).product::<f64>();
+    let sum: f64 = rarest.iter().sum();
     let markov = high.iter().sum::<f64>() / needed as f64;
     Interval {
         low,
@@ -196,7 +196,7 @@ fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
 }
 
 /// Returns the probability that at least `needed` of these independent events happen.
-fn tail(probabilities: &[f64], needed: usize) -> f64 {
+fn tail_probability(probabilities: &[f64], needed: usize) -> f64 {
     if needed == probabilities.len() {
         return probabilities.iter().product();
     }

@@ -50,7 +50,7 @@ pub struct CutSets {
 pub(super) struct CutSetDiagram {
     arena: DiagramArena,
     root: DiagramRef,
-    pub(super) order: Option<u32>,
+    pub(super) max_order: Option<u32>,
 }
 
 /// The maximum orders to try, in sequence. `None` is unlimited.
@@ -79,16 +79,16 @@ impl CutSetDiagram {
         forest: &DiagramForest,
         formula: usize,
         budget: usize,
-        orders: &[Option<u32>],
+        max_orders: &[Option<u32>],
     ) -> Result<Self, DiagramTooLarge> {
         let root = forest.root(formula)?;
-        let attempts = orders.iter().map(|order| {
+        let attempts = max_orders.iter().map(|order| {
             let mut builder = CutSetBuilder::new(forest, *order, budget);
             let root = builder.minimal(root, order.unwrap_or(0))?;
             Ok(Self {
                 arena: builder.arena,
                 root,
-                order: *order,
+                max_order: *order,
             })
         });
         let first = attempts.into_iter().find(Result::is_ok);
@@ -101,8 +101,8 @@ impl CutSetDiagram {
         sums[ONE as usize] = 1.0;
         for at in 2..sums.len() {
             let node = self.arena.node(at as DiagramRef);
-            let with = weights[node.level as usize] * sums[node.high as usize];
-            sums[at] = sums[node.low as usize] + with;
+            let with_event = weights[node.level as usize] * sums[node.high as usize];
+            sums[at] = sums[node.low as usize] + with_event;
         }
         sums
     }
@@ -112,10 +112,10 @@ impl CutSetDiagram {
     }
 
     /// Returns, for each event, the summed probability of the sets that contain it, divided by that of all sets.
-    pub(super) fn fussell_vesely(&self, order: &[FailureEventId], failed: &[f64]) -> Vec<f64> {
-        let weights: Vec<f64> = order.iter().map(|event| failed[event.0]).collect();
+    pub(super) fn fussell_vesely(&self, order: &[FailureEventId], p_failed: &[f64]) -> Vec<f64> {
+        let weights: Vec<f64> = order.iter().map(|event| p_failed[event.0]).collect();
         let sums = self.sums(&weights);
-        let mut importance = vec![0.0; failed.len()];
+        let mut importance = vec![0.0; p_failed.len()];
         let total = sums[self.root as usize];
         if total == 0.0 {
             return importance;
@@ -138,7 +138,7 @@ impl CutSetDiagram {
 pub(super) fn shares(
     sets: &[(Vec<FailureEventId>, f64)],
     order: &[FailureEventId],
-    failed: &[f64],
+    p_failed: &[f64],
     total: f64,
     budget: usize,
 ) -> (Vec<f64>, Option<f64>) {
@@ -156,7 +156,7 @@ pub(super) fn shares(
         roots.push(Ok(joined));
     }
     let complete = roots.len() == sets.len();
-    let unions = DiagramForest::compact(&builder, order.to_vec(), roots).probabilities(failed);
+    let unions = DiagramForest::compact(&builder, order.to_vec(), roots).probabilities(p_failed);
     let mut covered = 0.0;
     let mut shares = Vec::with_capacity(sets.len());
     for union in unions.into_iter().flatten() {

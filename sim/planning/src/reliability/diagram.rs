@@ -118,11 +118,11 @@ impl DiagramBuilder {
         identity: DiagramRef,
     ) -> Result<(DiagramRef, u32), DiagramTooLarge> {
         let children = self.children(parts)?;
-        let mut all = identity;
+        let mut joined = identity;
         for (root, ..) in children.iter().rev() {
-            all = join(self, *root, all)?;
+            joined = join(self, *root, joined)?;
         }
-        Ok((all, children.last().map_or(0, |child| child.1)))
+        Ok((joined, children.last().map_or(0, |child| child.1)))
     }
 
     pub(super) fn or(
@@ -139,14 +139,14 @@ impl DiagramBuilder {
         count: i64,
         children: &[(DiagramRef, u32, i64)],
     ) -> Result<DiagramRef, DiagramTooLarge> {
-        let unit = children
+        let divisor = children
             .iter()
-            .fold(0, |unit, child| gcd(unit, child.2))
+            .fold(0, |divisor, child| gcd(divisor, child.2))
             .max(1);
-        let count = (count + unit - 1).div_euclid(unit);
+        let count = (count + divisor - 1).div_euclid(divisor);
         let children: Vec<_> = children
             .iter()
-            .map(|child| (child.0, child.2 / unit))
+            .map(|child| (child.0, child.2 / divisor))
             .collect();
         let total = children.iter().map(|child| child.1).sum();
         match count {
@@ -158,7 +158,7 @@ impl DiagramBuilder {
             count,
             weight_before: total,
             weight_after: 0,
-            first: 1,
+            first_count: 1,
             cells: Vec::new(),
         };
         let row = self.count_children(&children, end)?;
@@ -176,9 +176,9 @@ impl DiagramBuilder {
         while let Some((last, _)) = remaining.last() {
             let top = self.arena.node(*last).level;
             let has_top_level = |child: &&(DiagramRef, i64)| self.arena.node(child.0).level == top;
-            let run = remaining.iter().rev().take_while(has_top_level).count();
+            let group_len = remaining.iter().rev().take_while(has_top_level).count();
             let (before, group) =
-                remaining.split_at(remaining.len() - if top == BOTTOM { 1 } else { run });
+                remaining.split_at(remaining.len() - if top == BOTTOM { 1 } else { group_len });
             remaining = before;
             if let [(child, weight)] = group {
                 row = self.join_rows(
@@ -220,6 +220,7 @@ impl DiagramBuilder {
         })
     }
 
+    /// Builds the diagram for "if `cond` then `then` else `other`".
     fn ite(
         &mut self,
         cond: DiagramRef,
@@ -257,8 +258,8 @@ impl DiagramBuilder {
     }
 }
 
-/// For one position in the list of children: a diagram over the later children for each count that they may still have
-/// to reach.
+/// For one position in the list of children: a diagram over the later children for each count that those children may
+/// still have to reach.
 #[derive(Debug, Clone)]
 struct CountRow {
     /// The count that all children together have to reach.
@@ -268,7 +269,7 @@ struct CountRow {
     /// The total weight of the children after this position.
     weight_after: i64,
     /// The count of the first cell.
-    first: i64,
+    first_count: i64,
     cells: Vec<DiagramRef>,
 }
 
@@ -277,7 +278,7 @@ impl CountRow {
         match count {
             ..=0 => ONE,
             _ if count > self.weight_after => ZERO,
-            _ => self.cells[(count - self.first) as usize],
+            _ => self.cells[(count - self.first_count) as usize],
         }
     }
 
@@ -285,15 +286,15 @@ impl CountRow {
     fn before_child(&self, weight: i64, failed: bool) -> Self {
         let (weight_before, weight_after) =
             (self.weight_before - weight, self.weight_after + weight);
-        let first = (self.count - weight_before).max(1);
+        let first_count = (self.count - weight_before).max(1);
         let shift = if failed { weight } else { 0 };
         let cells =
-            (first..=self.count.min(weight_after)).map(|count| self.at_least(count - shift));
+            (first_count..=self.count.min(weight_after)).map(|count| self.at_least(count - shift));
         Self {
             count: self.count,
             weight_before,
             weight_after,
-            first,
+            first_count,
             cells: cells.collect(),
         }
     }

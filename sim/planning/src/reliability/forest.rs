@@ -109,16 +109,16 @@ impl DiagramForest {
     /// For each formula that was too large.
     ///
     /// # Panics
-    /// If `failed` has no entry for an event of the order.
+    /// If `p_failed` has no entry for an event of the order.
     #[must_use]
-    pub fn probabilities(&self, failed: &[f64]) -> Vec<Result<f64, DiagramTooLarge>> {
-        let values = self.values(failed);
+    pub fn probabilities(&self, p_failed: &[f64]) -> Vec<Result<f64, DiagramTooLarge>> {
+        let values = self.node_probabilities(p_failed);
         let value = |root: &Result<DiagramRef, DiagramTooLarge>| root.map(|at| values[at as usize]);
         self.roots.iter().map(value).collect()
     }
 
-    pub(super) fn values(&self, failed: &[f64]) -> Vec<f64> {
-        let by_level: Vec<f64> = self.order.iter().map(|event| failed[event.0]).collect();
+    pub(super) fn node_probabilities(&self, p_failed: &[f64]) -> Vec<f64> {
+        let by_level: Vec<f64> = self.order.iter().map(|event| p_failed[event.0]).collect();
         let mut values = vec![0.0; self.nodes.len()];
         values[ONE as usize] = 1.0;
         for (at, node) in self.nodes.iter().enumerate().skip(2) {
@@ -133,19 +133,19 @@ impl DiagramForest {
     ///
     /// # Errors
     /// If the formula was too large.
-    pub fn birnbaum(&self, formula: usize, failed: &[f64]) -> Result<Vec<f64>, DiagramTooLarge> {
+    pub fn birnbaum(&self, formula: usize, p_failed: &[f64]) -> Result<Vec<f64>, DiagramTooLarge> {
         let root = self.roots[formula]?;
-        let values = self.values(failed);
+        let values = self.node_probabilities(p_failed);
         let mut reach = vec![0.0; self.nodes.len()];
         reach[root as usize] = 1.0;
-        let mut importance = vec![0.0; failed.len()];
+        let mut importance = vec![0.0; p_failed.len()];
         for at in (2..=root as usize).rev() {
             if reach[at] == 0.0 {
                 continue;
             }
             let node = self.nodes[at];
             let event = self.order[node.level as usize].0;
-            let p = failed[event];
+            let p = p_failed[event];
             reach[node.high as usize] += reach[at] * p;
             reach[node.low as usize] += reach[at] * (1.0 - p);
             let gain = values[node.high as usize] - values[node.low as usize];
@@ -154,24 +154,24 @@ impl DiagramForest {
         Ok(importance)
     }
 
-    /// Draws a random state of all events, conditional on the formula being true. `values` must be the nodes' values
-    /// for the same probabilities.
+    /// Draws a random state of all events, conditional on the formula being true. `values` must be the result of
+    /// `node_probabilities` for the same `p_failed`.
     pub(super) fn draw_state(
         &self,
         formula: usize,
-        failed: &[f64],
+        p_failed: &[f64],
         values: &[f64],
-        stream: &mut SeededRng,
+        rng: &mut SeededRng,
     ) -> Result<Vec<bool>, DiagramTooLarge> {
         let mut at = self.roots[formula]?;
         assert!(values[at as usize] > 0.0, "what never holds has no moment");
-        let mut state = Vec::with_capacity(failed.len());
-        state.extend(failed.iter().map(|p| stream.chance(*p)));
+        let mut state = Vec::with_capacity(p_failed.len());
+        state.extend(p_failed.iter().map(|p| rng.chance(*p)));
         while at != ONE {
             let node = self.nodes[at as usize];
             let event = self.order[node.level as usize].0;
-            let with = failed[event] * values[node.high as usize];
-            let high = stream.chance(with / values[at as usize]);
+            let p_high = p_failed[event] * values[node.high as usize];
+            let high = rng.chance(p_high / values[at as usize]);
             state[event] = high;
             at = if high { node.high } else { node.low };
         }

@@ -48,14 +48,14 @@ impl OutageLengths {
 
     /// Draws a random length, in the unit of `mean`.
     #[must_use]
-    pub fn draw(&self, mean: f64, stream: &mut SeededRng) -> f64 {
+    pub fn draw(&self, mean: f64, rng: &mut SeededRng) -> f64 {
         match self {
-            Self::Exponential => exponential(mean, stream),
+            Self::Exponential => exponential(mean, rng),
             Self::Mixture(parts) => {
-                let part = pick(parts, |part| part.weight, stream);
+                let part = pick(parts, |part| part.weight, rng);
                 // The mean of a lognormal is exp(mu + sigma^2 / 2).
                 let shift = -part.sigma * part.sigma / 2.0;
-                mean * part.mean * libm::exp(shift + part.sigma * stream.normal())
+                mean * part.mean * libm::exp(shift + part.sigma * rng.normal())
             }
         }
     }
@@ -64,29 +64,29 @@ impl OutageLengths {
     /// that is drawn in proportion to its length. For a lognormal, that length-biased distribution is a lognormal whose
     /// logarithm is larger by the variance.
     #[must_use]
-    pub fn draw_remaining(&self, mean: f64, stream: &mut SeededRng) -> f64 {
+    pub fn draw_remaining(&self, mean: f64, rng: &mut SeededRng) -> f64 {
         match self {
-            Self::Exponential => exponential(mean, stream),
+            Self::Exponential => exponential(mean, rng),
             Self::Mixture(parts) => {
-                let part = pick(parts, |part| part.weight * part.mean, stream);
+                let part = pick(parts, |part| part.weight * part.mean, rng);
                 let shift = part.sigma * part.sigma / 2.0;
-                let whole = mean * part.mean * libm::exp(shift + part.sigma * stream.normal());
-                whole * stream.unit()
+                let length = mean * part.mean * libm::exp(shift + part.sigma * rng.normal());
+                length * rng.unit()
             }
         }
     }
 }
 
-pub(super) fn exponential(mean: f64, stream: &mut SeededRng) -> f64 {
-    -libm::log(1.0 - stream.unit()) * mean
+pub(super) fn exponential(mean: f64, rng: &mut SeededRng) -> f64 {
+    -libm::log(1.0 - rng.unit()) * mean
 }
 
 fn pick(
     parts: &[MixturePart],
     weight: impl Fn(&MixturePart) -> f64,
-    stream: &mut SeededRng,
+    rng: &mut SeededRng,
 ) -> MixturePart {
-    let mut left = stream.unit();
+    let mut left = rng.unit();
     for part in parts {
         left -= weight(part);
         if left < 0.0 {
@@ -107,16 +107,14 @@ mod tests {
     fn draws_have_the_expected_means() {
         let (lengths, mean) = OutageLengths::mixture(&[(0.7, 100.0, 0.5), (0.3, 900.0, 0.8)]);
         assert!((mean - 340.0).abs() < 1e-9);
-        let mut stream = Seed(1).stream("lengths", "test");
+        let mut rng = Seed(1).stream("lengths", "test");
         let n = 200_000;
-        let drawn: Vec<f64> = (0..n).map(|_| lengths.draw(mean, &mut stream)).collect();
+        let drawn: Vec<f64> = (0..n).map(|_| lengths.draw(mean, &mut rng)).collect();
         let average = drawn.iter().sum::<f64>() / f64::from(n);
         assert!((average / mean - 1.0).abs() < 0.01, "{average}");
         // The mean remaining time is E[L^2] / (2 E[L]).
         let square = drawn.iter().map(|l| l * l).sum::<f64>() / f64::from(n);
-        let rests: f64 = (0..n)
-            .map(|_| lengths.draw_remaining(mean, &mut stream))
-            .sum();
+        let rests: f64 = (0..n).map(|_| lengths.draw_remaining(mean, &mut rng)).sum();
         let ratio = rests / f64::from(n) / (square / (2.0 * average));
         assert!((ratio - 1.0).abs() < 0.02, "{ratio}");
     }

@@ -60,36 +60,36 @@ pub fn simulate_all(
     seed: Seed,
 ) -> SimulatedFormula {
     let (mut shares, mut rates, mut minutes) = (Vec::new(), Vec::new(), Vec::new());
-    for number in 0..runs {
-        let stream = seed.stream_of(u64::from(number), "renewal");
-        let mut world = EventSimulation::steady(events, stream);
+    for run in 0..runs {
+        let rng = seed.stream_of(u64::from(run), "renewal");
+        let mut sim = EventSimulation::steady(events, rng);
         let end = years * YEAR_MINUTES;
-        let (mut down, mut outages) = (0.0, 0.0);
-        let (mut since, mut saw_start) = (formula.is_true(&world.failed).then_some(0.0), false);
-        while let Some((now, fails)) = world.step(end) {
+        let (mut downtime, mut outages) = (0.0, 0.0);
+        let (mut down_since, mut saw_start) = (formula.is_true(&sim.failed).then_some(0.0), false);
+        while let Some((now, fails)) = sim.step(end) {
             // A failure never ends an outage, and a repair never starts one.
-            let is_down = if fails == since.is_some() {
+            let is_down = if fails == down_since.is_some() {
                 fails
             } else {
-                formula.is_true(&world.failed)
+                formula.is_true(&sim.failed)
             };
-            match (since, is_down) {
+            match (down_since, is_down) {
                 (None, true) => {
-                    (since, saw_start) = (Some(now), true);
+                    (down_since, saw_start) = (Some(now), true);
                     outages += 1.0;
                 }
                 (Some(start), false) => {
-                    down += now - start;
+                    downtime += now - start;
                     if saw_start {
                         minutes.push(now - start);
                     }
-                    since = None;
+                    down_since = None;
                 }
                 (None, false) | (Some(_), true) => {}
             }
         }
-        down += since.map_or(0.0, |start| end - start);
-        shares.push(down / end);
+        downtime += down_since.map_or(0.0, |start| end - start);
+        shares.push(downtime / end);
         rates.push(outages / years);
     }
     SimulatedFormula {
@@ -105,35 +105,35 @@ struct EventSimulation<'a> {
     failed: Vec<bool>,
     /// The minute of each event's next change. Systems that fail often are small, so a linear search for the earliest
     /// is enough.
-    next: Vec<f64>,
-    stream: SeededRng,
+    next_change: Vec<f64>,
+    rng: SeededRng,
 }
 
 impl<'a> EventSimulation<'a> {
     /// Draws a steady state: each event is failed with its probability, and then has a random remaining outage time.
-    fn steady(events: &'a [FailureEvent], stream: SeededRng) -> Self {
-        let mut world = Self {
+    fn steady(events: &'a [FailureEvent], rng: SeededRng) -> Self {
+        let mut sim = Self {
             events,
             failed: vec![false; events.len()],
-            next: vec![f64::INFINITY; events.len()],
-            stream,
+            next_change: vec![f64::INFINITY; events.len()],
+            rng,
         };
         for (at, event) in events.iter().enumerate() {
-            world.failed[at] = world.stream.chance(event.rate.unavailability());
-            if world.failed[at] {
+            sim.failed[at] = sim.rng.chance(event.rate.unavailability());
+            if sim.failed[at] {
                 let mean = event.rate.mean_minutes;
-                world.next[at] = event.lengths.draw_remaining(mean, &mut world.stream);
+                sim.next_change[at] = event.lengths.draw_remaining(mean, &mut sim.rng);
             } else {
-                world.schedule_failure(at, 0.0);
+                sim.schedule_failure(at, 0.0);
             }
         }
-        world
+        sim
     }
 
     fn schedule_failure(&mut self, at: usize, now: f64) {
         let per_year = self.events[at].rate.per_year;
-        self.next[at] = if per_year > 0.0 {
-            now + exponential(YEAR_MINUTES / per_year, &mut self.stream)
+        self.next_change[at] = if per_year > 0.0 {
+            now + exponential(YEAR_MINUTES / per_year, &mut self.rng)
         } else {
             f64::INFINITY
         };
@@ -142,7 +142,7 @@ impl<'a> EventSimulation<'a> {
     /// Applies the next change if it is before `end`. Returns its time and whether it is a failure.
     fn step(&mut self, end: f64) -> Option<(f64, bool)> {
         let (mut at, mut now) = (0, end);
-        for (event, change) in self.next.iter().enumerate() {
+        for (event, change) in self.next_change.iter().enumerate() {
             if *change < now {
                 (at, now) = (event, *change);
             }
@@ -153,10 +153,8 @@ impl<'a> EventSimulation<'a> {
         self.failed[at] = !self.failed[at];
         if self.failed[at] {
             let event = &self.events[at];
-            let length = event
-                .lengths
-                .draw(event.rate.mean_minutes, &mut self.stream);
-            self.next[at] = now + length;
+            let length = event.lengths.draw(event.rate.mean_minutes, &mut self.rng);
+            self.next_change[at] = now + length;
         } else {
             self.schedule_failure(at, now);
         }
@@ -173,7 +171,7 @@ fn simulate_outage(
     formula: &FailureFormula,
     mut failed: Vec<bool>,
     trigger: usize,
-    stream: &mut SeededRng,
+    rng: &mut SeededRng,
 ) -> f64 {
     assert!(!failed[trigger], "what triggers an outage worked before");
     assert!(
@@ -184,23 +182,21 @@ fn simulate_outage(
     let mut rate = 0.0;
     for (at, event) in events.iter().enumerate() {
         if failed[at] {
-            let rest = event
-                .lengths
-                .draw_remaining(event.rate.mean_minutes, stream);
-            repairs.push(Reverse((EventMinute(rest), at)));
+            let remaining = event.lengths.draw_remaining(event.rate.mean_minutes, rng);
+            repairs.push(Reverse((EventMinute(remaining), at)));
         } else {
             rate += event.rate.per_year;
         }
     }
     let mut now = 0.0;
-    let mut fails = Some(trigger);
+    let mut failing = Some(trigger);
     for _ in 0..MAX_CHANGES {
-        if let Some(at) = fails.take() {
+        if let Some(at) = failing.take() {
             let event = &events[at];
             assert!(!failed[at], "only what works fails");
             failed[at] = true;
             rate -= event.rate.per_year;
-            let length = event.lengths.draw(event.rate.mean_minutes, stream);
+            let length = event.lengths.draw(event.rate.mean_minutes, rng);
             repairs.push(Reverse((EventMinute(now + length), at)));
         }
         assert!(formula.is_true(&failed), "more failures end no outage");
@@ -209,13 +205,13 @@ fn simulate_outage(
         };
         // The exponential distribution is memoryless, so the next failure can be redrawn at every change.
         let wait = if rate > 0.0 {
-            exponential(YEAR_MINUTES / rate, stream)
+            exponential(YEAR_MINUTES / rate, rng)
         } else {
             f64::INFINITY
         };
         if now + wait < *repaired {
             now += wait;
-            fails = Some(next_failure(events, &failed, rate, stream));
+            failing = Some(next_failure(events, &failed, rate, rng));
             continue;
         }
         let Some(Reverse((EventMinute(repaired), at))) = repairs.pop() else {
@@ -231,13 +227,8 @@ fn simulate_outage(
     now
 }
 
-fn next_failure(
-    events: &[FailureEvent],
-    failed: &[bool],
-    rate: f64,
-    stream: &mut SeededRng,
-) -> usize {
-    let mut left = stream.unit() * rate;
+fn next_failure(events: &[FailureEvent], failed: &[bool], rate: f64, rng: &mut SeededRng) -> usize {
+    let mut left = rng.unit() * rate;
     let mut last = None;
     for (at, event) in events.iter().enumerate() {
         if failed[at] || event.rate.per_year <= 0.0 {

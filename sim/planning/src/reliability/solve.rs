@@ -97,7 +97,7 @@ impl FailureSystem<'_> {
         self.solve_in(&forest, 0, formula, limits)
     }
 
-    /// Solves a formula whose diagram is in a forest.
+    /// Solves a formula whose diagram is at `index` in the forest.
     ///
     /// # Panics
     /// If the forest was built for different events.
@@ -109,10 +109,12 @@ impl FailureSystem<'_> {
         formula: &FailureFormula,
         limits: SolverLimits,
     ) -> SolverResult {
-        let failed = self.probabilities();
-        match self.exact(forest, index, &failed, limits) {
+        let p_failed = self.probabilities();
+        match self.exact(forest, index, &p_failed, limits) {
             Ok(solution) => SolverResult::Exact(solution),
-            Err(DiagramTooLarge) => SolverResult::Bounded(bounds(formula, &failed, limits.splits)),
+            Err(DiagramTooLarge) => {
+                SolverResult::Bounded(bounds(formula, &p_failed, limits.splits))
+            }
         }
     }
 
@@ -120,29 +122,32 @@ impl FailureSystem<'_> {
         &self,
         forest: &DiagramForest,
         index: usize,
-        failed: &[f64],
+        p_failed: &[f64],
         limits: SolverLimits,
     ) -> Result<ExactSolution, DiagramTooLarge> {
         let root = forest.root(index)?;
-        let unavailability = forest.values(failed)[root as usize];
-        let birnbaum = forest.birnbaum(index, failed)?;
+        let unavailability = forest.node_probabilities(p_failed)[root as usize];
+        let birnbaum = forest.birnbaum(index, p_failed)?;
         let triggers = birnbaum.iter().zip(self.events);
         let per_year = triggers.map(|(b, event)| b * event.rate.intensity()).sum();
-        let family = CutSetDiagram::of(forest, index, limits.nodes);
-        let measures = family.as_ref().ok().filter(|family| family.order.is_none());
-        let measures = measures.map(|family| family.fussell_vesely(forest.order(), failed));
+        let diagram = CutSetDiagram::of(forest, index, limits.nodes);
+        let measures = diagram
+            .as_ref()
+            .ok()
+            .filter(|diagram| diagram.max_order.is_none());
+        let measures = measures.map(|diagram| diagram.fussell_vesely(forest.order(), p_failed));
         let importances = birnbaum
             .iter()
             .enumerate()
             .map(|(event, b)| EventImportance {
                 birnbaum: *b,
                 fussell_vesely: measures.as_ref().map(|all| all[event]),
-                improvement: b * failed[event],
+                improvement: b * p_failed[event],
             });
         let importances = importances.collect();
-        let cut_sets = family.ok();
-        let cut_sets =
-            cut_sets.map(|family| list_cut_sets(&family, forest, failed, unavailability, limits));
+        let cut_sets = diagram.ok();
+        let cut_sets = cut_sets
+            .map(|diagram| list_cut_sets(&diagram, forest, p_failed, unavailability, limits));
         Ok(ExactSolution {
             unavailability,
             per_year,
@@ -154,16 +159,16 @@ impl FailureSystem<'_> {
 }
 
 fn list_cut_sets(
-    family: &CutSetDiagram,
+    diagram: &CutSetDiagram,
     forest: &DiagramForest,
-    failed: &[f64],
+    p_failed: &[f64],
     total: f64,
     limits: SolverLimits,
 ) -> CutSets {
     let order = forest.order();
-    let best = family.likeliest(order, failed, limits.cut_sets);
-    let (shares, rest) = shares(&best, order, failed, total, limits.nodes);
-    let sets = best.into_iter().zip(shares);
+    let likeliest = diagram.likeliest(order, p_failed, limits.cut_sets);
+    let (shares, rest) = shares(&likeliest, order, p_failed, total, limits.nodes);
+    let sets = likeliest.into_iter().zip(shares);
     CutSets {
         listed: sets
             .map(|((events, probability), share)| CutSet {
@@ -173,8 +178,11 @@ fn list_cut_sets(
                 share,
             })
             .collect(),
-        count: family.order.is_none().then(|| family.count(order.len())),
-        order: family.order,
+        count: diagram
+            .max_order
+            .is_none()
+            .then(|| diagram.count(order.len())),
+        order: diagram.max_order,
         rest: rest.filter(|_| total > 0.0),
     }
 }

@@ -9,7 +9,7 @@ use quorate_manifest::manifest::Domain;
 use quorate_model::domains::DomainKind;
 
 impl PlanningReport {
-    /// Returns sentences about what does not fit, or else about the first loss that violates an objective.
+    /// Describes what does not fit on the nodes, or else the first loss that violates an objective.
     pub(super) fn causes(&self) -> Vec<String> {
         match self.capacity.misfits.sentences.as_slice() {
             [] => Vec::from_iter(self.first_outage().filter(|_| !self.meets_objectives())),
@@ -23,36 +23,36 @@ impl PlanningReport {
     }
 
     fn first_outage(&self) -> Option<String> {
-        if let Some(cause) = cause(&self.failures.intact) {
+        if let Some(cause) = root_cause(&self.failures.intact) {
             return Some(format!("Even without a loss, {cause}."));
         }
         let survive = self.manifest.spec.resilience.survive;
         let required = DomainKind::from(survive.unwrap_or(Domain::Node));
         let mut rows = self.failures.rows_of(|kind| kind >= required).into_iter();
         rows.find_map(|row| {
-            let cause = cause(&row.impact)?;
+            let cause = root_cause(&row.impact)?;
             Some(format!("After the loss of {}, {cause}.", short_name(row)))
         })
     }
 }
 
 /// Describes the root cause: the part that is down by itself, and not because of a dependency.
-fn cause(impact: &ClusterImpact) -> Option<String> {
+fn root_cause(impact: &ClusterImpact) -> Option<String> {
     if let Some(etcd) = impact.etcd.filter(|it| it.level() == ImpactLevel::Down) {
         let (left, members, needed) = (etcd.left, etcd.members, etcd.needed);
         return Some(format!(
             "etcd has {left} of {members} members, and needs {needed}"
         ));
     }
-    if let Some(short) = impact.workloads.iter().find(|it| it.placed < it.needs) {
-        let why = match &short.refusal {
+    if let Some(workload) = impact.workloads.iter().find(|it| it.placed < it.needs) {
+        let why = match &workload.refusal {
             Some(refusal) => format!(": {refusal}"),
-            None if short.stuck > 0 => ": its lost pods cannot move to other nodes".to_owned(),
+            None if workload.stuck > 0 => ": its lost pods cannot move to other nodes".to_owned(),
             None => String::new(),
         };
         return Some(format!(
             "`{}` has {} of {} pods, and needs {}{why}",
-            short.workload, short.placed, short.replicas, short.needs
+            workload.workload, workload.placed, workload.replicas, workload.needs
         ));
     }
     let mut entries = impact.api.iter().chain(&impact.ingress);

@@ -28,7 +28,7 @@ pub(super) fn failure_domain_map(design: &Design) -> Vec<MapDomain> {
             children: Vec::new(),
         });
     }
-    let place = |name: &str, kind: DomainKind, children: Vec<MapDomain>| MapDomain {
+    let domain = |name: &str, kind: DomainKind, children: Vec<MapDomain>| MapDomain {
         name: name.to_owned(),
         kind: kind.word().to_owned(),
         marks: Vec::new(),
@@ -37,17 +37,17 @@ pub(super) fn failure_domain_map(design: &Design) -> Vec<MapDomain> {
     let zones = |zones: BTreeMap<&String, Vec<MapDomain>>| {
         let zones = zones.into_iter();
         zones
-            .map(|(name, nodes)| place(name, DomainKind::Zone, nodes))
+            .map(|(name, nodes)| domain(name, DomainKind::Zone, nodes))
             .collect()
     };
     let regions = |regions: BTreeMap<&String, BTreeMap<_, _>>| {
         let regions = regions.into_iter();
         regions
-            .map(|(name, of)| place(name, DomainKind::Region, zones(of)))
+            .map(|(name, of)| domain(name, DomainKind::Region, zones(of)))
             .collect()
     };
     let providers = providers.into_iter();
     providers
-        .map(|(name, of)| place(name, DomainKind::Provider, regions(of)))
+        .map(|(name, of)| domain(name, DomainKind::Provider, regions(of)))
         .collect()
 }

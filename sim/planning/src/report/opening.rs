@@ -1,5 +1,5 @@
-//! The opening of a report's web page. Its answers come from the tables, which assume the worst placement of each pod;
-//! simulated runs only illustrate them.
+//! The opening of a report's web page. Its headline figures come from the tables, which assume the worst placement of
+//! each pod; simulated runs only illustrate them.
 
 use super::PlanningReport;
 use crate::availability::minutes_text;
@@ -49,8 +49,8 @@ impl PlanningReport {
         let total = chosen.len();
         let nodes = Design::of(manifest).map_or(0, |design| design.nodes().len() as u64);
         let clients = chosen.iter().take(1).flat_map(|it| &it.scenario.clients);
-        let thousandths: u64 = clients.map(|it| it.rate.0).sum();
-        let limit = WORK_BUDGET / (nodes + thousandths / 10_000).max(1);
+        let milli_rps: u64 = clients.map(|it| it.rate.0).sum();
+        let limit = WORK_BUDGET / (nodes + milli_rps / 10_000).max(1);
         chosen.truncate(match self.failures.intact.level() {
             // Every run would wait in vain for a steady state and show the same result.
             ImpactLevel::Down => limit.min(1) as usize,
@@ -68,7 +68,7 @@ impl PlanningReport {
         total: usize,
     ) -> PageOpening {
         failures.sort_by_key(|failure| failure.impact.rank());
-        let mut answers = self.answers().to_vec();
+        let mut answers = self.headline_figures().to_vec();
         let yearly = self.yearly_downtime();
         answers[1]
             .details
@@ -115,12 +115,12 @@ impl PlanningReport {
     }
 
     /// Returns what the design survives, how soon it recovers, and what it costs.
-    pub(crate) fn answers(&self) -> [PageAnswer; 3] {
+    pub(crate) fn headline_figures(&self) -> [PageAnswer; 3] {
         let survive = self.manifest.spec.resilience.survive;
         let required = DomainKind::from(survive.unwrap_or(Domain::Node));
         [
-            with_uncertainty(self.survival(required), &self.manifest),
-            with_uncertainty(self.downtime(required), &self.manifest),
+            with_uncertainty(self.survival_answer(required), &self.manifest),
+            with_uncertainty(self.recovery_answer(required), &self.manifest),
             cost_answer(Some((&self.price, &self.data))),
         ]
     }
@@ -135,7 +135,7 @@ impl PlanningReport {
     }
 
     /// Reports the largest kind of failure domain whose loss the design always survives.
-    fn survival(&self, required: DomainKind) -> PageAnswer {
+    fn survival_answer(&self, required: DomainKind) -> PageAnswer {
         let table = &self.failures;
         let is_fatal = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
         let kinds = [
@@ -190,7 +190,7 @@ impl PlanningReport {
     }
 
     /// Reports the longest recovery from a loss that the design must survive.
-    fn downtime(&self, required: DomainKind) -> PageAnswer {
+    fn recovery_answer(&self, required: DomainKind) -> PageAnswer {
         let rows = self.failures.rows_of(|kind| kind >= required);
         let (recovery_time, description) = longest_recovery(&rows);
         let description = self.with_short_names(&description);
@@ -207,11 +207,11 @@ impl PlanningReport {
                 )
             }
         };
-        let stale = rows.iter().filter_map(|row| row.recovery.names);
-        let stale = stale.map(|times| times.p99).reduce(f64::max);
-        let stale =
-            stale.filter(|p99| recovery_time.is_ok_and(|(recovery_time, _)| recovery_time < *p99));
-        let stale = stale.map(|p99| {
+        let dns_delay = rows.iter().filter_map(|row| row.recovery.names);
+        let dns_delay = dns_delay.map(|times| times.p99).reduce(f64::max);
+        let dns_delay = dns_delay
+            .filter(|p99| recovery_time.is_ok_and(|(recovery_time, _)| recovery_time < *p99));
+        let dns_delay = dns_delay.map(|p99| {
             format!(
                 "DNS failover takes {} at p99, because some resolvers ignore the TTL.",
                 duration_text(p99)
@@ -224,7 +224,7 @@ impl PlanningReport {
             tone,
             details: [sentence(&description)]
                 .into_iter()
-                .chain(stale)
+                .chain(dns_delay)
                 .chain(objective)
                 .collect(),
         }
@@ -238,14 +238,16 @@ impl PlanningReport {
 
     /// Describes the worst case in the failure table, if the recorded run did not hit it.
     fn worst_case_caveat(&self, design: &Design, failure: &RecordedFailure<'_>) -> Option<String> {
-        let aftermath = failure.recorded.diagnosis.aftermath.as_deref()?;
+        let aftermath = failure.recorded_run.diagnosis.aftermath.as_deref()?;
         let row = self.failures.row_of(lost_domain(design, aftermath)?)?;
         let worst = match longest_recovery(&[row]) {
-            (Ok((takes, _)), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
+            (Ok((seconds, _)), _) if seconds * 1e3 <= failure.impact.within_ms as f64 => {
+                return None;
+            }
             _ if row.impact.level() == ImpactLevel::Down => {
                 format!("these stay down: {}", parts_down(&row.impact).join(", "))
             }
-            (_, given) => given,
+            (_, description) => description,
         };
         Some(format!(
             "The cluster survives this run, but in the worst case {worst}."

@@ -26,7 +26,7 @@ impl PlanningReport {
         ]);
         sections.extend(self.volume_backups.iter().map(|it| it.section(&self.data)));
         sections.extend(self.advice.iter().map(Advice::section));
-        sections.push(self.assumptions());
+        sections.push(self.assumptions_section());
         sections
     }
 
@@ -36,8 +36,7 @@ impl PlanningReport {
         self.objectives.iter().all(|objective| objective.met)
     }
 
-    /// Builds the section that lists every assumption with its source and date.
-    fn assumptions(&self) -> PageSection {
+    fn assumptions_section(&self) -> PageSection {
         let columns = vec![
             TableColumn::words("key"),
             TableColumn::figures("value"),
@@ -71,7 +70,7 @@ impl PlanningReport {
                 TableCell::text(&row.source.source),
             ]);
         }
-        let how = "You can replace every row: put a file with the same name and columns into a \
+        let help = "You can replace every row: put a file with the same name and columns into a \
                    directory and pass it with --data. `quorate data show` prints all tables, `quorate \
                    data check DIR` finds errors, and `quorate measure rtt` measures the round trips of \
                    your own network.";
@@ -82,7 +81,7 @@ impl PlanningReport {
                 "{} parameters, each with its source.",
                 self.data.assumptions.len()
             ),
-            vec![PageBlock::Text(how.to_owned()), PageBlock::Table(table)],
+            vec![PageBlock::Text(help.to_owned()), PageBlock::Table(table)],
         )
     }
 
@@ -156,12 +155,12 @@ fn simulated_losses_section(losses: &[SimulatedLoss]) -> PageSection {
         None => TableCell::text("-"),
     };
     for loss in losses {
-        let found = loss.differences.len();
-        let tone = if found == 0 { Tone::Good } else { Tone::Bad };
+        let count = loss.differences.len();
+        let tone = if count == 0 { Tone::Good } else { Tone::Bad };
         table.push(vec![
             TableCell::text(&loss.of),
             TableCell::figure(loss.claims as f64, loss.claims.to_string()),
-            TableCell::figure(found as f64, found.to_string()).toned(tone),
+            TableCell::figure(count as f64, count.to_string()).toned(tone),
             seconds(loss.leader_s),
             seconds(loss.write_s),
         ]);

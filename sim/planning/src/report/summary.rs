@@ -16,18 +16,18 @@ impl PlanningReport {
     pub fn summary(&self) -> Summary {
         let mut problems = self.problems(Self::MAX_WARNINGS);
         if !self.meets_objectives() && self.advice.is_none() {
-            let next = "Use --advice to find the cheapest change that meets the objectives.";
-            problems.push(PageBlock::Text(next.to_owned()));
+            let hint = "Use --advice to find the cheapest change that meets the objectives.";
+            problems.push(PageBlock::Text(hint.to_owned()));
         }
         let estimates = [self.availability.section(), self.price.section(&self.data)];
         let caveats = count_text(estimates.iter().flat_map(cautions).count(), "caveat");
-        let more = format!("Use --full for all tables and {caveats} about downtime and cost.");
+        let footer = format!("Use --full for all tables and {caveats} about downtime and cost.");
         Summary {
             verdict: format!("Cluster {} {}.", self.cluster, self.verdict()),
             groups: vec![
                 problems,
-                vec![PageBlock::Table(self.topics())],
-                vec![PageBlock::Text(more)],
+                vec![PageBlock::Table(self.topics_table())],
+                vec![PageBlock::Text(footer)],
             ],
         }
     }
@@ -51,8 +51,8 @@ impl PlanningReport {
     /// Lists missed objectives, their causes, up to `limit` warnings per kind, and `--simulate` and `--advice` results.
     pub(crate) fn problems(&self, limit: usize) -> Vec<PageBlock> {
         let missed = self.objectives.iter().filter(|it| !it.met).map(|it| {
-            let given = self.with_short_names(&it.achieved);
-            PageBlock::Text(format!("✗ Objective \"{}\": {given}.", it.objective))
+            let achieved = self.with_short_names(&it.achieved);
+            PageBlock::Text(format!("✗ Objective \"{}\": {achieved}.", it.objective))
         });
         let mut blocks: Vec<PageBlock> = missed.collect();
         for remarks in [self.causes(), self.assumption_sentences()] {
@@ -77,8 +77,8 @@ impl PlanningReport {
         blocks
     }
 
-    fn topics(&self) -> PageTable {
-        let [survives, recovery, cost] = self.answers();
+    fn topics_table(&self) -> PageTable {
+        let [survives, recovery, cost] = self.headline_figures();
         let survives = format!("{}. {}", survives.figure, survives.details.join(" "));
         let mut rows = vec![
             ("Survives", survives),

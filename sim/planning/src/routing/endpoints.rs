@@ -15,15 +15,15 @@ pub(super) struct NodeLocation<'a> {
 
 impl<'a> NodeLocation<'a> {
     pub(super) fn of(manifest: &Manifest, node: &'a Node) -> Self {
-        let place: [&str; 3] = [&node.provider, &node.region, &node.zone];
+        let location: [&str; 3] = [&node.provider, &node.region, &node.zone];
         Self {
             provider: &node.provider,
-            zone: HintedNode::at(manifest, String::new(), place).zone,
+            zone: HintedNode::at(manifest, String::new(), location).zone,
         }
     }
 }
 
-/// A part of the cluster in which calls can stay.
+/// A part of the cluster to which kube-proxy can confine calls.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum CallScope<'a> {
     Node(usize),

@@ -12,8 +12,8 @@ pub(super) fn expected_responses(
     at: usize,
 ) -> Option<(bool, u64)> {
     let needs = workloads[at].all_needs(workloads);
-    let called = |other: &usize| needs.iter().any(|need| workloads[*other].satisfies(*need));
-    let call_chain: Vec<usize> = (0..workloads.len()).filter(called).chain([at]).collect();
+    let is_called = |other: &usize| needs.iter().any(|need| workloads[*other].satisfies(*need));
+    let call_chain: Vec<usize> = (0..workloads.len()).filter(is_called).chain([at]).collect();
     // A workload may still serve all requests with fewer pods than it needs.
     let all_respond = |placed: fn(&WorkloadImpact) -> u32| {
         call_chain.iter().all(|at| {
@@ -23,14 +23,16 @@ pub(super) fn expected_responses(
                 && traffic.map_or(pods > 0, |traffic| traffic.is_served_by(pods))
         })
     };
-    let reads = |need: &WorkloadNeed<'_>| matches!(need, WorkloadNeed::Api | WorkloadNeed::Etcd);
-    let can_read = impact.has_quorum() || !needs.iter().any(reads);
-    let served = &impact.workloads[at];
+    let is_control_plane =
+        |need: &WorkloadNeed<'_>| matches!(need, WorkloadNeed::Api | WorkloadNeed::Etcd);
+    let can_read = impact.has_quorum() || !needs.iter().any(is_control_plane);
+    let predicted = &impact.workloads[at];
     let responds = |placed| {
-        served.level != ImpactLevel::Down || served.reachable && can_read && all_respond(placed)
+        predicted.level != ImpactLevel::Down
+            || predicted.reachable && can_read && all_respond(placed)
     };
-    let at_worst = responds(|served| served.placed);
-    let at_best = responds(|served| served.placed_at_best);
+    let at_worst = responds(|predicted| predicted.placed);
+    let at_best = responds(|predicted| predicted.placed_at_best);
     // Without writes to etcd, Kubernetes does not detect dead pods and requests to them fail. Each workload in the call
     // chain then passes on only the share of its running pods.
     let surviving_share =

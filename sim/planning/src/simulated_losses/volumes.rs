@@ -17,7 +17,7 @@ pub(super) fn is_uncertain(
     impact
         .ceph_monitors
         .is_some_and(RemainingMonitors::is_uncertain)
-        || impact.volumes.iter().any(|kept| kept.until_rebuilt)
+        || impact.volumes.iter().any(|volume| volume.until_rebuilt)
         || may_lose_all_replicas(manifest, lost)
 }
 

@@ -38,7 +38,7 @@ pub(super) struct GroupDemand {
     pub(super) min_nodes: u32,
     /// The sizes of the volumes in replicated storage, in bytes.
     pub(super) volumes: ResourceRequests,
-    /// The bytes of local volumes that one node can get.
+    /// The most bytes of local volumes that may end up on one node.
     pub(super) local_bytes: f64,
     /// Whether Longhorn needs an additional disk to stay off the system disk, which has local volumes.
     needs_other_disk: bool,
@@ -61,10 +61,10 @@ pub(super) fn has_bound_replicas(workload: &Workload) -> bool {
 /// Returns the bytes that one node needs if each workload's pods are spread over `domains` failure domains. The
 /// scheduler does not know the size of a local volume, so any node can get pods of all workloads.
 pub(super) fn local_bytes(workloads: &[&Workload], domains: usize) -> f64 {
-    let each = workloads.iter().filter_map(|it| {
+    let per_workload = workloads.iter().filter_map(|it| {
         Some(it.data?.size.0 as f64 * f64::from(it.replicas.div_ceil(domains as u32)))
     });
-    each.sum()
+    per_workload.sum()
 }
 
 impl GroupDemand {
@@ -120,14 +120,14 @@ impl GroupDemand {
             .all(|(name, it)| it.largest <= capacity.get(name) as f64)
     }
 
-    /// Estimates the nodes for a share of the pods if all nodes but one leave `waste` times the largest request unused.
+    /// Estimates the node count for `share` of the pods, if each node but one wastes `waste` times the largest request.
     pub(super) fn nodes_for(&self, capacity: &ResourceList, share: f64, waste: f64) -> u32 {
-        let each = self.resources.iter().map(|(name, it)| {
+        let per_resource = self.resources.iter().map(|(name, it)| {
             let capacity = capacity.get(name) as f64;
             let usable = (capacity - waste * it.largest).max(capacity / 2.0);
             (1.0 + (it.total * share - capacity) / usable).ceil() as u32
         });
-        each.fold(1, u32::max)
+        per_resource.fold(1, u32::max)
     }
 
     /// Returns the disk size with which `nodes` nodes can store one replica of every volume, in any order of creation.

@@ -18,15 +18,15 @@ const MAX_BOOT_GIB: u64 = 2_047;
 /// Returns a pool of each suitable type, with the monthly price of one machine in euros.
 pub(super) fn pools(
     kind: ProviderKind,
-    site: &NodePool,
+    template: &NodePool,
     group: &NodeGroup,
     demand: &GroupDemand,
     data: &PlanningData,
 ) -> Vec<(f64, NodePool)> {
-    let region = site.region.as_deref().unwrap_or_default();
+    let region = template.region.as_deref().unwrap_or_default();
     let rows = data.machines.in_region(kind, region);
     let pools = rows.filter_map(|it| {
-        let pool = pool_of(kind, &it.machine_type, site, group, demand)?;
+        let pool = pool_of(kind, &it.machine_type, template, group, demand)?;
         Some((data.exchange(it.monthly, it.currency, Currency::Eur), pool))
     });
     pools.collect()
@@ -44,23 +44,24 @@ fn data_gib(size: Resources, demand: &GroupDemand) -> u64 {
 /// Returns a pool of this type, unless the type is unsuitable.
 fn pool_of(
     kind: ProviderKind,
-    name: &str,
-    site: &NodePool,
+    type_name: &str,
+    template: &NodePool,
     group: &NodeGroup,
     demand: &GroupDemand,
 ) -> Option<NodePool> {
-    let size =
-        catalog::machine(kind, name).filter(|it| it.cpu.0 >= 2_000 && it.memory.0 >= 4 << 30)?;
-    let is_retired = catalog::successor(kind, name, site.region.as_deref()?).is_some();
-    if is_retired || is_excluded(kind, name) || has_one_gpu(kind, name) != group.has_gpus {
+    let size = catalog::machine(kind, type_name)
+        .filter(|it| it.cpu.0 >= 2_000 && it.memory.0 >= 4 << 30)?;
+    let is_retired = catalog::successor(kind, type_name, template.region.as_deref()?).is_some();
+    if is_retired || is_excluded(kind, type_name) || has_one_gpu(kind, type_name) != group.has_gpus
+    {
         return None;
     }
-    let needed = data_gib(size, demand);
+    let needed_gib = data_gib(size, demand);
     let has_volumes = demand.local_bytes > 0.0;
     let max_gib = kind
-        .included_disk(name)
+        .included_disk(type_name)
         .map_or(MAX_BOOT_GIB, |it| it.0 >> 30);
-    if has_volumes && needed + SYSTEM_GIB > max_gib {
+    if has_volumes && needed_gib + SYSTEM_GIB > max_gib {
         return None;
     }
     let is_adjustable = matches!(
@@ -87,7 +88,7 @@ fn pool_of(
         },
     });
     Some(NodePool {
-        machine_type: Some(name.to_owned()),
+        machine_type: Some(type_name.to_owned()),
         labels: group.labels.clone(),
         taints: taints.collect(),
         extended_resources: group
@@ -95,15 +96,15 @@ fn pool_of(
             .then(|| (GPU.to_owned(), 1))
             .into_iter()
             .collect(),
-        system_disk: (is_adjustable && (has_volumes || needed > SYSTEM_GIB)).then_some(Bytes(
-            (needed.max(SYSTEM_GIB) + SYSTEM_GIB).max(min_gib) << 30,
+        system_disk: (is_adjustable && (has_volumes || needed_gib > SYSTEM_GIB)).then_some(Bytes(
+            (needed_gib.max(SYSTEM_GIB) + SYSTEM_GIB).max(min_gib) << 30,
         )),
-        ..site.clone()
+        ..template.clone()
     })
 }
 
-/// Burstable types cannot sustain the CPU that pods request. The price lists do not say where DigitalOcean and
-/// Exoscale have GPUs.
+/// Whether a type is burstable, and so cannot sustain the CPU that pods request, or is a GPU type of DigitalOcean or
+/// Exoscale, whose price lists do not say which regions have GPUs.
 fn is_excluded(kind: ProviderKind, name: &str) -> bool {
     match kind {
         ProviderKind::Aws => name.starts_with('t') || name.contains("-flex"),

@@ -67,22 +67,22 @@ pub(super) fn offers(
     data: &PlanningData,
 ) -> Vec<MachineOffer> {
     let mut offers: Vec<MachineOffer> = Vec::new();
-    let sites = domains
+    let templates = domains
         .iter()
         .enumerate()
-        .flat_map(|(at, sites)| sites.iter().map(move |it| (at, it)));
-    for (domain, site) in sites {
+        .flat_map(|(at, templates)| templates.iter().map(move |it| (at, it)));
+    for (domain, template) in templates {
         let provider = manifest
             .spec
             .providers
             .iter()
-            .find(|it| it.name == site.provider);
+            .find(|it| it.name == template.provider);
         let kind = provider.expect("the manifest has every provider").kind;
-        let (region, first) = (site.region.as_deref().unwrap_or_default(), offers.len());
-        let mut pools = if site.hosts.is_empty() {
-            machine_types::pools(kind, site, group, demand, data)
+        let (region, region_start) = (template.region.as_deref().unwrap_or_default(), offers.len());
+        let mut pools = if template.hosts.is_empty() {
+            machine_types::pools(kind, template, group, demand, data)
         } else {
-            hosts::sizes(site, group)
+            hosts::sizes(template, group)
         };
         pools.sort_by(|a, b| a.0.total_cmp(&b.0));
         for (price, pool) in pools {
@@ -102,7 +102,7 @@ pub(super) fn offers(
                     .all(|it| other.allocatable.get(it) >= node.allocatable.get(it))
             };
             if node.labels[label::ARCH] == group.architecture()
-                && !offers[first..].iter().any(is_as_large)
+                && !offers[region_start..].iter().any(is_as_large)
                 && fits_daemon_sets(manifest, &offer.pool, &node)
             {
                 offer.allocatable = node.allocatable;
@@ -114,7 +114,7 @@ pub(super) fn offers(
     offers
 }
 
-/// A DaemonSet pod that does not fit uses no capacity, so without this check a small machine would seem to have more.
+/// A DaemonSet pod that does not fit uses no capacity, so without this check a small machine would seem larger.
 fn fits_daemon_sets(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
     let mut cluster = placement::Cluster::default();
     let id = cluster.add_node(node.clone());
@@ -123,13 +123,13 @@ fn fits_daemon_sets(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
         let template = cluster.add_template(placement::PodTemplate::clone(pod));
         cluster.is_eligible(template, id)
     });
-    let whole = allocatable(manifest, pool_size(manifest, pool, None));
+    let total = allocatable(manifest, pool_size(manifest, pool, None));
     [ResourceList::CPU, ResourceList::MEMORY]
         .into_iter()
         .all(|resource| {
             let requests = daemons.iter().map(|it| it.requests.get(resource));
             requests.fold(node.allocatable.get(resource), u64::saturating_add)
-                <= whole.get(resource)
+                <= total.get(resource)
         })
 }
 

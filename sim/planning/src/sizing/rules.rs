@@ -13,15 +13,17 @@ const SMALL_DATABASE_BYTES: u64 = 100 << 30;
 /// Spreads the pods that stay on a lost node over the failure domains, and gives large databases their own nodes.
 /// `manifest` has the imported workloads. Returns whether `portable` has changed.
 pub fn add_rules(manifest: &Manifest, portable: &mut PortableWorkloads, survive: Domain) -> bool {
-    let all = &manifest.spec.workloads;
-    let unspread = all.iter().filter(|it| {
+    let workloads = &manifest.spec.workloads;
+    let unspread = workloads.iter().filter(|it| {
         has_bound_replicas(it)
-            && it.needed_pods(all) > 0
+            && it.needed_pods(workloads) > 0
             && !is_evenly_spread(manifest, it, survive)
     });
     let unspread: BTreeSet<_> = unspread.filter_map(object_key).collect();
     portable.spread(&unspread, spread_key(manifest, survive));
-    let local = all.iter().filter(|it| manifest.spec.has_local_volumes(it));
+    let local = workloads
+        .iter()
+        .filter(|it| manifest.spec.has_local_volumes(it));
     let bytes = local.filter_map(|it| it.data).map(|it| it.size.0);
     // Existing hosts already have their disks.
     let mut pools = manifest.spec.node_pools.iter();
@@ -36,18 +38,18 @@ fn is_evenly_spread(manifest: &Manifest, workload: &Workload, domain: Domain) ->
     let pod = pod_template(manifest, workload);
     let selects = |it: &Option<LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));
     let storage = manifest.spec.storage.as_ref();
-    let names_domain = |key: &str| {
+    let is_domain_key = |key: &str| {
         key == spread_key(manifest, domain)
             || storage
                 .is_some_and(|it| it.spread == domain && key == storage_key(it.engine, domain))
     };
     let mut terms = pod.pod_anti_affinity.required.iter();
     terms.any(|it| {
-        selects(&it.selector) && (domain == Domain::Node || names_domain(&it.topology_key))
+        selects(&it.selector) && (domain == Domain::Node || is_domain_key(&it.topology_key))
     }) || pod.spread.iter().any(|it| {
         it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule
             && it.max_skew == 1
             && selects(&it.selector)
-            && names_domain(&it.topology_key)
+            && is_domain_key(&it.topology_key)
     })
 }

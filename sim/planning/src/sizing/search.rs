@@ -37,12 +37,12 @@ pub(super) struct PoolSearch<'a> {
 
 /// Returns a key for recognizing pools that have already been tried.
 fn key(pools: &[PoolChoice<'_>]) -> Vec<(String, u32)> {
-    let each = pools.iter().map(|it| {
+    let keys = pools.iter().map(|it| {
         let pool = &it.offer.pool;
         let machine = (&pool.region, &pool.machine_type, pool.capacity);
         (format!("{machine:?}"), it.count)
     });
-    each.collect()
+    keys.collect()
 }
 
 impl<'a> PoolSearch<'a> {
@@ -67,14 +67,14 @@ impl<'a> PoolSearch<'a> {
         let (domain_count, mut tried) = (self.domains.len(), BTreeSet::new());
         let mut best: Option<Vec<PoolChoice<'_>>> = None;
         // A majority of replicas survives a loss only with at least three failure domains.
-        let fewest = if self.demand.needs_spread { 3 } else { 2 };
-        for used in (domain_count.clamp(1, fewest)..=domain_count).rev() {
+        let min_domains = if self.demand.needs_spread { 3 } else { 2 };
+        for used_domains in (domain_count.clamp(1, min_domains)..=domain_count).rev() {
             let limit = best
                 .as_ref()
                 .map_or(f64::INFINITY, |it| self.total_price(it));
             let mut proposals = MARGINS
                 .into_iter()
-                .map(|margin| self.proposal(used, margin));
+                .map(|margin| self.proposal(used_domains, margin));
             best = proposals
                 .find(|it| self.total_price(it) < limit && tried.insert(key(it)) && self.fits(it))
                 .or(best);
@@ -119,7 +119,7 @@ impl<'a> PoolSearch<'a> {
 
     fn fits(&self, pools: &[PoolChoice<'_>]) -> bool {
         self.trial
-            .short_workloads(pools, self.is_single_domain())
+            .starved_workloads(pools, self.is_single_domain())
             .is_empty()
     }
 
@@ -164,24 +164,24 @@ impl<'a> PoolSearch<'a> {
         best.expect("each failure domain has an offer").1
     }
 
-    /// Divides the pods among the `used` cheapest failure domains.
+    /// Divides the pods among the `used_domains` cheapest failure domains, with one of the `MARGINS`.
     fn proposal(
         &self,
-        used: usize,
+        used_domains: usize,
         (waste, factor, extra_nodes): (f64, f64, u32),
     ) -> Vec<PoolChoice<'_>> {
-        let surviving = used.saturating_sub(1).max(1) as u32;
-        let fewest = self.demand.min_nodes.div_ceil(surviving) + extra_nodes;
+        let surviving = used_domains.saturating_sub(1).max(1) as u32;
+        let min_nodes = self.demand.min_nodes.div_ceil(surviving) + extra_nodes;
         let count = |offer: &MachineOffer| {
             let nodes =
                 self.demand
                     .nodes_for(&offer.allocatable, factor / f64::from(surviving), waste);
-            nodes.max(fewest) + u32::from(self.is_single_domain())
+            nodes.max(min_nodes) + u32::from(self.is_single_domain())
         };
         let mut pools = Vec::from_iter(self.domains.iter().map(|it| self.cheapest_pool(it, count)));
         let mut order = Vec::from_iter(0..pools.len());
         order.sort_by(|a, b| self.price(&pools[*a]).total_cmp(&self.price(&pools[*b])));
-        for (rank, at) in order.into_iter().enumerate().skip(used) {
+        for (rank, at) in order.into_iter().enumerate().skip(used_domains) {
             pools[at] = self.cheapest_pool(&self.domains[at], |_| {
                 u32::from(rank < self.storing_domains())
             });
@@ -191,7 +191,7 @@ impl<'a> PoolSearch<'a> {
 
     /// Returns the ways to make one pool cheaper by the smallest step for a type, with the largest saving first.
     fn cheaper_variants<'b>(&'b self, pools: &[PoolChoice<'b>]) -> Vec<Vec<PoolChoice<'b>>> {
-        let mut found = Vec::new();
+        let mut variants = Vec::new();
         for (at, (pool, offers)) in pools.iter().zip(&self.domains).enumerate() {
             let limit = self.price(pool);
             for offer in offers {
@@ -201,13 +201,13 @@ impl<'a> PoolSearch<'a> {
                 if let Some(choice) = smaller.find(|it| self.price(it) < limit) {
                     let mut next = pools.to_vec();
                     next[at] = choice;
-                    found.push(next);
+                    variants.push(next);
                 }
             }
         }
-        found.retain(|it| self.may_fit(it));
-        found.sort_by(|a, b| self.total_price(a).total_cmp(&self.total_price(b)));
-        found
+        variants.retain(|it| self.may_fit(it));
+        variants.sort_by(|a, b| self.total_price(a).total_cmp(&self.total_price(b)));
+        variants
     }
 
     /// Whether the total resources are enough after each loss. This rules out most pools without a trial.

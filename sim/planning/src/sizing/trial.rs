@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// With fewer pods than this, the choice between equally good nodes matters, so several seeds are tried.
 const FEW_PODS: usize = 500;
 
-/// A number of machines of one type. It is 0 in a failure domain that is not used.
+/// A number of machines of one type. The count is 0 in a failure domain that is not used.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PoolChoice<'a> {
     pub(super) offer: &'a MachineOffer,
@@ -49,7 +49,7 @@ impl<'a> PoolTrial<'a> {
 
     /// Returns the indices of workloads that need more nodes; empty if the pools are large enough. It tries the loss of
     /// each zone, of each failure domain or, with `by_node`, of one node in each pool.
-    pub(super) fn short_workloads(
+    pub(super) fn starved_workloads(
         &self,
         pools: &[PoolChoice<'_>],
         by_node: bool,
@@ -122,7 +122,7 @@ fn delete_nodes(cluster: &mut Cluster, nodes: &[NodeId]) -> Vec<Pod> {
     pods
 }
 
-/// Returns the workloads with a pending pod that fits on a spare node. Other pods are pending due to their own rules.
+/// Returns the workloads with a pending pod that fits on a spare node. More nodes would not help the other pods.
 fn helped_by_spares(mut cluster: Cluster, pending: &[Pod], spares: &[NodeId]) -> BTreeSet<usize> {
     for spare in spares {
         cluster.set_state(*spare, NodeState::Present);

@@ -42,20 +42,24 @@ impl SizingVerdict {
     /// Evaluates the loss of each failure domain of a kind.
     #[must_use]
     pub fn of(design: &Design, survive: Domain, data: &PlanningData) -> Self {
-        let all = &design.manifest.spec.workloads;
+        let workloads = &design.manifest.spec.workloads;
         let intact = PodPlacement::scheduled(design, &LostParts::default());
-        let fewest = fewest_pods(design, &intact, survive, None);
-        let down = smallest_fatal_losses(design, &intact, survive, &fewest);
+        let min_pods = fewest_pods(design, &intact, survive, None);
+        let down = smallest_fatal_losses(design, &intact, survive, &min_pods);
         let (mut pods, mut unplaced, mut reduced) = (0, BTreeSet::new(), BTreeSet::new());
         let mut has_spare_replicas = false;
         let mut risks = BTreeMap::<usize, BTreeSet<String>>::new();
-        for (at, workload) in all.iter().enumerate().filter(|(_, it)| !it.is_daemon_set()) {
+        for (at, workload) in workloads
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| !it.is_daemon_set())
+        {
             let name = name_of(workload);
             let replicas = workload.replicas;
             let is_unplaced = intact.pod_counts(at).running < replicas;
-            let is_down = fewest[at] < workload.needed_pods(all);
-            let is_reduced = fewest[at] < replicas && (is_down || !has_bound_replicas(workload));
-            has_spare_replicas |= fewest[at] < replicas && !is_reduced;
+            let is_down = min_pods[at] < workload.needed_pods(workloads);
+            let is_reduced = min_pods[at] < replicas && (is_down || !has_bound_replicas(workload));
+            has_spare_replicas |= min_pods[at] < replicas && !is_reduced;
             let applies: [bool; RISKS.len()] = [
                 is_unplaced,
                 replicas == 1 && workload.is_stateful(),
@@ -128,23 +132,23 @@ fn fewest_pods(
     fewest
 }
 
-/// Finds the smallest loss that takes each workload down. `fewest` has the pod counts after losses of kind `survive`.
+/// Finds the smallest loss that takes each workload down. `min_pods` has the pod counts after losses of kind `survive`.
 fn smallest_fatal_losses(
     design: &Design,
     intact: &PodPlacement,
     survive: Domain,
-    fewest: &[u32],
+    min_pods: &[u32],
 ) -> BTreeMap<String, Domain> {
     let all = &design.manifest.spec.workloads;
-    let is_down = |at: usize, fewest: &[u32]| fewest[at] < all[at].needed_pods(all);
-    let down = (0..all.len()).filter(|at| !all[*at].is_daemon_set() && is_down(*at, fewest));
+    let is_down = |at: usize, min_pods: &[u32]| min_pods[at] < all[at].needed_pods(all);
+    let down = (0..all.len()).filter(|at| !all[*at].is_daemon_set() && is_down(*at, min_pods));
     let mut down: BTreeMap<usize, Domain> = down.map(|at| (at, survive)).collect();
     let nodes = down.keys().flat_map(|at| intact.nodes_of(*at).into_keys());
     let nodes: BTreeSet<usize> = nodes.collect();
     let smaller = [Domain::Region, Domain::Zone, Domain::Node].into_iter();
     for kind in smaller.filter(|it| *it < survive) {
-        let fewest = fewest_pods(design, intact, kind, Some(&nodes));
-        for (_, smallest) in down.iter_mut().filter(|it| is_down(*it.0, &fewest)) {
+        let min_pods = fewest_pods(design, intact, kind, Some(&nodes));
+        for (_, smallest) in down.iter_mut().filter(|it| is_down(*it.0, &min_pods)) {
             *smallest = kind;
         }
     }

@@ -5,7 +5,7 @@ use quorate_manifest::manifest::{Manifest, Provider, ProviderKind, Role, VolumeB
 use quorate_model::domains::DomainKind;
 use std::collections::BTreeSet;
 
-/// The domains of the vendors' S3 endpoints.
+/// The host name suffixes of the vendors' S3 endpoints.
 const ENDPOINTS: [(&str, ProviderKind); 8] = [
     (".amazonaws.com", ProviderKind::Aws),
     (".cloud.ovh.net", ProviderKind::Ovh),
@@ -32,16 +32,16 @@ impl<'a> Bucket<'a> {
         let vendor = ENDPOINTS.iter().find(|(domain, _)| host.ends_with(domain));
         let vendor = vendor.map(|(_, kind)| *kind);
         let providers = manifest.spec.providers.iter();
-        let hosts = providers
+        let accounts = providers
             .filter(|it| Some(it.kind) == vendor || Some(&it.name) == settings.provider.as_ref());
         Some(Self {
-            kind: vendor.or_else(|| Some(hosts.clone().next()?.kind))?,
+            kind: vendor.or_else(|| Some(accounts.clone().next()?.kind))?,
             region: location.region,
-            providers: hosts.collect(),
+            providers: accounts.collect(),
         })
     }
 
-    /// Returns the domains that have both the bucket and a worker: any worker can host an unlisted local volume.
+    /// Returns the failure domains with both the bucket and a worker. Any worker may have an undeclared local volume.
     pub(super) fn fails_with(&self, design: &Design) -> BTreeSet<String> {
         let shared = design.domains.iter().filter(|domain| {
             let has_provider = |provider: &&Provider| match domain.kind {

@@ -1,7 +1,7 @@
 //! The report's section on volume backups.
 
 use super::{BackupEstimate, CHANGE_KEY, RATE_KEY};
-use crate::data::{PlanningData, word};
+use crate::data::{PlanningData, variant_name};
 use crate::failures::duration_text;
 use crate::price::price_cell;
 use quorate_manifest::text::list_names;
@@ -10,8 +10,7 @@ use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn};
 impl BackupEstimate {
     /// Summarizes the results in two sentences.
     pub(crate) fn lead(&self) -> String {
-        let Some((point, time)) = self.recovery_point_seconds.zip(self.recovery_time_seconds)
-        else {
+        let Some((rpo, rto)) = self.recovery_point_seconds.zip(self.recovery_time_seconds) else {
             return format!(
                 "The recovery point is {} plus the duration of a backup. The recovery time and the \
                  price are unknown, because no workload declares the size of a volume that is backed up.",
@@ -27,8 +26,8 @@ impl BackupEstimate {
         format!(
             "At assumed rates, the recovery point is {}, and the recovery time is {} once the nodes \
              exist. Backups add {} per month for storage, and {} for uploads.",
-            duration_text(point),
-            duration_text(time),
+            duration_text(rpo),
+            duration_text(rto),
             price(self.storage_price),
             price(self.upload_price)
         )
@@ -57,7 +56,7 @@ impl BackupEstimate {
                               with the item `bucket` for its type to prices.csv in --data.";
                 blocks.push(PageBlock::Text(advice.to_owned()));
             }
-            blocks.push(PageBlock::Table(self.sources()));
+            blocks.push(PageBlock::Table(self.sources_table()));
         }
         PageSection::new("backups", "Volume backups", self.lead(), blocks)
     }
@@ -86,7 +85,7 @@ impl BackupEstimate {
         bucket.into_iter().chain(left_out).collect()
     }
 
-    fn sources(&self) -> PageTable {
+    fn sources_table(&self) -> PageTable {
         let columns = ["row", "evidence", "date", "source"].map(TableColumn::words);
         let mut table = PageTable::new(
             "backup-sources",
@@ -96,7 +95,12 @@ impl BackupEstimate {
         for used in &self.used {
             let source = &used.source;
             let date = source.date.as_ref().map_or("-", |it| it.0.as_str());
-            let cells = [&used.row, &word(&source.evidence), date, &source.source];
+            let cells = [
+                &used.row,
+                &variant_name(&source.evidence),
+                date,
+                &source.source,
+            ];
             table.push(cells.map(TableCell::text).into());
         }
         table

@@ -192,7 +192,7 @@ fn change_that_does_not_finish_says_why() {
     let change = forecast_change(&local("cx33"), &local("cx43"), &data, 1, &mut |_, _, _| ());
     let trouble = change
         .expect("a forecast")
-        .trouble()
+        .simulation_problem()
         .expect("a worker stays");
     assert!(
         trouble.contains("simulated runs: Quorate blocks changes to w/"),

@@ -16,8 +16,7 @@ use quorate_model::call::{AdapterId, ApiError, Call, CallResult, ErrorClass, Rep
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The random draws of one request. All are always drawn, so that adding or removing a fault does not change the other
-/// draws.
+/// The random numbers of one request. All are always drawn, so that adding or removing a fault changes no other draw.
 struct CallDraws {
     lost: f64,
     is_executed: bool,
@@ -26,18 +25,21 @@ struct CallDraws {
 
 impl SimCloud {
     /// Sends a request to a provider.
-    pub(super) fn send(&mut self, env: &mut dyn CloudEnv, number: u64, name: &str) {
-        let profile = self.accounts[self.account_index(name)].profile;
-        let request = self.requests.get_mut(&number).expect("it was just made");
+    pub(super) fn send(&mut self, env: &mut dyn CloudEnv, request_id: u64, provider: &str) {
+        let profile = self.accounts[self.account_index(provider)].profile;
+        let request = self
+            .requests
+            .get_mut(&request_id)
+            .expect("it was just made");
         let latency = profile.request.draw(&mut request.rng);
         request.one_way = Span(latency.0 / 2).max(Span::from_ms(1));
-        env.after(request.one_way, CloudEvent::Arrive(number));
+        env.after(request.one_way, CloudEvent::Arrive(request_id));
     }
 
     /// Handles a request that has arrived at the provider.
-    pub(super) fn arrive(&mut self, env: &mut dyn CloudEnv, number: u64, name: &str) {
-        let account = self.account_index(name);
-        let request = self.requests.get_mut(&number).expect("it is under way");
+    pub(super) fn arrive(&mut self, env: &mut dyn CloudEnv, request_id: u64, provider: &str) {
+        let account = self.account_index(provider);
+        let request = self.requests.get_mut(&request_id).expect("it is under way");
         let draws = CallDraws {
             lost: request.rng.unit(),
             is_executed: request.rng.chance(0.5),
@@ -46,18 +48,18 @@ impl SimCloud {
         let (call, one_way) = (Arc::clone(&request.call), request.one_way);
         match self.api_outage(account, &call) {
             Some(ApiOutage::Unreachable) => {
-                let rest = CONNECT_TIMEOUT - one_way;
-                return self.fail(env, number, rest, "connection timed out");
+                let remaining = CONNECT_TIMEOUT - one_way;
+                return self.fail(env, request_id, remaining, "connection timed out");
             }
             Some(ApiOutage::Unavailable) => {
                 let error = ApiError::new(ErrorClass::Retryable, "503 service unavailable");
-                return self.reply(env, number, one_way, Err(error));
+                return self.reply(env, request_id, one_way, Err(error));
             }
             None => {}
         }
         if self.fault_applies(account, &call, |fault| fault == CloudFault::LoginRefused) {
             let error = ApiError::new(ErrorClass::Auth, "401 unauthorized");
-            return self.reply(env, number, one_way, Err(error));
+            return self.reply(env, request_id, one_way, Err(error));
         }
         if self.fault_applies(
             account,
@@ -65,10 +67,10 @@ impl SimCloud {
             |fault| matches!(fault, CloudFault::LostReplies { rate } if draws.lost < rate),
         ) {
             if !draws.is_executed {
-                return self.lose(env, number, false);
+                return self.lose(env, request_id, false);
             }
             self.requests
-                .get_mut(&number)
+                .get_mut(&request_id)
                 .expect("it is under way")
                 .loses_response = true;
         }
@@ -85,11 +87,11 @@ impl SimCloud {
             }
             None => self.execute(env, account, &call),
         };
-        let name = self.accounts[account].account.name.as_str();
+        let provider = self.accounts[account].account.name.as_str();
         let delay = self
             .faults
-            .reply_delay(name, target_location(&self.resources, account, &call));
-        self.reply(env, number, one_way + delay, outcome);
+            .reply_delay(provider, target_location(&self.resources, account, &call));
+        self.reply(env, request_id, one_way + delay, outcome);
     }
 
     /// Whether the response is lost because the API has become unreachable in the meantime.
@@ -103,7 +105,7 @@ impl SimCloud {
         }
     }
 
-    /// Returns the outage that affects this request, if any. A list must be complete, so it depends on every region
+    /// Returns the outage that affects this request, if any. A `List` must be complete, so it depends on every region
     /// that has resources of the cluster.
     fn api_outage(&mut self, account: usize, call: &Call) -> Option<ApiOutage> {
         if self.faults.is_empty() {
@@ -111,12 +113,12 @@ impl SimCloud {
         }
         let mut locations = BTreeSet::from([target_location(&self.resources, account, call)]);
         if call.verb == Verb::List {
-            let of_cluster = |resource: &&SimResource| {
+            let is_owned = |resource: &&SimResource| {
                 resource.account == account
                     && resource.exists()
                     && cluster(resource.id()) == cluster(&call.target)
             };
-            let owned = self.resources.all.iter().filter(of_cluster);
+            let owned = self.resources.all.iter().filter(is_owned);
             locations.extend(owned.map(|resource| ResourceLocation::of(&resource.desired.spec)));
         }
         let name = self.accounts[account].account.name.as_str();

@@ -17,7 +17,7 @@ use quorate_model::resource::{Kind, Resource};
 use std::sync::Arc;
 
 impl SimCloud {
-    /// Adds the networks that contain a provider's existing subnets.
+    /// Adds the networks that contain a provider's existing subnets. They are *foreign*: Quorate did not create them.
     ///
     /// # Panics
     /// If the provider has no account.
@@ -65,9 +65,9 @@ impl SimCloud {
         account: usize,
         call: &Call,
     ) -> Result<Arc<Resource>, ApiError> {
-        let bad = |detail: String| Err(ApiError::new(ErrorClass::Invalid, detail));
+        let reject = |detail: String| Err(ApiError::new(ErrorClass::Invalid, detail));
         let Some(desired) = &call.resource else {
-            return bad(format!("{} of {} says not of what", call.verb, call.target));
+            return reject(format!("{} of {} says not of what", call.verb, call.target));
         };
         let (kind, provider) = (desired.spec.kind(), self.accounts[account].account.kind);
         let is_supported = match kind {
@@ -92,10 +92,10 @@ impl SimCloud {
             | Kind::StorageNode => false,
         };
         if !is_supported {
-            return bad(format!("{} cannot create a {kind}", call.adapter));
+            return reject(format!("{} cannot create a {kind}", call.adapter));
         }
         if desired.id != call.target {
-            return bad(format!("{} is not {}", desired.id, call.target));
+            return reject(format!("{} is not {}", desired.id, call.target));
         }
         Ok(Arc::clone(desired))
     }
@@ -121,7 +121,7 @@ impl SimCloud {
             Idempotency::Name | Idempotency::Put | Idempotency::None => None,
         };
         if let Some(serial) = by_token {
-            return Some(self.same_token(serial, call, desired));
+            return Some(self.replay_token(serial, call, desired));
         }
         let (active, deleting) = (
             self.resources.active(account, &desired.id),
@@ -145,9 +145,9 @@ impl SimCloud {
         }
     }
 
-    /// Returns the response for a token that was used before. A token still returns its machine after the deletion, but
-    /// that machine never runs again.
-    fn same_token(&self, serial: usize, call: &Call, desired: &Resource) -> CallResult {
+    /// Returns the response for an idempotency token that was used before. A token still returns its machine after the
+    /// deletion, but that machine never runs again.
+    fn replay_token(&self, serial: usize, call: &Call, desired: &Resource) -> CallResult {
         let resource = &self.resources.all[serial];
         let fingerprint = desired.spec.fingerprint_with(&call.addresses);
         if *resource.id() != desired.id || resource.fingerprint != fingerprint {
@@ -212,7 +212,7 @@ impl SimCloud {
         }
     }
 
-    /// Creates the resource, and returns its serial number.
+    /// Creates the resource, and returns its serial number: its index in `SimResources::all`.
     pub(super) fn create_resource(
         &mut self,
         env: &mut dyn CloudEnv,
@@ -224,8 +224,8 @@ impl SimCloud {
         let nth = self.resources.serials_of(&desired.id).len();
         let mut rng = self.rng(account, &desired.id, nth as u64, "create");
         let (now, kind) = (env.now(), desired.spec.kind());
-        let build = profile.build.draw(&mut rng);
-        let lag = rng.between(Span::ZERO, lag_of(profile, kind));
+        let build_time = profile.build.draw(&mut rng);
+        let lag = rng.between(Span::ZERO, read_lag(profile, kind));
         let failure_draw = rng.unit();
         let name = self.accounts[account].account.name.as_str();
         let location = ResourceLocation::of(&desired.spec);
@@ -248,9 +248,9 @@ impl SimCloud {
         let serial = self.resources.add(resource, key);
         if is_machine {
             self.accounts[account].machines += 1;
-            let build = Span((build.0 as f64 * slowdown) as u64);
+            let build_time = Span((build_time.0 as f64 * slowdown) as u64);
             env.after(
-                build.max(Span::from_ms(1)),
+                build_time.max(Span::from_ms(1)),
                 CloudEvent::Built(serial as u64),
             );
         }
@@ -259,7 +259,7 @@ impl SimCloud {
 }
 
 /// How far reads may lag behind writes. DNS services show a record set as soon as they accept it.
-pub(super) fn lag_of(profile: &ProviderProfile, kind: Kind) -> Span {
+pub(super) fn read_lag(profile: &ProviderProfile, kind: Kind) -> Span {
     if kind == Kind::RecordSet {
         Span::ZERO
     } else {

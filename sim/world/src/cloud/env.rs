@@ -176,7 +176,7 @@ impl fmt::Display for CloudNote {
     }
 }
 
-/// A timer of the clouds, set by [`CloudEnv::after`].
+/// A timer of the clouds, set by [`CloudEnv::after`]. Its first number identifies the request or the resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CloudEvent {
     /// A request has reached the provider or the machine.
@@ -198,7 +198,7 @@ pub enum CloudEvent {
 }
 
 impl CloudEvent {
-    /// A number for the hash chain of a run: equal only for equal events.
+    /// A number for the run's trace hash: equal only for equal events.
     #[must_use]
     pub fn number(self) -> u64 {
         let (tag, a, b) = match self {

@@ -254,8 +254,8 @@ impl CloudFaults {
         self.all.get(&id).map_or(0, |state| state.hits)
     }
 
-    /// Returns the greatest value that `pick` finds among the active faults at this location. Each fault that yields a
-    /// value counts a hit.
+    /// Returns the greatest value that `pick` extracts from the active faults at this location. Each fault that yields
+    /// a value has its hit count increased.
     pub(super) fn strongest<T: PartialOrd>(
         &mut self,
         provider: &str,
@@ -355,8 +355,8 @@ impl CloudFaults {
         booting: bool,
     ) -> bool {
         let blocks = |fault| {
-            let api = matches!(fault, CloudFault::ControlDown(_));
-            (fault == CloudFault::DataDown || api && !booting).then_some(())
+            let api_down = matches!(fault, CloudFault::ControlDown(_));
+            (fault == CloudFault::DataDown || api_down && !booting).then_some(())
         };
         self.strongest(provider, location, blocks).is_some()
     }

@@ -20,7 +20,7 @@ pub enum CountedRequests {
     Records,
 }
 
-/// A published limit.
+/// A request limit, as a provider documents it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RequestLimit {
     /// The requests that it counts.

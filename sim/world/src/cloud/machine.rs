@@ -1,6 +1,7 @@
 //! The lifecycle of a machine (built, booting, up, off, gone), and how faults affect its power.
 //!
-//! Must not know what runs on a machine: the world is notified of each change, and stops or starts the rest.
+//! Must not know what runs on a machine: the world is notified of each change, and stops or starts the machine's
+//! software. A `serial` is a resource's index in `SimResources::all`.
 
 mod installed;
 mod power;
@@ -44,12 +45,12 @@ impl SimCloud {
         if kind == Kind::Machine {
             let runtime = self.runtime(serial);
             runtime.power = MachinePower::Up;
-            runtime.boot = 1;
+            runtime.boot_count = 1;
             self.report_up(env, serial);
         }
         if let ResourceSpec::RecordSet { machines, .. } = &desired.spec {
-            let known = |id: &ResourceId| Some((id.clone(), self.address(id)?));
-            let addresses: Vec<_> = machines.iter().filter_map(known).collect();
+            let with_address = |id: &ResourceId| Some((id.clone(), self.address(id)?));
+            let addresses: Vec<_> = machines.iter().filter_map(with_address).collect();
             let resource = &mut self.resources.all[serial];
             resource.fingerprint = desired.spec.fingerprint_with(&addresses);
             resource.addresses = addresses;
@@ -68,9 +69,9 @@ impl SimCloud {
         let provider_id = provider_id(prefix, account, &desired.id, nth);
         let mut resource = SimResource::new(account, desired, provider_id, env.now());
         if let ResourceSpec::Machine { existing, .. } = &desired.spec {
-            let given = existing.as_ref().and_then(|at| at.parse().ok());
+            let fixed_address = existing.as_ref().and_then(|at| at.parse().ok());
             self.accounts[account].machines += 1;
-            resource.address = Some(match given {
+            resource.address = Some(match fixed_address {
                 Some(address) => self.resources.reserve(address),
                 None => self.resources.allocate(account, &desired.id),
             });
@@ -114,7 +115,7 @@ impl SimCloud {
         resource.runtime.as_mut().expect("only machines have power")
     }
 
-    /// Whether this is the machine that the world knows by its id: the oldest one that is not being deleted.
+    /// Whether this machine is the one that its id refers to: of duplicates, the oldest that is not being deleted.
     fn is_current(&self, serial: usize) -> bool {
         self.resources.machine(self.resources.all[serial].id()) == Some(serial)
     }
@@ -159,8 +160,8 @@ impl SimCloud {
         let runtime = self.runtime(serial);
         assert_eq!(runtime.power, MachinePower::Off, "{id} is switched on once");
         runtime.power = MachinePower::Booting;
-        runtime.boot += 1;
-        let boot = runtime.boot;
+        runtime.boot_count += 1;
+        let boot = runtime.boot_count;
         let nth = ((serial as u64) << 32) | u64::from(boot);
         let mut rng: SeededRng = self.rng(account, &id, nth, "boot");
         let duration = self.accounts[account].profile.boot.draw(&mut rng);
@@ -169,7 +170,7 @@ impl SimCloud {
 
     pub(super) fn on_booted(&mut self, env: &mut dyn CloudEnv, serial: usize, boot: u32) {
         let runtime = self.runtime(serial);
-        if runtime.boot != boot || runtime.power != MachinePower::Booting {
+        if runtime.boot_count != boot || runtime.power != MachinePower::Booting {
             return;
         }
         let resource = &self.resources.all[serial];

@@ -85,7 +85,7 @@ const fn limit(counted: CountedRequests, burst: u32, interval_ms: u64) -> Reques
     }
 }
 
-/// A cloud without published figures.
+/// The default profile, for a cloud without published figures.
 const CLOUD: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(250, 0.4),
     idempotency: Idempotency::Name,
@@ -270,8 +270,8 @@ const VERDA: ProviderProfile = ProviderProfile {
     ..CLOUD
 };
 
-/// CloudRift. Its OpenAPI document lacks the same features as Verda's SDKs. A machine is ready
-/// after 2 to 6 minutes (berops/terraform-provider-cloudrift).
+/// CloudRift. Its OpenAPI document has no idempotency key, no pages and no private networks. A machine is ready after 2
+/// to 6 minutes (berops/terraform-provider-cloudrift).
 const CLOUDRIFT: ProviderProfile = ProviderProfile {
     build: LognormalTime::new(210_000, 0.25),
     ..VERDA

@@ -49,7 +49,7 @@ pub(super) struct InstalledResource {
 }
 
 impl InstalledResource {
-    /// A component that was not installed over ssh.
+    /// A component without addresses or mesh data, as the cluster's adapter installs it.
     pub(super) fn bare(resource: Arc<Resource>) -> Self {
         Self {
             fingerprint: resource.spec.fingerprint(),
@@ -91,11 +91,11 @@ impl InstalledResource {
 pub(super) struct MachineRuntime {
     pub(super) power: MachinePower,
     /// The number of boots. Work that started before a reboot never completes.
-    pub(super) boot: u32,
+    pub(super) boot_count: u32,
     pub(super) installed: BTreeMap<ResourceId, InstalledResource>,
     /// Components that a request is installing or removing, with the number of the request.
     pub(super) locks: BTreeMap<ResourceId, u64>,
-    /// The serial of the Quorate state that last changed the machine.
+    /// The run and plan of the Quorate state that last changed the machine.
     pub(super) serial: Option<quorate_model::call::StateSerial>,
 }
 
@@ -207,7 +207,7 @@ impl SimResource {
     }
 }
 
-/// All resources of a run, by serial number.
+/// All resources of a run. A resource's *serial number* is its index in `all`.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimResources {
     pub(super) all: Vec<SimResource>,
@@ -256,7 +256,7 @@ impl SimResources {
             .or_else(|| self.first(id, is_listed))
     }
 
-    /// The machine that the world knows by this id.
+    /// The serial number of the machine with this id: of duplicates, the oldest that is not being deleted.
     pub(super) fn machine(&self, id: &ResourceId) -> Option<usize> {
         self.first(id, |resource| {
             resource.kind == Kind::Machine && resource.is_active()
@@ -309,7 +309,6 @@ impl SimResources {
         free
     }
 
-    /// Reserves a given address.
     pub(super) fn reserve(&mut self, address: Ipv4Addr) -> Ipv4Addr {
         self.used_addresses.insert(address);
         address

@@ -48,7 +48,6 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
     }
 }
 
-/// How long the removal of a component takes.
 const fn removal_time(kind: Kind) -> LognormalTime {
     match kind {
         // kubeadm reset.
@@ -95,39 +94,39 @@ const fn prerequisites(kind: Kind) -> &'static [Kind] {
 
 impl SimCloud {
     /// Opens an ssh connection for a call.
-    pub(super) fn connect(&mut self, env: &mut dyn CloudEnv, number: u64) {
-        let call = Arc::clone(&self.requests[&number].call);
-        let up = self.machine_with_ssh(&call);
+    pub(super) fn connect(&mut self, env: &mut dyn CloudEnv, req_id: u64) {
+        let call = Arc::clone(&self.requests[&req_id].call);
+        let machine = self.machine_with_ssh(&call);
         let path = env.delay_to(&call.target.machine());
-        let (Some((serial, boot)), Some(delay)) = (up, path) else {
+        let (Some((serial, boot)), Some(delay)) = (machine, path) else {
             let detail = match env.jump_node_problem(&call.target.machine()) {
                 Some(problem) => format!("no SSH connection, because {problem}"),
                 None => "no SSH connection".to_owned(),
             };
-            return self.fail(env, number, CONNECT_TIMEOUT, &detail);
+            return self.fail(env, req_id, CONNECT_TIMEOUT, &detail);
         };
         match env.ssh_fault(&call.target.machine()) {
             Some(SshFault::Down) => {
-                return self.fail(env, number, CONNECT_TIMEOUT, "no SSH connection");
+                return self.fail(env, req_id, CONNECT_TIMEOUT, "no SSH connection");
             }
             Some(SshFault::RefusesKey) => {
                 let error = ApiError::new(ErrorClass::Auth, "the login is refused");
-                return self.reply(env, number, delay.times(LOGIN_TRIPS), Err(error));
+                return self.reply(env, req_id, delay.times(LOGIN_TRIPS), Err(error));
             }
             None => {}
         }
-        let request = self.requests.get_mut(&number).expect("it was just made");
+        let request = self.requests.get_mut(&req_id).expect("it was just made");
         request.machine = Some((serial, boot));
         request.one_way = delay.max(Span::from_ms(1));
         env.after(
             request.one_way.times(LOGIN_TRIPS),
-            CloudEvent::Arrive(number),
+            CloudEvent::Arrive(req_id),
         );
     }
 
     /// Connects to the ports of a load balancer, without ssh.
-    pub(super) fn check_health(&mut self, env: &mut dyn CloudEnv, number: u64) {
-        let call = Arc::clone(&self.requests[&number].call);
+    pub(super) fn check_health(&mut self, env: &mut dyn CloudEnv, req_id: u64) {
+        let call = Arc::clone(&self.requests[&req_id].call);
         let machine = call.target.machine();
         let listens = self.machine_with_ssh(&call).is_some()
             && self.installed(&machine).any(|it| match &it.spec {
@@ -137,12 +136,12 @@ impl SimCloud {
                 _ => false,
             });
         match listens.then(|| env.delay_to(&machine)).flatten() {
-            Some(delay) => self.reply(env, number, delay.times(2), Ok(Reply::Done)),
-            None => self.reply(env, number, CONNECT_TIMEOUT, Ok(Reply::Absent)),
+            Some(delay) => self.reply(env, req_id, delay.times(2), Ok(Reply::Done)),
+            None => self.reply(env, req_id, CONNECT_TIMEOUT, Ok(Reply::Absent)),
         }
     }
 
-    /// Returns the peers with which a machine has handshakes. The model keeps no handshakes from before a path was cut.
+    /// Returns the peers with which a machine has handshakes. The model forgets a handshake when its path is cut.
     fn handshakes(&self, env: &dyn CloudEnv, machine: &ResourceId) -> Reply {
         let (_, peers) = self.mesh(machine);
         let connected = peers.values().filter(|peer| {
@@ -154,11 +153,11 @@ impl SimCloud {
         Reply::Handshakes(connected.map(|peer| (peer.key, Span::ZERO)).collect())
     }
 
-    /// Returns the machine at the address that the caller knows, and its boot count, if ssh responds there.
+    /// The call's machine, as its index in `resources.all` and its boot count, if it is up at the call's address.
     fn machine_with_ssh(&self, call: &Call) -> Option<(usize, u32)> {
         let id = call.target.machine();
-        let known = call.addresses.iter().find(|(of, _)| *of == id);
-        let serial = match known {
+        let known_address = call.addresses.iter().find(|(of, _)| *of == id);
+        let serial = match known_address {
             Some((_, address)) => {
                 self.resources
                     .serials_of(&id)
@@ -172,63 +171,64 @@ impl SimCloud {
             None => self.resources.machine(&id)?,
         };
         let runtime = self.resources.all[serial].runtime.as_ref()?;
-        (runtime.power == MachinePower::Up).then_some((serial, runtime.boot))
+        (runtime.power == MachinePower::Up).then_some((serial, runtime.boot_count))
     }
 
+    /// The machine's power state, or `None` if its boot count is no longer `boot`.
     fn power_since_boot(&self, serial: usize, boot: u32) -> Option<MachinePower> {
         let runtime = self.resources.all[serial].runtime.as_ref()?;
-        (runtime.boot == boot).then_some(runtime.power)
+        (runtime.boot_count == boot).then_some(runtime.power)
     }
 
     /// Starts the work of a call after the login is complete.
-    pub(super) fn start_work(&mut self, env: &mut dyn CloudEnv, number: u64) {
-        let request = &self.requests[&number];
+    pub(super) fn start_work(&mut self, env: &mut dyn CloudEnv, req_id: u64) {
+        let request = &self.requests[&req_id];
         let (serial, boot) = request.machine.expect("it was connected");
         let (call, one_way) = (Arc::clone(&request.call), request.one_way);
         if self.power_since_boot(serial, boot) != Some(MachinePower::Up) {
             return self.fail(
                 env,
-                number,
+                req_id,
                 CONNECT_TIMEOUT,
                 "the connection broke at login",
             );
         }
         let duration = match work_time(self.runtime(serial), &call) {
             Ok(duration) => duration,
-            Err(error) => return self.reply(env, number, one_way, Err(error)),
+            Err(error) => return self.reply(env, req_id, one_way, Err(error)),
         };
         if call.verb.mutates() {
             let locks = &mut self.runtime(serial).locks;
-            let previous = locks.insert(call.target.clone(), number);
+            let previous = locks.insert(call.target.clone(), req_id);
             assert!(previous.is_none(), "{} is worked on once", call.target);
         }
-        let request = self.requests.get_mut(&number).expect("it is under way");
+        let request = self.requests.get_mut(&req_id).expect("it is under way");
         let duration = duration.draw(&mut request.rng);
-        env.after(duration, CloudEvent::WorkDone(number));
+        env.after(duration, CloudEvent::WorkDone(req_id));
     }
 
     /// Completes the work of a call, if the machine has been running since the work started.
-    pub(super) fn end_work(&mut self, env: &mut dyn CloudEnv, number: u64) {
-        let request = &self.requests[&number];
+    pub(super) fn end_work(&mut self, env: &mut dyn CloudEnv, req_id: u64) {
+        let request = &self.requests[&req_id];
         let (serial, boot) = request.machine.expect("it was connected");
         let call = Arc::clone(&request.call);
         match self.power_since_boot(serial, boot) {
             Some(MachinePower::Up) => {}
             Some(MachinePower::Paused) => {
-                return env.after(Span::from_secs(1), CloudEvent::WorkDone(number));
+                return env.after(Span::from_secs(1), CloudEvent::WorkDone(req_id));
             }
             Some(MachinePower::Off | MachinePower::Booting) | None => {
-                return self.lose(env, number, false);
+                return self.lose(env, req_id, false);
             }
         }
         if call.verb.mutates() {
             let holder = self.runtime(serial).locks.remove(&call.target);
-            assert_eq!(holder, Some(number), "the lock of {} was kept", call.target);
+            assert_eq!(holder, Some(req_id), "the lock of {} was kept", call.target);
         }
         let outcome = self.apply_call(env, serial, &call);
         match env.delay_to(&call.target.machine()) {
-            Some(delay) => self.reply(env, number, delay, outcome),
-            None => self.lose(env, number, outcome.is_ok()),
+            Some(delay) => self.reply(env, req_id, delay, outcome),
+            None => self.lose(env, req_id, outcome.is_ok()),
         }
     }
 
@@ -246,11 +246,11 @@ impl SimCloud {
         let is_reset = (call.verb, call.kind) == (Verb::Delete, Kind::Host);
         runtime.serial = call.serial.or(runtime.serial).filter(|_| !is_reset);
         if call.verb == Verb::Delete {
-            for gone in remove_installed(self.runtime(serial), call) {
+            for removed in remove_installed(self.runtime(serial), call) {
                 env.changed(CloudEffect::Uninstalled {
                     machine: machine.clone(),
-                    kind: gone.resource.spec.kind(),
-                    resource: gone.resource.id.clone(),
+                    kind: removed.resource.spec.kind(),
+                    resource: removed.resource.id.clone(),
                 });
             }
             return Ok(Reply::Done);
@@ -303,12 +303,12 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
                 let detail = format!("a {kind} needs a {missing} there");
                 return Err(ApiError::new(ErrorClass::NotFound, detail));
             }
-            let done = existing.is_some_and(|it| {
+            let is_current = existing.is_some_and(|it| {
                 it.resource.spec == desired.spec
                     && it.addresses == call.addresses
                     && it.peers == call.peers
             });
-            Ok(if done { PROBE_TIME } else { duration })
+            Ok(if is_current { PROBE_TIME } else { duration })
         }
         (Verb::Create | Verb::Update, None) => invalid(format!("{} of what?", call.verb)),
         (

@@ -60,10 +60,10 @@ impl SimCloud {
     /// Resources that exist but are not expected: unknown ids, and duplicates of known ones.
     #[must_use]
     pub fn orphans<'a>(&'a self, expected: &BTreeSet<ResourceId>) -> Vec<OwnedResource<'a>> {
-        let mut known = BTreeSet::new();
+        let mut seen_ids = BTreeSet::new();
         let unexpected = |owned: &&'a SimResource| {
             let id = (*owned).id();
-            !expected.contains(id) || !known.insert(id)
+            !expected.contains(id) || !seen_ids.insert(id)
         };
         let orphans = self.owned_resources().filter(unexpected);
         orphans

@@ -110,12 +110,12 @@ impl SimEtcd {
             check_quorum: self.options.check_quorum,
             always_reset_timer: true,
         };
-        let draws = self.seed.stream_of(u64::from(id.0), "etcd time-out");
-        let member = RaftMember::new(id, settings, config, draws);
-        let clock = self.seed.stream_of(u64::from(id.0), "etcd clock");
-        self.processes.push(MemberProcess::new(member, clock));
-        let dials = self.seed.stream_of(u64::from(id.0), "etcd dial");
-        self.streams.add(dials);
+        let timeout_rng = self.seed.stream_of(u64::from(id.0), "etcd time-out");
+        let member = RaftMember::new(id, settings, config, timeout_rng);
+        let phase_rng = self.seed.stream_of(u64::from(id.0), "etcd clock");
+        self.processes.push(MemberProcess::new(member, phase_rng));
+        let dial_rng = self.seed.stream_of(u64::from(id.0), "etcd dial");
+        self.streams.add(dial_rng);
         id
     }
 
@@ -153,13 +153,13 @@ impl SimEtcd {
     /// The running leader with the highest term.
     #[must_use]
     pub fn leader(&self) -> Option<MemberId> {
-        let leads = |process: &&MemberProcess| {
+        let is_leader = |process: &&MemberProcess| {
             process.run_state == MemberRunState::On && process.member.role() == RaftRole::Leader
         };
         let leader = self
             .processes
             .iter()
-            .filter(leads)
+            .filter(is_leader)
             .max_by_key(|process| process.member.term());
         leader.map(|process| process.member.id())
     }
@@ -195,7 +195,6 @@ impl SimEtcd {
         self.safety.acknowledged_writes_after(applied)
     }
 
-    /// The number of log entries in memory.
     #[cfg(test)]
     pub(crate) fn entries_in_memory(&self) -> usize {
         self.entries.count()
@@ -206,8 +205,9 @@ impl SimEtcd {
     #[must_use]
     pub fn connected_voters(&self, member: MemberId, now: Time) -> usize {
         let voters = self.processes[member.index()].member.config().voters;
-        let counts = |peer: &MemberId| *peer == member || self.streams.healthy(member, *peer, now);
-        voters.filter(counts).count()
+        let is_healthy =
+            |peer: &MemberId| *peer == member || self.streams.healthy(member, *peer, now);
+        voters.filter(is_healthy).count()
     }
 
     /// Whether two members are connected in both directions.

@@ -20,14 +20,14 @@ pub struct DatabaseCommits {
     /// The end time of the last commit that has started.
     busy_until: Time,
     /// The start and end of the next commit, which contains the entries applied since the last one.
-    next: (Time, Time),
+    next_commit: (Time, Time),
 }
 
 impl DatabaseCommits {
     /// How long a request that reaches the database now has to wait.
     #[must_use]
     pub fn wait(&self, now: Time) -> Span {
-        let (begin, end) = self.next;
+        let (begin, end) = self.next_commit;
         let until = if now >= begin { end } else { self.busy_until };
         until.since(now)
     }
@@ -35,13 +35,13 @@ impl DatabaseCommits {
     /// Applies an entry now, on a disk where a synced write takes `sync`. Returns how long the response is delayed.
     pub fn apply(&mut self, now: Time, sync: Span) -> Span {
         let wait = self.wait(now);
-        let (begin, end) = self.next;
+        let (begin, end) = self.next_commit;
         if now >= begin {
-            let free = now + wait;
-            let passed = free.since(end).0 % INTERVAL.0;
-            let next = free + Span(INTERVAL.0 - passed);
-            self.busy_until = free;
-            self.next = (next, next + sync.times(SYNCED_WRITES));
+            let free_at = now + wait;
+            let since_timer = free_at.since(end).0 % INTERVAL.0;
+            let start = free_at + Span(INTERVAL.0 - since_timer);
+            self.busy_until = free_at;
+            self.next_commit = (start, start + sync.times(SYNCED_WRITES));
         }
         wait
     }

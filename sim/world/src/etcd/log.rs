@@ -13,13 +13,13 @@ pub use entries::{EntryId, EntryPayload, EntryTree, GENESIS, LogIndex, RaftEntry
 /// Why a log cannot accept a leader's entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpliceError {
-    /// The entries were released: the message was very old.
+    /// The entries were already freed from the tree, because the message is very old.
     Released,
     /// The entries conflict with entries that this member has committed.
     Conflict,
 }
 
-/// One member's log: from its base, of which only the term is kept, to the last entry.
+/// One member's log, from its base (the last compacted entry, of which only the term is kept) to its last entry.
 #[derive(Debug, Clone)]
 pub struct RaftLog {
     base: LogIndex,
@@ -126,15 +126,15 @@ impl RaftLog {
         committed: LogIndex,
     ) -> Result<LogIndex, SpliceError> {
         let mut new_entries = Vec::new();
-        let mut at = Some(tip);
+        let mut cursor = Some(tip);
         let last_common = loop {
-            let id = at.ok_or(SpliceError::Released)?;
+            let id = cursor.ok_or(SpliceError::Released)?;
             let entry = entries.find(id).ok_or(SpliceError::Released)?;
             if self.id(entry.index) == Some(id) || entry.index <= prev {
                 break entry.index;
             }
             new_entries.push((id, entry.term));
-            at = entry.parent;
+            cursor = entry.parent;
         };
         if new_entries.is_empty() {
             return Ok(self.last());
@@ -154,8 +154,8 @@ impl RaftLog {
         let mut at = index.min(self.last());
         loop {
             match self.term(at) {
-                Some(here) if here > term && at > self.base => at -= 1,
-                Some(here) => return (at, here),
+                Some(found) if found > term && at > self.base => at -= 1,
+                Some(found) => return (at, found),
                 None => return (self.base, self.path[0].1),
             }
         }
@@ -184,16 +184,16 @@ impl RaftLog {
         }
         let (base, last) = (entries.get(oldest).index, entries.get(tip).index);
         let mut path = Vec::new();
-        let mut at = Some(tip);
+        let mut cursor = Some(tip);
         loop {
-            let id = at.expect("the oldest entry is an ancestor of the newest");
+            let id = cursor.expect("the oldest entry is an ancestor of the newest");
             let entry = entries.get(id);
             path.push((id, entry.term));
             if id == oldest {
                 path.reverse();
                 return Self { base, last, path };
             }
-            at = entry.parent;
+            cursor = entry.parent;
         }
     }
 }

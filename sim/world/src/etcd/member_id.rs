@@ -163,13 +163,13 @@ impl MemberConfig {
     #[must_use]
     pub const fn with_change(self, change: ConfigChange) -> Self {
         let Self { voters, learners } = self;
-        let known = self.all().contains(change.member());
+        let is_member = self.all().contains(change.member());
         match change {
-            ConfigChange::AddLearner(m) if !known => Self {
+            ConfigChange::AddLearner(m) if !is_member => Self {
                 voters,
                 learners: learners.with(m),
             },
-            ConfigChange::AddVoter(m) if !known => Self {
+            ConfigChange::AddVoter(m) if !is_member => Self {
                 voters: voters.with(m),
                 learners,
             },
@@ -177,7 +177,7 @@ impl MemberConfig {
                 voters: voters.with(m),
                 learners: learners.without(m),
             },
-            ConfigChange::Remove(m) if known => Self {
+            ConfigChange::Remove(m) if is_member => Self {
                 voters: voters.without(m),
                 learners: learners.without(m),
             },

@@ -36,7 +36,7 @@ pub enum RaftMessageBody {
         prev_term: Term,
         /// The leader's commit index.
         commit: LogIndex,
-        /// The last entry sent, which identifies the others; `None` if there are no entries.
+        /// The last entry sent, which identifies all entries before it; `None` if there are no entries.
         tip: Option<EntryId>,
     },
     /// The receiver has the leader's log up to `last` (MsgAppResp).
@@ -64,7 +64,7 @@ pub enum RaftMessageBody {
         last: LogIndex,
         /// The term at that index.
         last_term: Term,
-        /// Set for a leadership transfer: the receiver must not ignore the request because of the lease.
+        /// Set for a leadership transfer: the receiver must not ignore the request even if it has a live leader.
         force: bool,
     },
     /// The response to a vote request (MsgVoteResp).

@@ -74,20 +74,21 @@ pub struct RaftMember {
     term: Term,
     vote: Option<MemberId>,
     leader: Option<MemberId>,
-    elapsed: u32,
-    since_heartbeat: u32,
+    election_elapsed: u32,
+    heartbeat_elapsed: u32,
     timeout: u32,
     log: RaftLog,
     committed: LogIndex,
     applied: LogIndex,
     persisted: LogIndex,
-    synced: (Term, Option<MemberId>),
+    persisted_vote: (Term, Option<MemberId>),
     config: MemberConfig,
     initial_config: MemberConfig,
     granted: MemberSet,
     refused: MemberSet,
     peers: Vec<FollowerProgress>,
     transferee: Option<MemberId>,
+    /// The leader accepts no further configuration change until this index is applied.
     pending_change: LogIndex,
     corrupt_log: Option<CorruptLog>,
     rng: SeededRng,
@@ -105,14 +106,14 @@ impl RaftMember {
             term: 0,
             vote: None,
             leader: None,
-            elapsed: 0,
-            since_heartbeat: 0,
+            election_elapsed: 0,
+            heartbeat_elapsed: 0,
             timeout: 0,
             log: RaftLog::default(),
             committed: 0,
             applied: 0,
             persisted: 0,
-            synced: (0, None),
+            persisted_vote: (0, None),
             config,
             initial_config: config,
             granted: MemberSet::NONE,
@@ -205,8 +206,8 @@ impl RaftMember {
             self.vote = None;
         }
         self.leader = None;
-        self.elapsed = 0;
-        self.since_heartbeat = 0;
+        self.election_elapsed = 0;
+        self.heartbeat_elapsed = 0;
         let RaftTimers {
             shortest, longest, ..
         } = self.settings.timers;
@@ -219,10 +220,10 @@ impl RaftMember {
 
     /// Becomes a follower in `term` without a known leader.
     fn follow_no_leader(&mut self, term: Term) {
-        let timer = (self.elapsed, self.timeout);
+        let timer = (self.election_elapsed, self.timeout);
         self.become_follower(term, None);
         if !self.settings.always_reset_timer {
-            (self.elapsed, self.timeout) = timer;
+            (self.election_elapsed, self.timeout) = timer;
         }
     }
 

@@ -27,7 +27,7 @@ pub struct SafetyObserver {
     /// Prefix hashes of committed entries, starting at index `base + 1`.
     committed_hashes: VecDeque<u64>,
     base: LogIndex,
-    acknowledged: LogIndex,
+    last_acked: LogIndex,
     /// The indices of acknowledged writes that some log still has. `earlier_writes` counts the others.
     writes: VecDeque<LogIndex>,
     earlier_writes: u64,
@@ -49,7 +49,7 @@ impl SafetyObserver {
 
     /// Records that the entry at `index` was acknowledged to a client.
     pub fn acknowledge(&mut self, index: LogIndex) {
-        self.acknowledged = self.acknowledged.max(index);
+        self.last_acked = self.last_acked.max(index);
     }
 
     /// Like [`Self::acknowledge`], but also counts the entry as a write.
@@ -74,13 +74,16 @@ impl SafetyObserver {
     /// Records that `member` became leader, and checks that it is the only one and has all acknowledged entries.
     pub fn record_leader(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) {
         let (id, term) = (member.id(), member.term());
-        let (first, _) = *self.leaders.entry(term).or_insert((id, self.acknowledged));
-        if first != id {
-            self.report(at, format!("two leaders in term {term}: {first} and {id}"));
+        let (first_leader, _) = *self.leaders.entry(term).or_insert((id, self.last_acked));
+        if first_leader != id {
+            self.report(
+                at,
+                format!("two leaders in term {term}: {first_leader} and {id}"),
+            );
         }
-        // Late votes can elect a leader after the leader of a later term. It need not have the later term's commits.
+        // Late votes can elect a leader after a later term has one. The late leader may lack that term's commits.
         let later = self.leaders.range(term + 1..).next();
-        let acknowledged = later.map_or(self.acknowledged, |(_, (_, before))| *before);
+        let acknowledged = later.map_or(self.last_acked, |(_, (_, before))| *before);
         if acknowledged > member.log().last() {
             let last = member.log().last();
             self.report(
@@ -168,9 +171,9 @@ impl SafetyObserver {
         if index <= self.base {
             return true;
         }
-        let chosen = self.committed_hashes.get((index - self.base) as usize - 1);
-        match (chosen, hash_at(member, index, entries)) {
-            (Some(chosen), Some(actual)) => *chosen == actual,
+        let expected = self.committed_hashes.get((index - self.base) as usize - 1);
+        match (expected, hash_at(member, index, entries)) {
+            (Some(expected), Some(actual)) => *expected == actual,
             (None, _) | (_, None) => true,
         }
     }

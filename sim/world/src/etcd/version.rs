@@ -8,14 +8,14 @@ use quorate_manifest::time::Span;
 /// A release of etcd 3.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EtcdRelease {
-    /// The 5 of 3.5.21.
+    /// The minor version: 5 in 3.5.21.
     pub minor: u16,
-    /// The 21 of 3.5.21.
+    /// The patch version: 21 in 3.5.21.
     pub patch: u16,
 }
 
 impl EtcdRelease {
-    /// 3.`minor`.`patch`.
+    /// The release 3.`minor`.`patch`.
     #[must_use]
     pub const fn new(minor: u16, patch: u16) -> Self {
         Self { minor, patch }
@@ -122,8 +122,8 @@ pub struct RaftTimers {
 }
 
 impl RaftTimers {
-    /// etcd's timers: a heartbeat in each tick, and election timeouts drawn from `[election, 2
-    /// election - 1]` (`resetRandomizedElectionTimeout`).
+    /// etcd's timers: a heartbeat in each tick, and random election timeouts from `election` to `2 * election - 1`
+    /// (`resetRandomizedElectionTimeout`).
     #[must_use]
     pub const fn etcd(election: u32) -> Self {
         Self {

@@ -32,7 +32,7 @@ pub(super) struct SimAgent {
     pub(super) busy_until: Time,
     /// The date of the last tick, if the machine was running then.
     last_tick: Option<Time>,
-    /// This field and the following ones hold the decisions that were last reported.
+    /// This field and the next two are the agent's decisions as last reported. A relay is a (peer, relay node) pair.
     relays: Vec<(EndpointId, EndpointId)>,
     pub(super) lost: Vec<(EndpointId, PeerHealth)>,
     pub(super) avoidance: SimAvoidance,
@@ -105,10 +105,10 @@ impl SimAgent {
         self.busy_until = now + env.cpu_delay(self.machine);
         self.deliver_responses(now);
         let messages = self.agent.tick();
-        let nodes = messages.pod_pings.iter().map(|(node, _)| *node).collect();
+        let pod_nodes = messages.pod_pings.iter().map(|(node, _)| *node).collect();
         for (kind, receivers) in [
             (PingKind::Large, &messages.large_pings),
-            (PingKind::Pod, &nodes),
+            (PingKind::Pod, &pod_nodes),
             (PingKind::Routed, &messages.pings),
             (PingKind::Direct, &messages.direct_pings),
         ] {
@@ -126,8 +126,8 @@ impl SimAgent {
             PingKind::Large => self.relays.iter().any(|it| it.0 == peer),
             PingKind::Routed | PingKind::Pod => false,
         };
-        if let Some(trip) = env.ping((self.machine, peer), kind, direct) {
-            let arrival = (now + trip).max(self.busy_until);
+        if let Some(rtt) = env.ping((self.machine, peer), kind, direct) {
+            let arrival = (now + rtt).max(self.busy_until);
             self.responses.push((
                 arrival,
                 to,
@@ -139,8 +139,8 @@ impl SimAgent {
     pub(super) fn deliver_responses(&mut self, now: Time) {
         for (_, from, response) in self.responses.extract_if(.., |it| it.0 <= now) {
             match response {
-                Response::Ping(kind, sequence, trip) => {
-                    let micros = u32::try_from(trip.0 / Span::from_us(1).0).unwrap_or(u32::MAX);
+                Response::Ping(kind, sequence, rtt) => {
+                    let micros = u32::try_from(rtt.0 / Span::from_us(1).0).unwrap_or(u32::MAX);
                     self.agent.record_reply(from, kind, sequence, micros);
                 }
                 Response::Report(report) => self.agent.record_report(from, report),

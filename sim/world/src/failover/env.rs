@@ -1,4 +1,4 @@
-//! The failover agents' env and notes. Machines are identified by their endpoints.
+//! The failover agents' env, and the notes in which they report their decisions. Machines are identified by endpoints.
 
 use crate::ids::EndpointId;
 use quorate_failover::PingKind;
@@ -34,7 +34,7 @@ pub trait FailoverEnv {
 pub enum FailoverNote {
     /// All relays of a machine, each as receiver and relay node.
     Relays(EndpointId, Vec<(EndpointId, EndpointId)>),
-    /// The first machine closes its connections to the second.
+    /// The first machine considers the second one gone, and closes its connections to it.
     Gone(EndpointId, EndpointId),
     /// The set of machines or the provider that a machine avoids has changed.
     Avoids(EndpointId, SimAvoidance),

@@ -94,18 +94,18 @@ impl FaultTarget {
     /// nothing in a world that does not know its pods.
     #[must_use]
     pub fn matches(&self, machine: &TargetCandidate<'_>) -> bool {
-        let is =
+        let accepts =
             |expected: &Option<String>, has: &str| expected.as_deref().is_none_or(|w| w == has);
         let has_label = |label: &String| {
             let (key, value) = label.split_once('=').unwrap_or((label, ""));
             machine.labels.get(key).is_some_and(|has| has == value)
         };
         self.workload.is_none()
-            && is(&self.provider, machine.provider)
-            && is(&self.region, machine.region)
-            && is(&self.zone, machine.zone)
-            && is(&self.pool, machine.pool)
-            && is(&self.name, machine.name)
+            && accepts(&self.provider, machine.provider)
+            && accepts(&self.region, machine.region)
+            && accepts(&self.zone, machine.zone)
+            && accepts(&self.pool, machine.pool)
+            && accepts(&self.name, machine.name)
             && self.role.is_none_or(|role| machine.roles.contains(&role))
             && self.label.as_ref().is_none_or(has_label)
     }
@@ -114,17 +114,17 @@ impl FaultTarget {
     /// region or its provider, and nothing narrower.
     #[must_use]
     pub fn covers_region(&self, (kind, name): (ProviderKind, &str), manifest: &Manifest) -> bool {
-        let whole = Self {
+        let location_only = Self {
             provider: self.provider.clone(),
             region: self.region.clone(),
             ..Self::default()
         };
-        if *self != whole || *self == Self::default() {
+        if *self != location_only || *self == Self::default() {
             return false;
         }
         let is_region = |region: &str| normalize_name(region) == normalize_name(name);
         let spec = &manifest.spec;
-        // Two racks of the same provider type may each have a region; the pools then show which provider owns it.
+        // The catalog has no regions for some provider types. The node pools then show which provider has the region.
         let is_used_by = |provider: &str| {
             let mut pools = spec
                 .node_pools
@@ -134,7 +134,7 @@ impl FaultTarget {
         };
         let has_region = |provider: &String| {
             let mut providers = spec.providers.iter();
-            providers.any(|known| known.name == *provider && known.kind == kind)
+            providers.any(|it| it.name == *provider && it.kind == kind)
                 && (!catalog::regions(kind).is_empty() || is_used_by(provider))
         };
         self.region.as_deref().is_none_or(is_region)

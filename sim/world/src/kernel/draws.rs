@@ -1,4 +1,4 @@
-//! Fast random draws for events that happen a hundred thousand times in a run.
+//! Fast random sampling for events that happen a hundred thousand times in a run.
 
 use quorate_manifest::time::Span;
 use quorate_model::random::below;
@@ -23,7 +23,7 @@ const WRITE_SIGMA: f64 = 0.6;
 const RANGES: usize = 256;
 
 /// The median in the units of the table.
-const MEDIAN: u64 = 1 << 16;
+const TABLE_MEDIAN: u64 = 1 << 16;
 
 static WRITE_QUANTILES: LazyLock<[u32; RANGES]> =
     LazyLock::new(|| std::array::from_fn(|at| write_quantile(at as f64 / RANGES as f64)));
@@ -33,7 +33,7 @@ const SIGMAS: f64 = 8.0;
 const SIGMA_STEP: f64 = 1.0 / 128.0;
 
 /// The cumulative normal distribution at each step.
-static NORMAL_SHARES: LazyLock<Vec<f64>> = LazyLock::new(|| {
+static NORMAL_CDF: LazyLock<Vec<f64>> = LazyLock::new(|| {
     let normals = (1..).map(|step| f64::from(step) * SIGMA_STEP - SIGMAS);
     let share = |normal: f64| libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0;
     normals.take_while(|it| *it < SIGMAS).map(share).collect()
@@ -50,15 +50,15 @@ pub(crate) fn write_time(median: Span, bits: u64) -> Span {
     } else {
         write_quantile(bits as f64 / u64::MAX as f64).into()
     };
-    Span(median.0 * quantile / MEDIAN)
+    Span(median.0 * quantile / TABLE_MEDIAN)
 }
 
-/// The duration within which this share of writes completes.
+/// The duration within which this share of writes completes, in the units of the table.
 #[cold]
 fn write_quantile(share: f64) -> u32 {
-    let below = NORMAL_SHARES.partition_point(|it| *it < share);
-    let normal = (below as f64 + 0.5) * SIGMA_STEP - SIGMAS;
-    (libm::exp(WRITE_SIGMA * normal) * MEDIAN as f64) as u32
+    let step = NORMAL_CDF.partition_point(|it| *it < share);
+    let normal = (step as f64 + 0.5) * SIGMA_STEP - SIGMAS;
+    (libm::exp(WRITE_SIGMA * normal) * TABLE_MEDIAN as f64) as u32
 }
 
 #[cfg(test)]

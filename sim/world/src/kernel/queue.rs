@@ -2,8 +2,8 @@
 //!
 //! Must not know what the events mean. Neither floats nor hashes influence the order.
 //!
-//! In a small world, few events are due soon, but they cause nearly all the work. They are kept in a sorted list, and
-//! all others in a timing wheel. At equal times, an event in the wheel was always inserted before one in the list.
+//! In a small world, few events are due soon, but they cause nearly all the work. They are kept in a sorted list
+//! (`soon`), all others in a timing wheel (`later`). At equal times, an event in the wheel was inserted first.
 
 mod wheel;
 
@@ -128,10 +128,10 @@ impl<E: Copy> SimQueue<E> {
     /// The time of the next event.
     #[must_use]
     pub fn next_at(&self) -> Option<Time> {
-        let later = Time(self.later.earliest());
+        let wheel_next = Time(self.later.earliest());
         let next = self.soon[..self.list_len]
             .last()
-            .map_or(later, |(at, _)| later.min(*at));
+            .map_or(wheel_next, |(at, _)| wheel_next.min(*at));
         (!self.is_empty()).then_some(next)
     }
 
@@ -151,16 +151,16 @@ impl<E: Copy> SimQueue<E> {
     /// Like [`SimQueue::pop_until`], but returns a reference, because copying an `Option` of a large event is slow.
     #[inline(always)]
     pub(crate) fn next_until(&mut self, until: Time) -> Option<&E> {
-        let later = Time(self.later.earliest());
-        let first = self.list_len.wrapping_sub(1);
-        match self.soon.get(first) {
-            Some(&(at, _)) if (at < later || self.later.len() == 0) && at <= until => {
-                self.list_len = first;
+        let wheel_next = Time(self.later.earliest());
+        let last_index = self.list_len.wrapping_sub(1);
+        match self.soon.get(last_index) {
+            Some(&(at, _)) if (at < wheel_next || self.later.len() == 0) && at <= until => {
+                self.list_len = last_index;
                 self.move_clock(at);
-                self.soon[first].1.as_ref()
+                self.soon[last_index].1.as_ref()
             }
-            _ if later <= until && self.later.len() > 0 => {
-                self.move_clock(later);
+            _ if wheel_next <= until && self.later.len() > 0 => {
+                self.move_clock(wheel_next);
                 self.later.pop()
             }
             _ => {

@@ -19,36 +19,38 @@ pub struct WebhookRefusal {
 impl SimKube {
     /// Whether the controller of a workload can create pods now. A new workload is always admitted,
     /// because users install webhooks in an order that works.
-    pub(super) fn admits<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId) -> bool {
+    pub(super) fn admits<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId) -> bool {
         let state = &self.workloads[usize::from(workload.0)];
-        let (last, pods) = (state.refused, (state.counts, state.pods.len()));
-        if last.is_some_and(|it| g.now() < it.retry && it.pods == pods) {
+        let (last_attempt, pods) = (state.refused, (state.counts, state.pods.len()));
+        if last_attempt.is_some_and(|it| env.now() < it.retry_at && it.pods == pods) {
             return false;
         }
         let mut webhooks = state.spec.webhooks.iter();
-        let Some(webhook) = webhooks.position(|it| !state.is_new && !self.responds(g, it)) else {
+        let Some(webhook) = webhooks.position(|it| !state.is_new && !self.responds(env, it)) else {
             return true;
         };
-        let earlier_failures = last.map_or(0, |it| it.earlier_failures + 1);
-        let later = g.now() + retry_delay(earlier_failures);
+        let earlier_failures = last_attempt.map_or(0, |it| it.earlier_failures + 1);
+        let retry_at = env.now() + retry_delay(earlier_failures);
         // A work queue keeps the earlier of two retries.
-        let queued = last.map(|it| it.retry).filter(|at| *at > g.now());
+        let queued = last_attempt
+            .map(|it| it.retry_at)
+            .filter(|at| *at > env.now());
         if queued.is_none() {
-            g.after(retry_delay(earlier_failures), KubeEvent::Recreate);
+            env.after(retry_delay(earlier_failures), KubeEvent::Recreate);
         }
         self.workload_mut(workload).refused = Some(RefusedAttempt {
             webhook,
             earlier_failures,
-            retry: queued.unwrap_or(later),
+            retry_at: queued.unwrap_or(retry_at),
             pods,
         });
         false
     }
 
-    /// A shrunk manifest may be missing a webhook's workloads. The webhook then counts as removed with them.
-    fn responds<G: KubeEnv>(&self, g: &mut G, webhook: &WorkloadWebhook) -> bool {
+    /// Whether a backend of the webhook is up. If a shrunk manifest has none of its backends, it counts as removed.
+    fn responds<G: KubeEnv>(&self, env: &mut G, webhook: &WorkloadWebhook) -> bool {
         let mut machines = self.backends(webhook).flat_map(|id| self.ready_nodes(id));
-        machines.any(|machine| self.kubelet_sees_api(g, machine))
+        machines.any(|machine| self.kubelet_sees_api(env, machine))
             || self.backends(webhook).next().is_none()
     }
 

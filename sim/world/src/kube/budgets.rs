@@ -55,10 +55,10 @@ impl SimKube {
         };
         let state = &self.workloads[usize::from(pod.workload.0)];
         let status = |budget: &WorkloadBudget| {
-            let sharing = self.shared_budgets.get(&budget.name);
-            let sharing = sharing.filter(|_| !state.spec.budgets.is_empty());
+            let covered = self.shared_budgets.get(&budget.name);
+            let covered = covered.filter(|_| !state.spec.budgets.is_empty());
             let (mut expected, mut healthy) = (0, 0);
-            for workload in sharing.map_or(std::slice::from_ref(&pod.workload), Vec::as_slice) {
+            for workload in covered.map_or(std::slice::from_ref(&pod.workload), Vec::as_slice) {
                 let counts = self.counts(*workload);
                 expected += counts.desired as usize;
                 healthy += if controller_works {

@@ -18,14 +18,14 @@ pub enum VolumeClass {
     /// Network-attached volumes. As in any StatefulSet, a pod on a lost node is not replaced until the node responds or
     /// is deleted.
     Held,
-    /// Like the previous class, but each volume is also bound to the name of the node on which its pod first ran.
+    /// Like `Held`, but each volume is also bound to the name of the node on which its pod first ran.
     Local,
 }
 
 /// How one volume of a workload is in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClaimStatus {
-    /// The number of the volume.
+    /// The volume's index within its workload.
     pub slot: u32,
     /// The machine to which the volume is attached, or on which its pod waits for it.
     pub machine: Option<EndpointId>,
@@ -37,7 +37,7 @@ impl SimKube {
     /// All volumes that pods of a workload have ever claimed.
     pub fn claims<G: KubeEnv>(
         &self,
-        g: &G,
+        env: &G,
         workload: WorkloadId,
     ) -> impl Iterator<Item = ClaimStatus> {
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
@@ -46,8 +46,8 @@ impl SimKube {
             let has_claim = !volume.is_restored || volume.node.is_some();
             let claimant = volume.claimant.filter(|_| has_claim);
             let claimant = claimant.and_then(|id| self.pods[&id].node);
-            let machine = volume.attached.or(claimant);
-            let mut containers = self.containers(g, workload);
+            let machine = volume.attached_to.or(claimant);
+            let mut containers = self.containers(env, workload);
             ClaimStatus {
                 slot,
                 machine,
@@ -61,7 +61,7 @@ impl SimKube {
     /// volume is writable again.
     pub fn set_writable<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         workload: WorkloadId,
         slot: u32,
         is_writable: bool,
@@ -72,69 +72,69 @@ impl SimKube {
             return;
         };
         let pod = &self.pods[&id];
-        let Some(machine) = pod.node.filter(|at| g.machine_runs(*at) || is_writable) else {
+        let Some(machine) = pod.node.filter(|at| env.machine_runs(*at) || is_writable) else {
             return;
         };
         match (is_writable, pod.phase) {
             _ if pod.terminating => return,
-            (true, PodPhase::AwaitsVolume) => self.resume_start(g, id),
-            (false, PodPhase::Starting | PodPhase::Running) => self.await_volume(g, id, machine),
+            (true, PodPhase::AwaitsVolume) => self.resume_start(env, id),
+            (false, PodPhase::Starting | PodPhase::Running) => self.await_volume(env, id, machine),
             _ => return,
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
-    fn await_volume<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: EndpointId) {
+    fn await_volume<G: KubeEnv>(&mut self, env: &mut G, id: PodId, machine: EndpointId) {
         let pod = self.pod_mut(id);
         let workload = usize::from(pod.workload.0);
         let phase = std::mem::replace(&mut pod.phase, PodPhase::AwaitsVolume);
         let node = self.node_mut(machine).expect("it has a pod");
         node.running[workload] -= u32::from(phase == PodPhase::Running);
         node.has_pending_work = true;
-        if self.kubelet_sees_api(g, machine) {
+        if self.kubelet_sees_api(env, machine) {
             self.set_ready(id, false);
         }
     }
 
     /// Simulates an operator who restores a volume from a backup, with a new claim.
-    pub fn restore_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+    pub fn restore_volume<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
         volume.is_restored |= volume.node.is_some();
         volume.is_fenced = false;
-        self.unbind_volume(g, workload, slot);
+        self.unbind_volume(env, workload, slot);
     }
 
     /// Handles the provisioner's failure to create a local volume on the node that the scheduler chose. Once the pod
     /// has left that node, the scheduler chooses again.
-    pub fn reschedule_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+    pub fn reschedule_claim<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         if volume.node.is_some()
             && volume
                 .claimant
                 .is_none_or(|id| self.pods[&id].node.is_none())
         {
-            self.unbind_volume(g, workload, slot);
+            self.unbind_volume(env, workload, slot);
         }
     }
 
     /// Deletes the claim of a node-local volume, so that its pod can run anywhere. A pod on a running machine stays,
     /// and gets its new volume there.
-    fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+    fn unbind_volume<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         let is_local = volume.node.is_some();
         if let Some(id) = volume.claimant
             && let Some(machine) = self.pods[&id].node
         {
-            if g.machine_runs(machine) || !is_local {
+            if env.machine_runs(machine) || !is_local {
                 return;
             } else if !self.pods[&id].terminating {
-                self.delete_pod(g, id);
+                self.delete_pod(env, id);
             }
         }
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
         (volume.node, volume.is_fenced) = (None, false);
         self.work.schedule = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// The pod that uses each volume of a workload.
@@ -145,15 +145,20 @@ impl SimKube {
 
     /// Deletes the claim of a local volume, and the pod that uses it. Returns false while that pod is still on its
     /// node.
-    pub fn delete_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) -> bool {
+    pub fn delete_claim<G: KubeEnv>(
+        &mut self,
+        env: &mut G,
+        workload: WorkloadId,
+        slot: u32,
+    ) -> bool {
         let claimant = self.claimants(workload).nth(slot as usize).flatten();
         let Some(id) = claimant.filter(|id| self.pods[id].node.is_some()) else {
-            self.unbind_volume(g, workload, slot);
+            self.unbind_volume(env, workload, slot);
             return true;
         };
         if !self.pods[&id].terminating {
-            self.delete_pod(g, id);
-            self.queue_follow_ups(g);
+            self.delete_pod(env, id);
+            self.queue_follow_ups(env);
         }
         false
     }
@@ -162,14 +167,14 @@ impl SimKube {
     /// gone.
     pub fn rebind_claim<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         workload: WorkloadId,
         slot: u32,
         machine: EndpointId,
     ) -> bool {
         // No new pod is scheduled with a claim that is terminating.
         self.workload_mut(workload).volumes[slot as usize].is_fenced = true;
-        let is_deleted = self.delete_claim(g, workload, slot);
+        let is_deleted = self.delete_claim(env, workload, slot);
         if is_deleted {
             let node = self
                 .node(machine)
@@ -240,30 +245,30 @@ impl SimKube {
         self.pod_mut(id).template = template;
     }
 
-    /// The node name requirements of a pod's local volume. An operator does not restore a volume on a node to which
-    /// another pod of the workload must return, because pod anti-affinity would lock that pod out forever.
+    /// The node name requirements of a pod's local volume. A cluster operator does not restore a volume on a node to
+    /// which another pod of the workload must return, because pod anti-affinity would lock that pod out forever.
     fn node_requirements(&self, id: PodId) -> Vec<Requirement> {
         let Some((workload, slot)) = self.pods[&id].volume() else {
             return Vec::new();
         };
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
-        let own = &volumes[slot as usize];
+        let volume = &volumes[slot as usize];
         let is_named = |name: &String| Requirement::equals("metadata.name", name);
-        if own.is_fenced {
+        if volume.is_fenced {
             return vec![is_named(&"no node".to_owned())];
         }
-        if own.node.is_some() || !own.is_restored {
-            return own.node.iter().map(is_named).collect();
+        if volume.node.is_some() || !volume.is_restored {
+            return volume.node.iter().map(is_named).collect();
         }
         let has_pod = |pod: PodId| self.pods[&pod].node.is_some() && !self.pods[&pod].terminating;
-        let awaited = volumes
+        let unused = volumes
             .iter()
             .filter(|it| !it.claimant.is_some_and(has_pod));
-        let others = awaited.flat_map(|it| &it.node).map(|name| Requirement {
+        let exclusions = unused.flat_map(|it| &it.node).map(|name| Requirement {
             operator: Operator::NotIn,
             ..is_named(name)
         });
-        others.collect()
+        exclusions.collect()
     }
 
     /// Binds a local volume to the node of its pod.

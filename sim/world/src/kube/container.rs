@@ -14,9 +14,8 @@ pub struct RunningContainer {
     /// The machine on which the container runs.
     pub machine: EndpointId,
     /// How many times the pod has started.
-    pub start: u32,
-    /// The number of the pod's volume, if the workload has data: a new pod takes over the volume of a
-    /// deleted one.
+    pub start_count: u32,
+    /// The index of the pod's volume, if the workload has data. A new pod takes over the volume of a deleted one.
     pub volume: Option<u32>,
     /// Whether the kubelet has told the container to stop.
     pub stopping: bool,
@@ -24,13 +23,13 @@ pub struct RunningContainer {
 
 impl SimKube {
     /// The container of a pod, if it is actually running; the API may say otherwise.
-    pub fn container<G: KubeEnv>(&self, g: &G, id: PodId) -> Option<RunningContainer> {
+    pub fn container<G: KubeEnv>(&self, env: &G, id: PodId) -> Option<RunningContainer> {
         let pod = self.pods.get(&id)?;
-        let machine = pod.node.filter(|machine| g.machine_runs(*machine))?;
+        let machine = pod.node.filter(|machine| env.machine_runs(*machine))?;
         (pod.phase == PodPhase::Running).then_some(RunningContainer {
             pod: id,
             machine,
-            start: pod.starts,
+            start_count: pod.starts,
             volume: pod.slot,
             stopping: pod.stopping,
         })
@@ -39,18 +38,18 @@ impl SimKube {
     /// All containers of a workload that are actually running.
     pub fn containers<G: KubeEnv>(
         &self,
-        g: &G,
+        env: &G,
         workload: WorkloadId,
     ) -> impl Iterator<Item = RunningContainer> {
         let pods = self.workloads[usize::from(workload.0)].pods.iter();
-        pods.filter_map(|id| self.container(g, *id))
+        pods.filter_map(|id| self.container(env, *id))
     }
 
     /// Whether a workload needs a majority of its pods, and too few of them are running and ready.
-    pub fn lacks_quorum<G: KubeEnv>(&self, g: &G, workload: WorkloadId) -> bool {
+    pub fn lacks_quorum<G: KubeEnv>(&self, env: &G, workload: WorkloadId) -> bool {
         let spec = &self.workloads[usize::from(workload.0)].spec;
         let members = || {
-            self.containers(g, workload)
+            self.containers(env, workload)
                 .filter(|it| self.pods[&it.pod].ready)
         };
         spec.needs_majority && (members().count() as u32) < quorum(spec.replicas)
@@ -58,8 +57,8 @@ impl SimKube {
 
     /// kubelet starts a pod: it attaches the volume first, then pulls the image and starts the
     /// container.
-    pub(super) fn begin_start<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
-        let Some(attach) = self.attach_volume(id) else {
+    pub(super) fn begin_start<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
+        let Some(attach_time) = self.attach_volume(id) else {
             self.pod_mut(id).phase = PodPhase::AwaitsVolume;
             return;
         };
@@ -68,23 +67,23 @@ impl SimKube {
         pod.phase = PodPhase::Starting;
         pod.starts += 1;
         let (start, workload) = (pod.starts, pod.workload);
-        let probes = self.workloads[usize::from(workload.0)].spec.ready_delay;
+        let ready_delay = self.workloads[usize::from(workload.0)].spec.ready_delay;
         let median = if start == 1 {
-            self.settings.start
+            self.settings.pod_start
         } else {
-            self.settings.restart
+            self.settings.pod_restart
         };
-        let entity = u64::from(id.0) << 32 | u64::from(start);
-        let mut stream = self.seed.stream_of(entity, "pod start");
-        let boot = stream.lognormal(median, self.settings.start_sigma);
-        let boot = boot + g.extra_work(machine, boot);
-        g.after(
-            attach + boot + probes,
+        let stream_key = u64::from(id.0) << 32 | u64::from(start);
+        let mut stream = self.seed.stream_of(stream_key, "pod start");
+        let startup = stream.lognormal(median, self.settings.start_sigma);
+        let startup = startup + env.extra_work(machine, startup);
+        env.after(
+            attach_time + startup + ready_delay,
             KubeEvent::Started { pod: id, start },
         );
     }
 
-    pub(super) fn on_started<G: KubeEnv>(&mut self, g: &mut G, id: PodId, start: u32) {
+    pub(super) fn on_started<G: KubeEnv>(&mut self, env: &mut G, id: PodId, start: u32) {
         let Some(pod) = self.pods.get(&id) else {
             return;
         };
@@ -92,7 +91,7 @@ impl SimKube {
             return;
         }
         let machine = pod.node.expect("a starting pod is on a node");
-        if !g.machine_runs(machine) {
+        if !env.machine_runs(machine) {
             self.pod_mut(id).phase = PodPhase::Bound;
             self.node_mut(machine)
                 .expect("it has a pod")
@@ -100,19 +99,18 @@ impl SimKube {
             return;
         }
         self.mark_running(id);
-        self.mount(g, id, machine);
-        if self.kubelet_sees_api(g, machine) {
+        self.mount(env, id, machine);
+        if self.kubelet_sees_api(env, machine) {
             self.set_ready(id, true);
         } else {
             self.node_mut(machine)
                 .expect("it has a pod")
                 .has_pending_work = true;
         }
-        let now = g.now();
+        let now = env.now();
         self.pod_mut(id).ready_since = now;
     }
 
-    /// Marks the pod's container as running.
     pub(super) fn mark_running(&mut self, id: PodId) {
         let pod = self.pod_mut(id);
         assert_ne!(pod.phase, PodPhase::Running, "a container starts once");
@@ -123,31 +121,31 @@ impl SimKube {
     }
 
     /// kubelet starts to stop a terminating pod.
-    pub(super) fn begin_stop<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
-        let stop = self.settings.stop;
+    pub(super) fn begin_stop<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
+        let stop_time = self.settings.pod_stop;
         let pod = self.pod_mut(id);
         assert!(pod.terminating, "a kubelet stops what was deleted");
         if std::mem::replace(&mut pod.stopping, true) {
             return;
         }
-        g.after(stop, KubeEvent::Stopped { pod: id });
+        env.after(stop_time, KubeEvent::Stopped { pod: id });
     }
 
-    pub(super) fn on_stopped<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
+    pub(super) fn on_stopped<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
         let Some(pod) = self.pods.get(&id).filter(|pod| pod.stopping) else {
             return;
         };
         let (machine, volume) = (pod.node.expect("it was on a node"), pod.volume());
-        let (workload, runs) = (pod.workload, pod.phase == PodPhase::Running);
-        if g.machine_runs(machine) {
+        let (workload, is_running) = (pod.workload, pod.phase == PodPhase::Running);
+        if env.machine_runs(machine) {
             self.mounts.remove(&id);
         }
-        if runs && g.machine_runs(machine) {
+        if is_running && env.machine_runs(machine) {
             self.pod_mut(id).phase = PodPhase::Bound;
             let node = self.node_mut(machine).expect("it has a pod");
             node.running[usize::from(workload.0)] -= 1;
         }
-        if !self.kubelet_sees_api(g, machine) {
+        if !self.kubelet_sees_api(env, machine) {
             // kubelet cannot report the exit now; it does so at its next contact with the API.
             self.pod_mut(id).stopping = false;
             if let Some(node) = self.node_mut(machine) {
@@ -157,7 +155,7 @@ impl SimKube {
         }
         self.remove_pod(id);
         if let Some((workload, slot)) = volume {
-            self.detach(g, workload, slot, machine);
+            self.detach(env, workload, slot, machine);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The DaemonSet controller: a DaemonSet has as many replicas as nodes. The anti-affinity of its
-//! template puts one pod on each of them.
+//! The DaemonSet controller: a DaemonSet has as many replicas as there are nodes. The anti-affinity of its template
+//! puts one pod on each node.
 
 use super::SimKube;
 use super::ids::{PodId, WorkloadId};

@@ -22,14 +22,14 @@ pub(super) struct RunningDrain {
 impl SimKube {
     /// Starts to drain a node. [`KubeEnv::drained`] reports the outcome, but never before this returns. Returns false
     /// if the node is already being drained. A node that does not exist counts as drained.
-    pub fn drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) -> bool {
-        self.drain_for(g, machine, None)
+    pub fn drain<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) -> bool {
+        self.drain_for(env, machine, None)
     }
 
     /// Like [`Self::drain`], but with `taints` it evicts only the pods that do not tolerate them.
     pub fn drain_for<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         machine: EndpointId,
         taints: Option<Vec<Taint>>,
     ) -> bool {
@@ -40,7 +40,7 @@ impl SimKube {
         self.cordon(machine);
         self.drains_started += 1;
         let epoch = self.drains_started;
-        let deadline = g.now() + self.settings.drain_timeout;
+        let deadline = env.now() + self.settings.drain_timeout;
         self.drains.insert(
             machine,
             RunningDrain {
@@ -49,7 +49,7 @@ impl SimKube {
                 taints,
             },
         );
-        g.after(self.settings.sync, KubeEvent::Drain { machine, epoch });
+        env.after(self.settings.sync_lag, KubeEvent::Drain { machine, epoch });
         true
     }
 
@@ -59,27 +59,27 @@ impl SimKube {
         self.drains.contains_key(&machine)
     }
 
-    pub(super) fn on_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
+    pub(super) fn on_drain<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId, epoch: u32) {
         let current = |drain: &&RunningDrain| drain.epoch == epoch;
         let Some(drain) = self.drains.get(&machine).filter(current).cloned() else {
             return;
         };
         if self.node(machine).is_none_or(|node| node.removed) {
-            self.end_drain(g, machine, DrainOutcome::Done);
+            self.end_drain(env, machine, DrainOutcome::Done);
             return;
         }
-        let mut refused = !g.api_writable(ApiCaller::Operator);
+        let mut refused = !env.api_writable(ApiCaller::Operator);
         if !refused {
-            refused = self.evict_within_budgets(g, machine, &drain);
+            refused = self.evict_within_budgets(env, machine, &drain);
         }
         let node = self.node(machine).expect("an eviction leaves the node");
-        let is_ready = node.ready;
-        let stays =
-            |id: &PodId| self.must_evict(*id, &drain) && (is_ready || !self.pods[id].terminating);
-        let has_pods = node.pods.iter().any(stays);
-        if !has_pods || g.now() >= drain.deadline {
+        let node_ready = node.ready;
+        let blocks_drain =
+            |id: &PodId| self.must_evict(*id, &drain) && (node_ready || !self.pods[id].terminating);
+        let has_pods = node.pods.iter().any(blocks_drain);
+        if !has_pods || env.now() >= drain.deadline {
             let stuck = has_pods.then_some(DrainOutcome::Stuck);
-            self.end_drain(g, machine, stuck.unwrap_or(DrainOutcome::Done));
+            self.end_drain(env, machine, stuck.unwrap_or(DrainOutcome::Done));
             return;
         }
         let wait = if refused {
@@ -87,7 +87,7 @@ impl SimKube {
         } else {
             self.settings.drain_poll
         };
-        g.after(wait, KubeEvent::Drain { machine, epoch });
+        env.after(wait, KubeEvent::Drain { machine, epoch });
     }
 
     fn must_evict(&self, id: PodId, drain: &RunningDrain) -> bool {
@@ -97,34 +97,34 @@ impl SimKube {
         }
     }
 
-    fn end_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, outcome: DrainOutcome) {
+    fn end_drain<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId, outcome: DrainOutcome) {
         let drain = self.drains.remove(&machine);
         assert!(drain.is_some(), "a drain ends once");
-        g.drained(machine, outcome);
+        env.drained(machine, outcome);
     }
 
     /// Aborts a running drain, because the node was uncordoned.
-    pub(super) fn abort_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub(super) fn abort_drain<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         if self.draining(machine) {
-            self.end_drain(g, machine, DrainOutcome::Stuck);
+            self.end_drain(env, machine, DrainOutcome::Stuck);
         }
     }
 
     /// Evicts the pods that their budgets allow now. Returns whether a pod had to stay.
     fn evict_within_budgets<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         machine: EndpointId,
         drain: &RunningDrain,
     ) -> bool {
-        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
+        let controller_works = self.component_works(env, ElectedComponent::ControllerManager);
         let node = self.node(machine).expect("the caller drains it");
         let live = |id: &&PodId| !self.pods[*id].terminating && self.must_evict(**id, drain);
         let pods: Vec<PodId> = node.pods.iter().filter(live).copied().collect();
         let mut refused = false;
         for id in pods {
             if self.eviction_refusal(id, controller_works).is_none() {
-                self.evict(g, id, self.pods[&id].workload, machine);
+                self.evict(env, id, self.pods[&id].workload, machine);
             } else {
                 refused = true;
             }

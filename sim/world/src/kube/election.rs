@@ -19,7 +19,7 @@ const COMPONENTS: [ElectedComponent; 2] = [
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct LeaderLease {
     holder: Option<EndpointId>,
-    renewed: Time,
+    renewed_at: Time,
 }
 
 /// The static pod of a component on one control plane.
@@ -28,7 +28,7 @@ pub(super) struct ComponentInstance {
     state: InstanceState,
     /// The number of exits since the back-off was last reset.
     exits: u32,
-    started: Time,
+    started_at: Time,
     is_leader: bool,
 }
 
@@ -47,14 +47,14 @@ impl ComponentInstance {
         Self {
             state: InstanceState::Down(now + settings.static_start),
             exits: 0,
-            started: now,
+            started_at: now,
             is_leader: false,
         }
     }
 
     /// Records that the process exits. Returns the time until kubelet restarts it; the first restart is immediate.
     fn exit(&mut self, now: Time, settings: &KubeSettings) -> Span {
-        if now.since(self.started) >= settings.crash_backoff_reset {
+        if now.since(self.started_at) >= settings.crash_backoff_reset {
             self.exits = 0;
         }
         let doubled = |n: u32| settings.crash_backoff.times(1 << n.min(20));
@@ -81,38 +81,39 @@ impl SimKube {
     }
 
     /// Whether the component can work now: its leader runs and can write to the API.
-    pub fn component_works<G: KubeEnv>(&self, g: &mut G, component: ElectedComponent) -> bool {
+    pub fn component_works<G: KubeEnv>(&self, env: &mut G, component: ElectedComponent) -> bool {
         self.leader(component).is_some_and(|machine| {
-            g.machine_runs(machine) && g.api_writable(ApiCaller::ControlPlane(machine))
+            env.machine_runs(machine) && env.api_writable(ApiCaller::ControlPlane(machine))
         })
     }
 
-    pub(super) fn on_election<G: KubeEnv>(&mut self, g: &mut G) {
-        g.after(self.settings.timers.leader_retry, KubeEvent::Election);
+    pub(super) fn on_election<G: KubeEnv>(&mut self, env: &mut G) {
+        env.after(self.settings.timers.leader_retry, KubeEvent::Election);
         for component in COMPONENTS {
-            self.elect(g, component);
+            self.elect(env, component);
         }
         let replicas =
-            self.work.replicas && self.component_works(g, ElectedComponent::ControllerManager);
-        if replicas || self.work.schedule && self.component_works(g, ElectedComponent::Scheduler) {
-            self.on_sync(g);
+            self.work.replicas && self.component_works(env, ElectedComponent::ControllerManager);
+        if replicas || self.work.schedule && self.component_works(env, ElectedComponent::Scheduler)
+        {
+            self.on_sync(env);
         }
     }
 
-    fn elect<G: KubeEnv>(&mut self, g: &mut G, component: ElectedComponent) {
-        let now = g.now();
-        let at = component as usize;
+    fn elect<G: KubeEnv>(&mut self, env: &mut G, component: ElectedComponent) {
+        let now = env.now();
+        let index = component as usize;
         let mut candidates = Vec::new();
         for machine in self.node_machines() {
             let node = self.nodes[usize::from(machine)].as_mut().expect("listed");
-            if !node.control_plane || !g.machine_runs(machine) {
+            if !node.control_plane || !env.machine_runs(machine) {
                 continue;
             }
-            let can_write = g.api_writable(ApiCaller::ControlPlane(machine));
-            let (instance, lease) = (&mut node.instances[at], &mut self.leases[at]);
+            let can_write = env.api_writable(ApiCaller::ControlPlane(machine));
+            let (instance, lease) = (&mut node.instances[index], &mut self.leases[index]);
             if retry_lease(instance, lease, machine, now, can_write, &self.settings) {
                 let backoff = instance.exit(now, &self.settings);
-                g.note(KubeNote::Exited {
+                env.note(KubeNote::Exited {
                     component,
                     machine,
                     backoff,
@@ -121,55 +122,60 @@ impl SimKube {
                 candidates.push(machine);
             }
         }
-        let lease = self.leases[at];
-        let vacant =
-            lease.holder.is_none() || now.since(lease.renewed) >= self.settings.timers.leader_lease;
+        let lease = self.leases[index];
+        let vacant = lease.holder.is_none()
+            || now.since(lease.renewed_at) >= self.settings.timers.leader_lease;
         if !vacant || candidates.is_empty() {
             return;
         }
-        let mut draw = self.seed.stream_of(now.0, "leader");
-        let machine = candidates[draw.below(candidates.len() as u64) as usize];
-        self.acquire(g, component, machine);
+        let mut rng = self.seed.stream_of(now.0, "leader");
+        let machine = candidates[rng.below(candidates.len() as u64) as usize];
+        self.acquire(env, component, machine);
     }
 
-    fn acquire<G: KubeEnv>(&mut self, g: &mut G, component: ElectedComponent, machine: EndpointId) {
+    fn acquire<G: KubeEnv>(
+        &mut self,
+        env: &mut G,
+        component: ElectedComponent,
+        machine: EndpointId,
+    ) {
         self.leases[component as usize] = LeaderLease {
             holder: Some(machine),
-            renewed: g.now(),
+            renewed_at: env.now(),
         };
         let node = self.node_mut(machine).expect("a candidate");
         node.instances[component as usize].is_leader = true;
-        g.note(KubeNote::Leads { component, machine });
+        env.note(KubeNote::Leads { component, machine });
         match component {
-            ElectedComponent::ControllerManager => self.on_new_controller(g),
+            ElectedComponent::ControllerManager => self.on_new_controller(env),
             ElectedComponent::Scheduler => self.work.schedule = true,
         }
     }
 
     /// A controller manager that has just become leader only knows the state in the API: it has
     /// seen no renewal of a lease yet, and restarts tolerations and detach timeouts.
-    fn on_new_controller<G: KubeEnv>(&mut self, g: &mut G) {
-        let now = g.now();
+    fn on_new_controller<G: KubeEnv>(&mut self, env: &mut G) {
+        let now = env.now();
         for machine in self.node_machines() {
             let node = self.node_mut(machine).expect("listed");
-            (node.observed, node.observed_at) = (node.renewed, now);
+            (node.seen_renewal, node.observed_at) = (node.renewed_at, now);
             match node.taint {
                 EvictionTaint::None => {}
                 EvictionTaint::Queued => node.taint = EvictionTaint::None,
-                EvictionTaint::On => self.start_tolerations(g, machine),
+                EvictionTaint::On => self.start_tolerations(env, machine),
             }
         }
         for zone in &mut self.zones {
             zone.reset(now, &self.settings);
         }
-        self.restart_detach_timers(g);
+        self.restart_detach_timers(env);
         self.work.replicas = true;
         self.work.endpoints = true;
     }
 
     /// Makes the first control plane the leader, at the start of a run.
-    pub(super) fn settle_leaders<G: KubeEnv>(&mut self, g: &mut G) {
-        let now = g.now();
+    pub(super) fn settle_leaders<G: KubeEnv>(&mut self, env: &mut G) {
+        let now = env.now();
         let is_control_plane =
             |machine: &EndpointId| self.node(*machine).is_some_and(|node| node.control_plane);
         let machines: Vec<EndpointId> = self
@@ -180,7 +186,7 @@ impl SimKube {
         for machine in &machines {
             for instance in &mut self.node_mut(*machine).expect("listed").instances {
                 instance.state = InstanceState::Running;
-                instance.started = now;
+                instance.started_at = now;
             }
         }
         for component in COMPONENTS {
@@ -188,7 +194,7 @@ impl SimKube {
                 .first()
                 .filter(|_| self.leader(component).is_none())
             {
-                self.acquire(g, component, *machine);
+                self.acquire(env, component, *machine);
             }
         }
     }
@@ -207,7 +213,7 @@ fn retry_lease(
         && now >= until
     {
         instance.state = InstanceState::Starting(now + settings.api_wait);
-        instance.started = now;
+        instance.started_at = now;
     }
     if let InstanceState::Starting(until) = instance.state {
         if can_write {
@@ -228,8 +234,8 @@ fn retry_lease(
         return true;
     }
     if can_write {
-        lease.renewed = now;
+        lease.renewed_at = now;
         return false;
     }
-    now.since(lease.renewed) >= settings.leader_renew
+    now.since(lease.renewed_at) >= settings.leader_renew
 }

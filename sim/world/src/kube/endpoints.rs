@@ -51,7 +51,7 @@ impl SimKube {
     #[must_use]
     pub fn cluster_ip_endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[PodEndpoint] {
         self.routes(via, workload)
-            .map_or(&[], |([routes, _], place)| routes.used_by(via, place))
+            .map_or(&[], |([routes, _], location)| routes.used_by(via, location))
     }
 
     /// Like [`Self::cluster_ip_endpoints`], for connections to the workload's node port.
@@ -59,7 +59,7 @@ impl SimKube {
     #[must_use]
     pub fn node_port_endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[PodEndpoint] {
         self.routes(via, workload)
-            .map_or(&[], |([_, routes], place)| routes.used_by(via, place))
+            .map_or(&[], |([_, routes], location)| routes.used_by(via, location))
     }
 
     #[inline(always)]
@@ -70,17 +70,17 @@ impl SimKube {
     ) -> Option<(&[ServiceRoutes; 2], usize)> {
         let node = self.node(via)?;
         Some((
-            node.view.routes.get(usize::from(workload.0))?,
+            node.endpoints.routes.get(usize::from(workload.0))?,
             node.location,
         ))
     }
 
-    /// Sets the caller shares from which the failover agents derive topology hints. Without shares, they set no hints.
-    pub fn set_hints<G: KubeEnv>(&mut self, g: &mut G, shares: Option<BTreeMap<String, u32>>) {
+    /// Sets each provider's expected share of calls, for the failover agents' topology hints. `None` means no hints.
+    pub fn set_hints<G: KubeEnv>(&mut self, env: &mut G, shares: Option<BTreeMap<String, u32>>) {
         if shares != self.caller_shares {
             self.caller_shares = shares;
             self.work.endpoints = true;
-            self.queue_follow_ups(g);
+            self.queue_follow_ups(env);
         }
     }
 
@@ -89,7 +89,7 @@ impl SimKube {
     pub fn endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[EndpointId] {
         let list = self
             .node(via)
-            .and_then(|node| node.view.machines.get(usize::from(workload.0)));
+            .and_then(|node| node.endpoints.machines.get(usize::from(workload.0)));
         list.map_or(&[], Vec::as_slice)
     }
 
@@ -113,34 +113,34 @@ impl SimKube {
 
     /// Publishes endpoint changes: the endpoint controller writes them, and each kube-proxy that reaches the API reads
     /// them.
-    pub(super) fn on_publish<G: KubeEnv>(&mut self, g: &mut G) {
+    pub(super) fn on_publish<G: KubeEnv>(&mut self, env: &mut G) {
         self.work.publish_queued = false;
-        if !self.component_works(g, ElectedComponent::ControllerManager) {
+        if !self.component_works(env, ElectedComponent::ControllerManager) {
             return;
         }
         self.work.endpoints = false;
         self.publish();
-        self.update_proxies(g);
+        self.update_proxies(env);
     }
 
     /// Each kube-proxy that reaches the API reads the endpoints.
-    pub(super) fn update_proxies<G: KubeEnv>(&mut self, g: &mut G) {
+    pub(super) fn update_proxies<G: KubeEnv>(&mut self, env: &mut G) {
         for machine in self.node_machines() {
-            if self.kubelet_sees_api(g, machine) {
+            if self.kubelet_sees_api(env, machine) {
                 let table = Arc::clone(&self.endpoints);
-                self.node_mut(machine).expect("listed").view = table;
+                self.node_mut(machine).expect("listed").endpoints = table;
             }
         }
     }
 
     /// Builds the current list of endpoints for the nodes.
     pub(super) fn publish(&mut self) {
-        let all = (0..self.workloads.len())
-            .map(|at| self.without_avoided(self.ready_pods(WorkloadId(at as u16))));
-        let parts = |pods: Vec<(EndpointId, PodId)>| -> (Vec<EndpointId>, Vec<PodId>) {
+        let by_workload = (0..self.workloads.len())
+            .map(|index| self.without_avoided(self.ready_pods(WorkloadId(index as u16))));
+        let unzip = |pods: Vec<(EndpointId, PodId)>| -> (Vec<EndpointId>, Vec<PodId>) {
             pods.into_iter().unzip()
         };
-        let (machines, pods) = all.map(parts).unzip();
+        let (machines, pods) = by_workload.map(unzip).unzip();
         self.endpoints = Arc::new(self.endpoint_table(machines, pods));
     }
 
@@ -157,8 +157,8 @@ impl SimKube {
             .iter()
             .zip(&pods)
             .enumerate()
-            .map(|(at, (machines, pods))| {
-                let workload = WorkloadId(at as u16);
+            .map(|(index, (machines, pods))| {
+                let workload = WorkloadId(index as u16);
                 let mut draining = Vec::new();
                 if let Some(provider) = inputs.draining {
                     draining = self.ready_pods(workload);

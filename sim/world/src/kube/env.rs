@@ -1,4 +1,4 @@
-//! The interface between the control loops and the rest of the world: their env, events and notes.
+//! The interface between the control loops and the other models: their env, events, and the notes that they report.
 
 use super::{PodId, WorkloadId};
 use crate::ids::EndpointId;
@@ -44,7 +44,7 @@ pub enum KubeEvent {
     Lease {
         /// The machine.
         machine: EndpointId,
-        /// The node's boot and registration for which the timer was set.
+        /// The node's count of boots and registrations when the timer was set. The timer is ignored if it has changed.
         epoch: u32,
     },
     /// The node lifecycle controller checks the nodes.
@@ -68,7 +68,7 @@ pub enum KubeEvent {
     Evict {
         /// The pod.
         pod: PodId,
-        /// The tainting of the pod's node for which the timer was set.
+        /// The node's `taint_epoch` when the timer was set. The timer is ignored if it has changed.
         epoch: u32,
     },
     /// A pod no longer tolerates a taint that the manifest gives its node.
@@ -80,7 +80,7 @@ pub enum KubeEvent {
     Started {
         /// The pod.
         pod: PodId,
-        /// The number of the start.
+        /// The pod's start count when the timer was set.
         start: u32,
     },
     /// A terminating container has exited.
@@ -94,21 +94,21 @@ pub enum KubeEvent {
         workload: WorkloadId,
         /// The index of the volume.
         slot: u32,
-        /// The attachment for which the timer was set.
+        /// The volume's attachment counter when the timer was set. The timer is ignored if it has changed.
         epoch: u32,
     },
     /// A drain continues.
     Drain {
         /// The node.
         machine: EndpointId,
-        /// The number of the drain.
+        /// The drain's sequence number.
         epoch: u32,
     },
     /// Pod garbage collection checks a node.
     Collect {
         /// The node.
         machine: EndpointId,
-        /// The node's registration for which the timer was set.
+        /// The node's count of boots and registrations when the timer was set.
         epoch: u32,
     },
 }
@@ -120,7 +120,7 @@ pub enum KubeNote {
     MountedTwice {
         /// The workload.
         workload: WorkloadId,
-        /// The number of the volume.
+        /// The index of the volume.
         slot: u32,
         /// The machines of the earlier container and of the new container.
         machines: [EndpointId; 2],

@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl SimKube {
-    /// The agent on `witness` marks the pods of lost nodes as not ready, and removes them from the endpoints. Each
-    /// workload has a Service, and each pod in `sole_endpoints` has its own. Returns the number of marked pods.
+    /// The agent on `witness` marks the pods of lost nodes as not ready, and removes them from the endpoints. It spares
+    /// `sole_endpoints`, each of which is the only endpoint of a Service of its own. Returns the number of marked pods.
     pub fn remove_endpoints<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         witness: EndpointId,
-        nodes: &BTreeMap<EndpointId, PeerHealth>,
+        health: &BTreeMap<EndpointId, PeerHealth>,
         sole_endpoints: &[PodId],
     ) -> usize {
         let workloads = (0..self.workloads.len()).map(|at| WorkloadId(at as u16));
@@ -27,7 +27,7 @@ impl SimKube {
         let endpoint = |(machine, pod)| ServiceEndpoint {
             pod: (machine, pod),
             ready: true,
-            node: nodes.get(&machine).copied().unwrap_or(PeerHealth::Unknown),
+            node: health.get(&machine).copied().unwrap_or(PeerHealth::Unknown),
             was_lost: false,
         };
         let mut removed_pods = BTreeSet::new();
@@ -36,10 +36,10 @@ impl SimKube {
                 &service.iter().copied().map(endpoint).collect::<Vec<_>>(),
             ));
         }
-        removed_pods.retain(|(machine, _)| nodes[machine].is_lost());
+        removed_pods.retain(|(machine, _)| health[machine].is_lost());
         removed_pods
             .retain(|(_, pod)| self.pods.contains_key(pod) && !sole_endpoints.contains(pod));
-        if removed_pods.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
+        if removed_pods.is_empty() || !env.api_writable(ApiCaller::ControlPlane(witness)) {
             return 0;
         }
         for (machine, pod) in &removed_pods {
@@ -56,11 +56,11 @@ impl SimKube {
         });
         let (machines, pods) = remaining.unzip();
         self.endpoints = Arc::new(self.endpoint_table(machines, pods));
-        g.after(
+        env.after(
             self.settings.endpoint_removal_lag,
             KubeEvent::EndpointsRemoved,
         );
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
         removed_pods.len()
     }
 
@@ -73,22 +73,22 @@ impl SimKube {
             .into_iter()
             .flatten()
             .copied();
-        let mut all: Vec<_> = self
+        let mut endpoints: Vec<_> = self
             .published_endpoints(workload)
             .iter()
             .copied()
             .zip(pods)
             .collect();
         if !self.avoided.is_empty() || !self.degraded.is_empty() {
-            all.extend(
+            endpoints.extend(
                 self.ready_pods(workload)
                     .into_iter()
                     .filter(|it| self.is_avoided(it.0)),
             );
-            all.sort_unstable();
-            all.dedup();
+            endpoints.sort_unstable();
+            endpoints.dedup();
         }
-        all
+        endpoints
     }
 
     /// The machine of each endpoint, as stored in the API.
@@ -115,12 +115,12 @@ impl SimKube {
     /// expired, at once, and the others once their node is not ready. Returns each pod's workload and machine.
     pub fn evict_early<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         witness: EndpointId,
-        states: &BTreeMap<EndpointId, PeerHealth>,
+        health: &BTreeMap<EndpointId, PeerHealth>,
         leaders: &[PodId],
     ) -> Vec<(WorkloadId, EndpointId)> {
-        let seen = states.iter().filter_map(|(machine, state)| {
+        let observed = health.iter().filter_map(|(machine, state)| {
             let node = self.node(*machine).filter(|it| !it.removed)?;
             let mut taints = self.scheduler.node(node.id).taints.iter();
             Some(ObservedNode {
@@ -132,7 +132,7 @@ impl SimKube {
             })
         });
         let mut evicted = Vec::new();
-        for machine in nodes_to_evict(&seen.collect::<Vec<_>>()) {
+        for machine in nodes_to_evict(&observed.collect::<Vec<_>>()) {
             let node = self.node(machine).expect("it was seen");
             let is_due = |id: &&PodId| !node.ready || leaders.contains(id);
             for id in node.pods.iter().filter(is_due) {
@@ -143,31 +143,31 @@ impl SimKube {
                 }
             }
         }
-        if evicted.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
+        if evicted.is_empty() || !env.api_writable(ApiCaller::ControlPlane(witness)) {
             return Vec::new();
         }
         if evicted.iter().any(|(id, ..)| leaders.contains(id)) {
-            for (machine, _) in states.iter().filter(|(_, state)| state.is_lost()) {
+            for (machine, _) in health.iter().filter(|(_, state)| state.is_lost()) {
                 if let Some(node) = self.node_mut(*machine) {
-                    node.tainted_as_lost = Some(node.renewed);
+                    node.tainted_as_lost = Some(node.renewed_at);
                 }
             }
         }
         for (id, workload, machine) in &evicted {
-            self.evict(g, *id, *workload, *machine);
+            self.evict(env, *id, *workload, *machine);
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
         evicted.into_iter().map(|it| (it.1, it.2)).collect()
     }
 
-    /// Evicts the newest pod of a workload on these machines, and returns whether its budgets allowed that.
+    /// Evicts the newest ready pod of a workload on these machines, and returns whether its budgets allowed that.
     pub fn evict_one<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         workload: WorkloadId,
         machines: &[EndpointId],
     ) -> bool {
-        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
+        let controller_works = self.component_works(env, ElectedComponent::ControllerManager);
         let pods = self
             .ready_pods(workload)
             .into_iter()
@@ -178,8 +178,8 @@ impl SimKube {
         else {
             return false;
         };
-        self.evict(g, pod, workload, machine);
-        self.queue_follow_ups(g);
+        self.evict(env, pod, workload, machine);
+        self.queue_follow_ups(env);
         true
     }
 
@@ -187,7 +187,7 @@ impl SimKube {
     /// `draining` is the avoided provider while its load balancers may still have clients.
     pub fn avoid_degraded<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         machines: &BTreeSet<EndpointId>,
         draining: Option<&str>,
     ) {
@@ -196,7 +196,7 @@ impl SimKube {
             self.degraded.clone_from(machines);
             self.draining_provider = draining.map(str::to_owned);
             self.publish();
-            g.after(
+            env.after(
                 self.settings.endpoint_removal_lag,
                 KubeEvent::EndpointsRemoved,
             );
@@ -208,11 +208,11 @@ impl SimKube {
     }
 
     /// Keeps the pods of these machines out of the endpoints from now on.
-    pub fn avoid<G: KubeEnv>(&mut self, g: &mut G, machines: BTreeSet<EndpointId>) {
+    pub fn avoid<G: KubeEnv>(&mut self, env: &mut G, machines: BTreeSet<EndpointId>) {
         if machines != self.avoided {
             self.avoided = machines;
             self.work.endpoints = true;
-            self.queue_follow_ups(g);
+            self.queue_follow_ups(env);
         }
     }
 

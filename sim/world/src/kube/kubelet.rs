@@ -19,9 +19,9 @@ const RENEWAL_TIMEOUT: Span = Span::from_secs(10);
 impl SimKube {
     /// Handles the boot of a machine, which has lost its containers. Call this when [`KubeEnv::machine_runs`] becomes
     /// true after a power-off or a crash, but not after a pause.
-    pub fn machine_started<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn machine_started<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         self.unmount_all(machine);
-        let now = g.now();
+        let now = env.now();
         let instances = [ComponentInstance::starting(now, &self.settings); 2];
         let Some(node) = self.node_mut(machine) else {
             return;
@@ -42,51 +42,51 @@ impl SimKube {
         }
         node.epoch += 1;
         let epoch = node.epoch;
-        let first = node.jitter.between(Span::from_secs(1), Span::from_secs(3));
-        g.after(first, KubeEvent::Lease { machine, epoch });
-        self.queue_follow_ups(g);
+        let delay = node.jitter.between(Span::from_secs(1), Span::from_secs(3));
+        env.after(delay, KubeEvent::Lease { machine, epoch });
+        self.queue_follow_ups(env);
     }
 
     /// kubelet renews its lease, and applies changes that were waiting for the API.
-    pub(super) fn on_lease<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
+    pub(super) fn on_lease<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId, epoch: u32) {
         let current = |node: &&mut KubeNodeState| node.epoch == epoch && !node.removed;
-        let base = self.settings.lease;
-        let spread = Span(base.0 / 1_000 * self.settings.lease_jitter_permille);
+        let interval = self.settings.lease;
+        let max_jitter = Span(interval.0 / 1_000 * self.settings.lease_jitter_permille);
         let Some(node) = self.node_status_mut(machine).filter(current) else {
             return;
         };
-        let cpu_delay = g.extra_work(machine, RENEWAL_WORK);
-        let next = base + node.jitter.between(Span::ZERO, spread) + cpu_delay;
-        g.after(next, KubeEvent::Lease { machine, epoch });
-        if !g.machine_runs(machine)
+        let cpu_delay = env.extra_work(machine, RENEWAL_WORK);
+        let delay = interval + node.jitter.between(Span::ZERO, max_jitter) + cpu_delay;
+        env.after(delay, KubeEvent::Lease { machine, epoch });
+        if !env.machine_runs(machine)
             || cpu_delay >= RENEWAL_TIMEOUT
-            || !g.api_writable(ApiCaller::Node(machine))
+            || !env.api_writable(ApiCaller::Node(machine))
         {
             return;
         }
-        node.renewed = g.now();
+        node.renewed_at = env.now();
         if !node.ready {
             node.ready = true;
             node.has_pending_work = true;
-            g.note(KubeNote::Node {
+            env.note(KubeNote::Node {
                 machine,
                 ready: true,
             });
             self.work.schedule = true;
         }
-        self.catch_up(g, machine);
+        self.catch_up(env, machine);
     }
 
     /// Applies the changes that were pending while kubelet and kube-proxy could not reach the API.
-    fn catch_up<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    fn catch_up<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         self.unmount_deleted(machine);
         let table = &self.endpoints;
         let node = self.nodes[usize::from(machine)]
             .as_mut()
             .expect("it renewed");
-        if !node.proxy_runs || !Arc::ptr_eq(&node.view, table) {
+        if !node.proxy_runs || !Arc::ptr_eq(&node.endpoints, table) {
             (node.proxy_runs, self.has_port_change) = (true, true);
-            node.view = Arc::clone(table);
+            node.endpoints = Arc::clone(table);
         }
         if !std::mem::take(&mut node.has_pending_work) {
             return;
@@ -95,10 +95,10 @@ impl SimKube {
         for id in pods {
             let pod = &self.pods[&id];
             match (pod.terminating, pod.phase) {
-                (true, _) => self.begin_stop(g, id),
+                (true, _) => self.begin_stop(env, id),
                 (false, PodPhase::Bound) => {
                     self.set_ready(id, false);
-                    self.begin_start(g, id);
+                    self.begin_start(env, id);
                 }
                 (false, PodPhase::Running) => self.set_ready(id, true),
                 (false, PodPhase::AwaitsVolume | PodPhase::Starting) => self.set_ready(id, false),
@@ -108,16 +108,16 @@ impl SimKube {
     }
 
     /// Makes a node Ready at the start of a run, with a renewed lease.
-    pub(super) fn settle_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
-        let (now, lease) = (g.now(), self.settings.lease);
+    pub(super) fn settle_node<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
+        let (now, lease) = (env.now(), self.settings.lease);
         let node = self.node_mut(machine).expect("listed");
         node.ready = true;
         node.epoch += 1;
-        (node.renewed, node.observed, node.observed_at) = (now, now, now);
+        (node.renewed_at, node.seen_renewal, node.observed_at) = (now, now, now);
         let epoch = node.epoch;
-        let next = node.jitter.between(Span::ZERO, lease);
-        g.after(next, KubeEvent::Lease { machine, epoch });
-        g.note(KubeNote::Node {
+        let delay = node.jitter.between(Span::ZERO, lease);
+        env.after(delay, KubeEvent::Lease { machine, epoch });
+        env.note(KubeNote::Node {
             machine,
             ready: true,
         });

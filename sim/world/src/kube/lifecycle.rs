@@ -60,10 +60,10 @@ impl EvictionZone {
 }
 
 impl SimKube {
-    pub(super) fn zone_of(&mut self, spec: &KubeNodeSpec, now: Time) -> u16 {
+    pub(super) fn zone_index(&mut self, spec: &KubeNodeSpec, now: Time) -> u16 {
         let same = |z: &EvictionZone| z.region == spec.region && z.zone == spec.zone;
-        let known = self.zones.iter().position(same);
-        known.unwrap_or_else(|| {
+        let existing = self.zones.iter().position(same);
+        existing.unwrap_or_else(|| {
             self.zones.push(EvictionZone {
                 region: spec.region.clone(),
                 zone: spec.zone.clone(),
@@ -83,36 +83,36 @@ impl SimKube {
         self.zones[usize::from(zone)].state
     }
 
-    pub(super) fn on_monitor<G: KubeEnv>(&mut self, g: &mut G) {
-        g.after(self.settings.timers.monitor, KubeEvent::Monitor);
-        if !self.component_works(g, ElectedComponent::ControllerManager) {
+    pub(super) fn on_monitor<G: KubeEnv>(&mut self, env: &mut G) {
+        env.after(self.settings.timers.monitor, KubeEvent::Monitor);
+        if !self.component_works(env, ElectedComponent::ControllerManager) {
             return;
         }
-        let mut tally = vec![ZoneHealth::default(); self.zones.len()];
+        let mut health = vec![ZoneHealth::default(); self.zones.len()];
         for machine in self.node_machines() {
-            self.check_node(g, machine);
+            self.check_node(env, machine);
             let node = self.node(machine).expect("listed");
-            let zone = &mut tally[usize::from(node.zone)];
+            let zone = &mut health[usize::from(node.zone)];
             zone.nodes += 1;
             zone.not_ready += usize::from(!node.ready);
         }
-        self.check_zones(g, &tally);
+        self.check_zones(env, &health);
         for zone in 0..self.zones.len() {
-            self.queue_pass(g, zone);
+            self.schedule_taint(env, zone);
         }
     }
 
     /// Checks whether a node has renewed its lease or has exceeded its grace period, and updates its taint.
-    fn check_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
-        let now = g.now();
+    fn check_node<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
+        let now = env.now();
         let grace = self.settings.timers.grace;
         let node = self.node_status_mut(machine).expect("listed");
-        if node.renewed > node.observed {
-            (node.observed, node.observed_at) = (node.renewed, now);
+        if node.renewed_at > node.seen_renewal {
+            (node.seen_renewal, node.observed_at) = (node.renewed_at, now);
         }
         // Real checks are a little more than 5 s apart, so eight of them take longer than 40 s: hence `>=`.
         if node.ready && now.since(node.observed_at) >= grace {
-            self.set_not_ready(g, machine);
+            self.set_not_ready(env, machine);
         }
         let node = self.node_mut(machine).expect("listed");
         let zone = usize::from(node.zone);
@@ -121,13 +121,13 @@ impl SimKube {
                 node.taint = EvictionTaint::Queued;
                 self.zones[zone].queue.push_back(machine);
             }
-            (true, EvictionTaint::Queued | EvictionTaint::On) => self.untaint(g, machine),
+            (true, EvictionTaint::Queued | EvictionTaint::On) => self.untaint(env, machine),
             (true, EvictionTaint::None) | (false, EvictionTaint::Queued | EvictionTaint::On) => {}
         }
     }
 
     /// Marks a node and its pods as not ready, until its kubelet reports again.
-    pub(super) fn set_not_ready<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub(super) fn set_not_ready<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let Some(node) = self.node_mut(machine).filter(|it| it.ready) else {
             return;
         };
@@ -138,13 +138,13 @@ impl SimKube {
             self.set_ready(pod, false);
         }
         self.work.schedule |= self.waits_for_spread();
-        g.note(KubeNote::Node {
+        env.note(KubeNote::Node {
             machine,
             ready: false,
         });
     }
 
-    fn untaint<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    fn untaint<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let node = self.node_mut(machine).expect("the caller has a node");
         let zone = node.zone;
         match std::mem::replace(&mut node.taint, EvictionTaint::None) {
@@ -153,32 +153,31 @@ impl SimKube {
             EvictionTaint::On => {
                 node.taint_epoch += 1;
                 self.work.schedule = true;
-                g.note(KubeNote::Tainted { machine, on: false });
+                env.note(KubeNote::Tainted { machine, on: false });
             }
         }
     }
 
-    /// Removes the node from its zone's queue.
     pub(super) fn leave_queue(&mut self, zone: u16, machine: EndpointId) {
         let queue = &mut self.zones[usize::from(zone)].queue;
         queue.retain(|queued| *queued != machine);
     }
 
-    fn check_zones<G: KubeEnv>(&mut self, g: &mut G, tally: &[ZoneHealth]) {
-        let now = g.now();
+    fn check_zones<G: KubeEnv>(&mut self, env: &mut G, health: &[ZoneHealth]) {
+        let now = env.now();
         let timers = self.settings.timers;
         let state = |zone: &ZoneHealth| match zone.disruption(&timers) {
             ZoneDisruption::Normal => ZoneState::Normal,
             ZoneDisruption::Partial => ZoneState::Partial,
             ZoneDisruption::Full => ZoneState::Full,
         };
-        let new_states: Vec<ZoneState> = tally.iter().map(state).collect();
-        let has_nodes = |at: &usize| tally[*at].nodes > 0;
+        let new_states: Vec<ZoneState> = health.iter().map(state).collect();
+        let has_nodes = |index: &usize| health[*index].nodes > 0;
         let populated: Vec<usize> = (0..new_states.len()).filter(has_nodes).collect();
         let full = |state: ZoneState| state == ZoneState::Full;
-        let were_full =
-            !populated.is_empty() && populated.iter().all(|at| full(self.zones[*at].state));
-        if all_zones_down(tally.iter().copied()) {
+        let all_were_down =
+            !populated.is_empty() && populated.iter().all(|index| full(self.zones[*index].state));
+        if all_zones_down(health.iter().copied()) {
             // No node is ready: the API is more likely the cause than the nodes, so no pod is
             // evicted.
             for machine in self.node_machines() {
@@ -186,57 +185,60 @@ impl SimKube {
                     .node(machine)
                     .is_some_and(|node| node.taint == EvictionTaint::On)
                 {
-                    self.untaint(g, machine);
+                    self.untaint(env, machine);
                 }
             }
-            for at in populated {
-                self.zones[at].set_interval(now, None);
-                self.change_state(g, at, ZoneState::Full);
+            for index in populated {
+                self.zones[index].set_interval(now, None);
+                self.change_state(env, index, ZoneState::Full);
             }
             return;
         }
-        // Kubernetes gives every node a new grace period when it leaves this mode. Nodes that are Ready at that point
-        // have just renewed their lease, so the model can omit this.
-        for at in populated {
-            if were_full || self.zones[at].state != new_states[at] {
-                let interval = tally[at].taint_interval(&timers);
-                self.zones[at].set_interval(now, interval);
-                self.change_state(g, at, new_states[at]);
+        // Kubernetes gives every node a new grace period when the zones are no longer all down. Nodes that are Ready at
+        // that point have just renewed their lease, so the model can omit this.
+        for index in populated {
+            if all_were_down || self.zones[index].state != new_states[index] {
+                let interval = health[index].taint_interval(&timers);
+                self.zones[index].set_interval(now, interval);
+                self.change_state(env, index, new_states[index]);
             }
         }
     }
 
-    fn change_state<G: KubeEnv>(&mut self, g: &mut G, at: usize, state: ZoneState) {
-        let before = std::mem::replace(&mut self.zones[at].state, state);
+    fn change_state<G: KubeEnv>(&mut self, env: &mut G, index: usize, state: ZoneState) {
+        let previous = std::mem::replace(&mut self.zones[index].state, state);
         // The first check of a zone is only reported if it finds a problem.
-        if before != state && (before, state) != (ZoneState::Initial, ZoneState::Normal) {
-            let zone = at as u16;
-            g.note(KubeNote::Zone { zone, state });
+        if previous != state && (previous, state) != (ZoneState::Initial, ZoneState::Normal) {
+            let zone = index as u16;
+            env.note(KubeNote::Zone { zone, state });
         }
     }
 
     /// Schedules the zone's next taint, if a node is queued for one.
-    fn queue_pass<G: KubeEnv>(&mut self, g: &mut G, at: usize) {
-        let zone = &mut self.zones[at];
-        let wait = zone.next_token_at.since(g.now()).max(self.settings.sync);
-        let due = g.now() + wait;
+    fn schedule_taint<G: KubeEnv>(&mut self, env: &mut G, index: usize) {
+        let zone = &mut self.zones[index];
+        let wait = zone
+            .next_token_at
+            .since(env.now())
+            .max(self.settings.sync_lag);
+        let due = env.now() + wait;
         let is_scheduled = zone.next_pass_at.is_some_and(|pass| pass <= due);
         if zone.queue.is_empty() || zone.interval.is_none() || is_scheduled {
             return;
         }
         zone.next_pass_at = Some(due);
-        g.after(wait, KubeEvent::Taint { zone: at as u16 });
+        env.after(wait, KubeEvent::Taint { zone: index as u16 });
     }
 
-    pub(super) fn on_taint<G: KubeEnv>(&mut self, g: &mut G, zone: u16) {
-        let at = usize::from(zone);
-        self.zones[at].next_pass_at = None;
-        if !self.component_works(g, ElectedComponent::ControllerManager) {
+    pub(super) fn on_taint<G: KubeEnv>(&mut self, env: &mut G, zone: u16) {
+        let index = usize::from(zone);
+        self.zones[index].next_pass_at = None;
+        if !self.component_works(env, ElectedComponent::ControllerManager) {
             // A leader's next node check schedules the pass again.
             return;
         }
-        let now = g.now();
-        let zone = &mut self.zones[at];
+        let now = env.now();
+        let zone = &mut self.zones[index];
         if let Some(interval) = zone.interval
             && now >= zone.next_token_at
             && let Some(machine) = zone.queue.pop_front()
@@ -251,14 +253,13 @@ impl SimKube {
                 "the queue holds who waits"
             );
             node.taint = EvictionTaint::On;
-            g.note(KubeNote::Tainted { machine, on: true });
-            self.start_tolerations(g, machine);
+            env.note(KubeNote::Tainted { machine, on: true });
+            self.start_tolerations(env, machine);
         }
-        self.queue_pass(g, at);
+        self.schedule_taint(env, index);
     }
 
-    /// Starts the toleration timers of the pods on the node.
-    pub(super) fn start_tolerations<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub(super) fn start_tolerations<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let node = self.node_mut(machine).expect("the caller has a node");
         node.taint_epoch += 1;
         let epoch = node.taint_epoch;
@@ -266,14 +267,14 @@ impl SimKube {
         for id in &node.pods {
             let pod = &self.pods[id];
             if !pod.terminating && !self.is_daemon(*id) {
-                let own = self.workloads[usize::from(pod.workload.0)].spec.toleration;
-                let wait = own.unwrap_or(self.settings.timers.toleration);
-                g.after(wait, KubeEvent::Evict { pod: *id, epoch });
+                let toleration = self.workloads[usize::from(pod.workload.0)].spec.toleration;
+                let wait = toleration.unwrap_or(self.settings.timers.toleration);
+                env.after(wait, KubeEvent::Evict { pod: *id, epoch });
             }
         }
     }
 
-    pub(super) fn on_evict<G: KubeEnv>(&mut self, g: &mut G, id: PodId, epoch: u32) {
+    pub(super) fn on_evict<G: KubeEnv>(&mut self, env: &mut G, id: PodId, epoch: u32) {
         let Some(pod) = self.pods.get(&id).filter(|pod| !pod.terminating) else {
             return;
         };
@@ -282,21 +283,21 @@ impl SimKube {
         if node.taint != EvictionTaint::On || node.taint_epoch != epoch {
             return;
         }
-        if !self.component_works(g, ElectedComponent::ControllerManager) {
-            g.after(Span::from_secs(1), KubeEvent::Evict { pod: id, epoch });
+        if !self.component_works(env, ElectedComponent::ControllerManager) {
+            env.after(Span::from_secs(1), KubeEvent::Evict { pod: id, epoch });
             return;
         }
-        self.evict(g, id, workload, machine);
+        self.evict(env, id, workload, machine);
     }
 
     pub(super) fn evict<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         id: PodId,
         workload: WorkloadId,
         machine: EndpointId,
     ) {
-        g.note(KubeNote::Evicted { workload, machine });
-        self.delete_pod(g, id);
+        env.note(KubeNote::Evicted { workload, machine });
+        self.delete_pod(env, id);
     }
 }

@@ -45,12 +45,12 @@ pub(super) struct KubeNodeState {
     pub(super) ready: bool,
     pub(super) cordoned: bool,
     pub(super) out_of_service: bool,
-    /// The time of the last lease renewal in the API.
-    pub(super) renewed: Time,
-    /// The value of `renewed` when failover agents tainted the node as lost. The next renewal removes that taint.
+    /// The last renewal of the node's Lease in the API.
+    pub(super) renewed_at: Time,
+    /// The value of `renewed_at` when failover agents tainted the node as lost. The next renewal removes that taint.
     pub(super) tainted_as_lost: Option<Time>,
-    /// The last renewal that the lifecycle controller has seen; `observed_at` is when it saw it.
-    pub(super) observed: Time,
+    /// The last renewal that the lifecycle controller has seen. It saw that renewal at `observed_at`.
+    pub(super) seen_renewal: Time,
     pub(super) observed_at: Time,
     pub(super) taint: Evicting,
     /// Counts NoExecute taints and new leaders of the controller, so that timers from earlier ones are ignored.
@@ -61,7 +61,7 @@ pub(super) struct KubeNodeState {
     /// Whether changes are waiting for this kubelet's next contact with the API.
     pub(super) has_pending_work: bool,
     /// The endpoints that this node's kube-proxy knows.
-    pub(super) view: Arc<EndpointTable>,
+    pub(super) endpoints: Arc<EndpointTable>,
     /// Whether kube-proxy has read the Services since the last boot, so that node ports are open.
     pub(super) proxy_runs: bool,
     /// Controller manager and scheduler, on control planes.
@@ -78,19 +78,19 @@ impl SimKube {
     }
 
     /// Marks a node as schedulable. A running drain ends as [`super::DrainOutcome::Stuck`].
-    pub fn uncordon<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn uncordon<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let Some(node) = self.node_mut(machine) else {
             return;
         };
         node.cordoned = false;
-        self.abort_drain(g, machine);
+        self.abort_drain(env, machine);
         self.work.schedule = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// Sets the taint `node.kubernetes.io/out-of-service`: once the node is NotReady, its pods are
     /// deleted by force and its volumes detached at once. The taint ends when the node rejoins.
-    pub fn set_out_of_service<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn set_out_of_service<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let Some(node) = self.node_mut(machine).filter(|node| !node.removed) else {
             return;
         };
@@ -102,7 +102,7 @@ impl SimKube {
             .seed
             .stream_of(u64::from(machine) << 32 | u64::from(epoch), "gc");
         let wait = stream.between(Span::ZERO, self.settings.timers.pod_gc);
-        g.after(wait, KubeEvent::Collect { machine, epoch });
+        env.after(wait, KubeEvent::Collect { machine, epoch });
     }
 
     /// All nodes as the API shows them, ordered by machine.
@@ -146,8 +146,8 @@ impl SimKube {
 
     fn load_permille(&self, node: NodeId) -> u32 {
         let share = |resource| {
-            let whole = self.scheduler.node(node).allocatable.get(resource);
-            1_000 - self.scheduler.free(node, resource) * 1_000 / whole.max(1)
+            let allocatable = self.scheduler.node(node).allocatable.get(resource);
+            1_000 - self.scheduler.free(node, resource) * 1_000 / allocatable.max(1)
         };
         share(ResourceList::CPU).max(share(ResourceList::MEMORY)) as u32
     }

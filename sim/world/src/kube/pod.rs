@@ -44,8 +44,8 @@ pub(super) struct PodState {
     pub(super) starts: u32,
     /// The index of the pod's volume.
     pub(super) slot: Option<u32>,
-    /// Whether [`super::KubeNote::Unschedulable`] was reported.
-    pub(super) noted_unschedulable: bool,
+    /// Whether the scheduler has failed to place the pod, and [`super::KubeNote::Unschedulable`] was reported.
+    pub(super) is_unschedulable: bool,
 }
 
 impl SimKube {
@@ -57,8 +57,8 @@ impl SimKube {
 
     /// Creates a pod without a node.
     pub(super) fn create_pod(&mut self, now: Time, workload: WorkloadId) -> PodId {
-        let id = PodId(self.next_pod);
-        self.next_pod += 1;
+        let id = PodId(self.next_pod_id);
+        self.next_pod_id += 1;
         let state = self.workload_mut(workload);
         let slot = state.spec.has_volume.then(|| state.claim_volume(id));
         state.pods.insert(id);
@@ -80,7 +80,7 @@ impl SimKube {
                 tolerated_until: None,
                 starts: 0,
                 slot,
-                noted_unschedulable: false,
+                is_unschedulable: false,
             },
         );
         id
@@ -123,7 +123,7 @@ impl SimKube {
 
     /// Deletes a pod in the API. A pod without a node is gone at once; otherwise its kubelet stops it as soon as it
     /// learns of the deletion.
-    pub(super) fn delete_pod<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
+    pub(super) fn delete_pod<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
         self.work.replicas = true;
         let pod = self.pod_mut(id);
         assert!(!pod.terminating, "a pod is deleted once");
@@ -136,14 +136,14 @@ impl SimKube {
         if is_released {
             self.release_claim(id);
         }
-        if self.kubelet_sees_api(g, machine) {
-            self.begin_stop(g, id);
+        if self.kubelet_sees_api(env, machine) {
+            self.begin_stop(env, id);
         } else {
             self.node_mut(machine)
                 .expect("it has a pod")
                 .has_pending_work = true;
             if is_released {
-                self.request_detach(g, id);
+                self.request_detach(env, id);
             }
         }
     }
@@ -172,7 +172,7 @@ impl SimKube {
             self.mark_terminating(id);
         }
         self.release_claim(id);
-        let scheduled = self.scheduler_pod(id);
+        let scheduler_pod = self.scheduler_pod(id);
         let pod = self.pods.remove(&id).expect("looked up above");
         let state = self.workload_mut(pod.workload);
         state.pods.remove(&id);
@@ -188,7 +188,7 @@ impl SimKube {
                     node.running[usize::from(pod.workload.0)] -= 1;
                 }
                 let node = node.id;
-                self.scheduler.unbind(scheduled, node);
+                self.scheduler.unbind(scheduler_pod, node);
             }
         }
         self.work.schedule = true;

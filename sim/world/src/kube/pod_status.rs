@@ -41,7 +41,7 @@ impl SimKube {
             let pod = &self.pods[id];
             let progress = match pod.phase {
                 _ if pod.terminating => PodProgress::Terminating,
-                PodPhase::Pending if pod.noted_unschedulable => PodProgress::Unschedulable,
+                PodPhase::Pending if pod.is_unschedulable => PodProgress::Unschedulable,
                 PodPhase::Pending | PodPhase::Bound | PodPhase::Starting => PodProgress::Starting,
                 PodPhase::AwaitsVolume => PodProgress::AwaitsVolume,
                 PodPhase::Running if pod.ready => PodProgress::Ready,
@@ -56,13 +56,13 @@ impl SimKube {
     }
 
     /// Deletes a pod without a grace period: its container stops at once.
-    pub fn kill_pod<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
+    pub fn kill_pod<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
         let pod = &self.pods[&id];
         let attached = pod.volume().zip(pod.node);
         self.remove_pod(id);
         if let Some(((workload, slot), machine)) = attached {
-            self.detach(g, workload, slot, machine);
+            self.detach(env, workload, slot, machine);
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 }

@@ -13,17 +13,17 @@ use std::sync::Arc;
 impl SimKube {
     /// All nodes with their pods. `id_of` returns a machine's resource ID.
     pub fn pods_view(&self, id_of: impl Fn(EndpointId) -> Option<ResourceId>) -> PodsView {
-        let mut on_node = BTreeMap::<_, Vec<&PodState>>::new();
+        let mut by_node = BTreeMap::<_, Vec<&PodState>>::new();
         for pod in self.pods.values() {
             match pod.node.or_else(|| self.reserved_node(pod)) {
-                None if !pod.noted_unschedulable => {}
-                node => on_node.entry(node).or_default().push(pod),
+                None if !pod.is_unschedulable => {}
+                node => by_node.entry(node).or_default().push(pod),
             }
         }
         let mut templates = self.scheduler.templates().cloned().collect();
-        let mut groups =
-            |node| self.groups(&on_node.remove(&node).unwrap_or_default(), &mut templates);
-        let pending = groups(None);
+        let mut take_groups =
+            |node| self.groups(&by_node.remove(&node).unwrap_or_default(), &mut templates);
+        let pending = take_groups(None);
         let nodes = self.node_machines().into_iter().filter_map(|machine| {
             let state = self.node(machine)?;
             let mut node = Arc::clone(self.scheduler.node(state.id));
@@ -35,7 +35,7 @@ impl SimKube {
                 node,
                 ready: state.ready,
                 stays: false,
-                pods: groups(Some(machine)),
+                pods: take_groups(Some(machine)),
             })
         });
         PodsView {
@@ -54,7 +54,7 @@ impl SimKube {
         pod.nominated.filter(|_| has_terminating)
     }
 
-    /// Groups the pods. Also adds to `templates` the templates of pods that a local volume ties to their node.
+    /// Groups identical pods. For pods that a local volume ties to their node, appends a new template to `templates`.
     fn groups(&self, pods: &[&PodState], templates: &mut Vec<Arc<PodTemplate>>) -> Vec<PodGroup> {
         let mut counts = BTreeMap::new();
         for pod in pods {
@@ -65,11 +65,11 @@ impl SimKube {
         let groups = groups.map(|((workload, template, terminating, node), count)| {
             let spec = &self.workloads[usize::from(workload.0)].spec;
             let is_local = spec.has_volume && spec.volumes == VolumeClass::Local;
-            let (mut number, template) = (template.0, self.scheduler.template(template));
+            let (mut index, template) = (template.0, self.scheduler.template(template));
             if let Some(node) = node.filter(|_| is_local).and_then(|it| self.node(it)) {
                 let host = self.scheduler.node(node.id).labels.get(label::HOSTNAME);
                 let on_host = host.map(|name| NodeSelector::label(label::HOSTNAME, name));
-                number = templates.len();
+                index = templates.len();
                 templates.push(Arc::new(PodTemplate {
                     volume_affinity: Vec::from_iter(on_host),
                     ..template.clone()
@@ -83,7 +83,7 @@ impl SimKube {
             };
             PodGroup {
                 workload: spec.name.clone(),
-                template: number,
+                template: index,
                 count,
                 terminating,
                 has_claims: spec.has_volume,

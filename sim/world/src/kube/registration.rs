@@ -16,43 +16,43 @@ use std::sync::Arc;
 impl SimKube {
     /// Registers a node, which becomes Ready about 7 s later if it can renew its lease. If the machine already has a
     /// Node object, it rejoins: the node gets the new spec, and is no longer cordoned or out of service.
-    pub fn add_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, spec: &KubeNodeSpec) {
-        let at = usize::from(machine);
-        if self.nodes.len() <= at {
-            self.nodes.resize_with(at + 1, || None);
+    pub fn add_node<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId, spec: &KubeNodeSpec) {
+        let index = usize::from(machine);
+        if self.nodes.len() <= index {
+            self.nodes.resize_with(index + 1, || None);
         }
         self.has_port_change = true;
-        let zone = self.zone_of(spec, g.now());
-        match self.nodes[at].take() {
+        let zone = self.zone_index(spec, env.now());
+        match self.nodes[index].take() {
             Some(mut old) => {
                 if old.taint == Evicting::Queued {
                     old.taint = Evicting::None;
                     self.leave_queue(old.zone, machine);
                 }
-                self.abort_drain(g, machine);
+                self.abort_drain(env, machine);
                 self.scheduler.update_node(old.id, spec.node.clone());
                 old.location = self.location_index(spec);
                 let node = rejoined_node(old, spec, zone);
-                self.nodes[at] = Some(node);
-                self.update_eviction_timers(g, machine);
+                self.nodes[index] = Some(node);
+                self.update_eviction_timers(env, machine);
             }
             None => {
                 let id = self.scheduler.add_node(spec.node.clone());
                 self.machines.push(machine);
-                let node = self.new_node_state(machine, spec, id, zone, g.now());
-                self.nodes[at] = Some(node);
+                let node = self.new_node_state(machine, spec, id, zone, env.now());
+                self.nodes[index] = Some(node);
             }
         }
-        self.start_timers(g);
+        self.start_timers(env);
         let epoch = self.node(machine).expect("just put there").epoch;
         let mut stream = self
             .seed
             .stream_of(u64::from(machine) << 32 | u64::from(epoch), "join");
-        let half = Span::from_ms(500);
-        let join = stream.between(self.settings.join - half, self.settings.join + half);
-        g.after(join, KubeEvent::Lease { machine, epoch });
+        let jitter = Span::from_ms(500);
+        let delay = stream.between(self.settings.join - jitter, self.settings.join + jitter);
+        env.after(delay, KubeEvent::Lease { machine, epoch });
         self.work.schedule = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     fn location_index(&mut self, spec: &KubeNodeSpec) -> usize {
@@ -60,8 +60,8 @@ impl SimKube {
             provider: spec.provider.clone(),
             zone: spec.node.labels.get(ZONE).cloned(),
         };
-        let known = self.locations.iter().position(|it| *it == location);
-        known.unwrap_or_else(|| {
+        let existing = self.locations.iter().position(|it| *it == location);
+        existing.unwrap_or_else(|| {
             self.locations.push(location);
             self.locations.len() - 1
         })
@@ -85,16 +85,16 @@ impl SimKube {
             ready: false,
             cordoned: false,
             out_of_service: false,
-            renewed: now,
+            renewed_at: now,
             tainted_as_lost: None,
-            observed: now,
+            seen_renewal: now,
             observed_at: now,
             taint: Evicting::None,
             taint_epoch: 0,
             pods: BTreeSet::new(),
             running: vec![0; self.workloads.len()],
             has_pending_work: false,
-            view: Arc::default(),
+            endpoints: Arc::default(),
             proxy_runs: false,
             instances: [ComponentInstance::starting(now, &self.settings); 2],
             jitter: self.seed.stream_of(u64::from(machine), "kubelet"),
@@ -103,7 +103,7 @@ impl SimKube {
 
     /// Deletes the Node object. Garbage collection deletes the remaining pods 40 to 60 s later; a
     /// running kubelet can no longer change anything.
-    pub fn remove_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn remove_node<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let Some(node) = self.node_mut(machine).filter(|node| !node.removed) else {
             return;
         };
@@ -121,8 +121,8 @@ impl SimKube {
             .stream_of(u64::from(machine) << 32 | u64::from(epoch), "gc");
         let wait = self.settings.timers.pod_gc_quarantine
             + stream.between(Span::ZERO, self.settings.timers.pod_gc);
-        g.after(wait, KubeEvent::Collect { machine, epoch });
-        self.queue_follow_ups(g);
+        env.after(wait, KubeEvent::Collect { machine, epoch });
+        self.queue_follow_ups(env);
     }
 }
 

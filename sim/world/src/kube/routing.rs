@@ -26,22 +26,22 @@ pub struct ServiceSpec {
 }
 
 impl ServiceSpec {
-    /// A Service without callers keeps the default routing, for which no hints have to be calculated.
+    /// The Service of a workload. Without callers it keeps the default routing, which needs no topology hints.
     pub(super) fn of(spec: &Cluster, workload: &Workload) -> Self {
-        // A workload without an object may have any Service. Assuming its own routing preference would hide failures.
-        let known = |routing| match (&workload.object, spec.prefers_same_provider()) {
+        // A workload without a Kubernetes object may have any Service, so assuming its own routing could hide failures.
+        let effective = |routing| match (&workload.object, spec.prefers_same_provider()) {
             (Some(_), _) => routing,
             (None, true) => ServiceRouting::PreferSameProvider,
             (None, false) => ServiceRouting::AnyPod,
         };
         let mut service = Self::default();
         if let Some(traffic) = &workload.traffic {
-            service.external = known(spec.external_routing(workload));
+            service.external = effective(spec.external_routing(workload));
             service.response_bytes = traffic.response.map_or(0, |it| it.0);
         }
         let mut needs = spec.workloads.iter().flat_map(Workload::needs);
         if needs.any(|it| matches!(it, WorkloadNeed::Workload(name) if name == workload.name)) {
-            service.internal = known(spec.internal_routing(workload));
+            service.internal = effective(spec.internal_routing(workload));
         }
         if let Some(size) = workload.call_size {
             service.call_bytes = CallBytes {
@@ -73,7 +73,7 @@ pub(super) struct HintInputs<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServiceRoutes {
     routing: ServiceRouting,
-    /// All lists are ordered by machine.
+    /// All ready endpoints. This list and those in `hinted` are ordered by machine.
     all: Vec<PodEndpoint>,
     /// The hinted endpoints for each location. Locations without any use all endpoints.
     hinted: Vec<Vec<PodEndpoint>>,
@@ -143,10 +143,10 @@ impl ServiceRoutes {
         ) {
             return used;
         }
-        let rest = &used[used.partition_point(|it| it.0 < node)..];
-        match &rest[..rest.partition_point(|it| it.0 == node)] {
+        let from_node = &used[used.partition_point(|it| it.0 < node)..];
+        match &from_node[..from_node.partition_point(|it| it.0 == node)] {
             [] if self.routing == ServiceRouting::PreferSameNode => used,
-            own => own,
+            local => local,
         }
     }
 }

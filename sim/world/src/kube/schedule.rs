@@ -12,29 +12,29 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl SimKube {
-    pub(super) fn schedule_pending<G: KubeEnv>(&mut self, g: &mut G) {
-        for (id, machine) in self.choose_nodes(g) {
+    pub(super) fn schedule_pending<G: KubeEnv>(&mut self, env: &mut G) {
+        for (id, machine) in self.choose_nodes(env) {
             let workload = self.pods[&id].workload;
             self.bind(id, machine);
-            self.update_eviction_timer(g, id, machine);
-            g.note(KubeNote::Bound { workload, machine });
-            if self.kubelet_sees_api(g, machine) {
-                self.begin_start(g, id);
+            self.update_eviction_timer(env, id, machine);
+            env.note(KubeNote::Bound { workload, machine });
+            if self.kubelet_sees_api(env, machine) {
+                self.begin_start(env, id);
             } else {
                 self.node_mut(machine).expect("just bound").has_pending_work = true;
             }
         }
         for id in self.pending.clone() {
             let pod = self.pod_mut(id);
-            if !std::mem::replace(&mut pod.noted_unschedulable, true) {
+            if !std::mem::replace(&mut pod.is_unschedulable, true) {
                 let workload = pod.workload;
-                g.note(KubeNote::Unschedulable { workload });
+                env.note(KubeNote::Unschedulable { workload });
             }
         }
     }
 
     /// Binds pending pods in the scheduler's state, and returns their machines.
-    fn choose_nodes<G: KubeEnv>(&mut self, g: &mut G) -> Vec<(PodId, EndpointId)> {
+    fn choose_nodes<G: KubeEnv>(&mut self, env: &mut G) -> Vec<(PodId, EndpointId)> {
         let mut pending: Vec<PodId> = self.pending.iter().copied().collect();
         if pending.is_empty() {
             return Vec::new();
@@ -47,20 +47,20 @@ impl SimKube {
         let seed = self.seed.stream("kube", "scheduler").below(u64::MAX);
         let (mut chosen, mut reserved) = (Vec::new(), Vec::new());
         // If one pod of a template fits nowhere, no other pod of that template fits in this pass.
-        let mut refused = BTreeSet::new();
+        let mut unplaceable = BTreeSet::new();
         for id in pending {
             let pod = self.scheduler_pod(id);
-            if refused.contains(&pod.template) {
+            if unplaceable.contains(&pod.template) {
                 continue;
             }
             if let Some(node) = self.scheduler.best_node(pod, seed) {
                 self.scheduler.bind(pod, node);
                 chosen.push((id, node));
-            } else if let Some(node) = self.preempt(g, id, seed) {
+            } else if let Some(node) = self.preempt(env, id, seed) {
                 self.scheduler.bind(pod, node);
                 reserved.push((pod, node));
             } else {
-                refused.insert(pod.template);
+                unplaceable.insert(pod.template);
             }
         }
         self.vary_new_workloads(&mut chosen);
@@ -73,7 +73,7 @@ impl SimKube {
     }
 
     /// Evicts the preemption victims of a pod, and returns the node that is reserved for it.
-    fn preempt<G: KubeEnv>(&mut self, g: &mut G, id: PodId, seed: u64) -> Option<NodeId> {
+    fn preempt<G: KubeEnv>(&mut self, env: &mut G, id: PodId, seed: u64) -> Option<NodeId> {
         let is_victim =
             |pod: &PodId| self.pods[pod].terminating && self.priority(*pod) < self.priority(id);
         let nominated = self.pods[&id].nominated.and_then(|it| self.node(it));
@@ -87,27 +87,27 @@ impl SimKube {
             let victim = PodId(victim.id as u32);
             let pod = &self.pods[&victim];
             if !pod.terminating {
-                self.evict(g, victim, pod.workload, machine);
+                self.evict(env, victim, pod.workload, machine);
             }
         }
         Some(preemption.node)
     }
 
     /// Moves one pod of each new workload to a random node that is equally good by its scheduling rules. In a
-    /// long-running cluster it could be on any of them, so no verdict may depend on which node is emptiest now.
+    /// long-running cluster the pod could be on any such node, so no verdict may depend on which node is emptiest now.
     fn vary_new_workloads(&mut self, chosen: &mut [(PodId, NodeId)]) {
-        let mut new = BTreeMap::<_, Vec<usize>>::new();
-        for (at, (id, _)) in chosen.iter().enumerate() {
+        let mut by_workload = BTreeMap::<_, Vec<usize>>::new();
+        for (index, (id, _)) in chosen.iter().enumerate() {
             let workload = self.pods[id].workload;
             if self.workloads[usize::from(workload.0)].is_new {
-                new.entry(workload).or_default().push(at);
+                by_workload.entry(workload).or_default().push(index);
             }
         }
-        for (workload, pods) in new {
+        for (workload, indices) in by_workload {
             self.workload_mut(workload).is_new = false;
             let name = &self.workloads[usize::from(workload.0)].spec.name;
             let mut rng = self.seed.stream(name, "history");
-            let (id, node) = &mut chosen[pods[rng.below(pods.len() as u64) as usize]];
+            let (id, node) = &mut chosen[indices[rng.below(indices.len() as u64) as usize]];
             let pod = self.scheduler_pod(*id);
             let nodes = self.scheduler.equally_good_nodes(pod, *node);
             self.scheduler.unbind(pod, *node);
@@ -137,11 +137,10 @@ impl SimKube {
     #[must_use]
     pub fn why_pending(&self, id: PodId) -> Option<String> {
         let pod = self.pods.get(&id)?;
-        let is_refused = pod.node.is_none() && pod.noted_unschedulable;
+        let is_refused = pod.node.is_none() && pod.is_unschedulable;
         is_refused.then(|| self.scheduler().explain(pod.template).to_string())
     }
 
-    /// A pod as the scheduler knows it.
     pub(super) fn scheduler_pod(&self, id: PodId) -> Pod {
         Pod {
             template: self.pods[&id].template,
@@ -162,16 +161,16 @@ impl SimKube {
 
     /// Makes a new cluster look as if it had run for a long time: nodes are Ready, leaders elected,
     /// all pods that fit are bound and ready, and all nodes know the endpoints.
-    pub fn settle<G: KubeEnv>(&mut self, g: &mut G) {
-        let now = g.now();
+    pub fn settle<G: KubeEnv>(&mut self, env: &mut G) {
+        let now = env.now();
         for machine in self.node_machines() {
-            self.settle_node(g, machine);
+            self.settle_node(env, machine);
         }
-        self.settle_leaders(g);
-        self.reconcile(g);
-        for (id, machine) in self.choose_nodes(g) {
+        self.settle_leaders(env);
+        self.reconcile(env);
+        for (id, machine) in self.choose_nodes(env) {
             self.bind(id, machine);
-            self.update_eviction_timer(g, id, machine);
+            self.update_eviction_timer(env, id, machine);
             assert!(
                 self.attach_volume(id).is_some(),
                 "new volumes are attached nowhere"
@@ -180,12 +179,12 @@ impl SimKube {
         }
         self.publish();
         for node in self.nodes.iter_mut().flatten() {
-            node.view = std::sync::Arc::clone(&self.endpoints);
+            node.endpoints = std::sync::Arc::clone(&self.endpoints);
             node.proxy_runs = true;
         }
         self.has_port_change = true;
         self.work.endpoints = false;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 }
 
@@ -202,12 +201,12 @@ impl super::node::KubeNodeState {
             node.unschedulable = self.cordoned;
             scheduler.update_node(self.id, node);
         }
-        let Some(renewed) = self.tainted_as_lost else {
+        let Some(tainted_renewal) = self.tainted_as_lost else {
             return;
         };
         let mut node = quorate_placement::Node::clone(scheduler.node(self.id));
         node.taints.retain(|it| it.key != LOST_TAINT);
-        if renewed == self.renewed {
+        if tainted_renewal == self.renewed_at {
             node.taints
                 .push(Taint::new(LOST_TAINT, TaintEffect::PreferNoSchedule));
         }

@@ -31,13 +31,13 @@ pub struct KubeSettings {
     /// The time that a static pod's container needs to become ready.
     pub static_start: Span,
     /// The median time to pull the image and start a pod on a node without the image; lognormal.
-    pub start: Span,
+    pub pod_start: Span,
     /// The median time to start a pod on a node that has the image; lognormal.
-    pub restart: Span,
-    /// The shape of both distributions: 90 % are between 0.56 and 1.78 times the median, so 5 to 15 s for 8.5 s.
+    pub pod_restart: Span,
+    /// The sigma of both start times: 90 % are between 0.56 and 1.78 times the median, so 5 to 15 s for 8.5 s.
     pub start_sigma: f64,
     /// The time from SIGTERM to the container's exit. It exceeds `proxy_lag` because of a preStop pause.
-    pub stop: Span,
+    pub pod_stop: Span,
     /// The time to attach and mount a free volume.
     pub attach: Span,
     /// The time until a change of a pod's readiness reaches kube-proxy's rules on the nodes.
@@ -46,7 +46,7 @@ pub struct KubeSettings {
     /// first change at once, and only later ones wait for its `minSyncPeriod`. Fitted to drills in the lab.
     pub endpoint_removal_lag: Span,
     /// The time until the controllers and the scheduler react to a change.
-    pub sync: Span,
+    pub sync_lag: Span,
     /// `kubectl drain` retries a refused eviction after this time.
     pub drain_retry: Span,
     /// The interval at which `kubectl drain` checks whether evicted pods are gone.
@@ -84,14 +84,14 @@ impl KubeSettings {
             crash_backoff_max: secs(300),
             crash_backoff_reset: secs(600),
             static_start: secs(1),
-            start: Span::from_ms(8_500),
-            restart: secs(3),
+            pod_start: Span::from_ms(8_500),
+            pod_restart: secs(3),
             start_sigma: 0.35,
-            stop: secs(2),
+            pod_stop: secs(2),
             attach: secs(3),
             proxy_lag: secs(1),
             endpoint_removal_lag: Span::from_ms(150),
-            sync: Span::from_ms(100),
+            sync_lag: Span::from_ms(100),
             drain_retry: secs(5),
             drain_poll: secs(1),
             drain_timeout: secs(1_800),

@@ -36,17 +36,17 @@ impl SimKube {
     }
 
     /// Updates the eviction timers of a node's pods, because its taints may have changed.
-    pub(super) fn update_eviction_timers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub(super) fn update_eviction_timers<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
         for id in Vec::from_iter(pods.copied()) {
-            self.update_eviction_timer(g, id, machine);
+            self.update_eviction_timer(env, id, machine);
         }
     }
 
     /// Starts, shortens or cancels a pod's eviction timer.
     pub(super) fn update_eviction_timer<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         id: PodId,
         machine: EndpointId,
     ) {
@@ -61,26 +61,23 @@ impl SimKube {
             return;
         };
         let wait = Span::from_secs(seconds.min(u32::MAX.into()));
-        if pod
-            .tolerated_until
-            .is_none_or(|known| g.now() + wait < known)
-        {
-            pod.tolerated_until = Some(g.now() + wait);
-            g.after(wait, KubeEvent::Untolerated { pod: id });
+        if pod.tolerated_until.is_none_or(|at| env.now() + wait < at) {
+            pod.tolerated_until = Some(env.now() + wait);
+            env.after(wait, KubeEvent::Untolerated { pod: id });
         }
     }
 
-    pub(super) fn on_untolerated<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
-        let now = g.now();
+    pub(super) fn on_untolerated<G: KubeEnv>(&mut self, env: &mut G, id: PodId) {
+        let now = env.now();
         let pod = self.pods.get(&id).filter(|pod| !pod.terminating);
         let Some(pod) = pod.filter(|pod| pod.tolerated_until.is_some_and(|at| at <= now)) else {
             return;
         };
         let (workload, machine) = (pod.workload, pod.node.expect("taints are on nodes"));
-        if self.component_works(g, ElectedComponent::ControllerManager) {
-            self.evict(g, id, workload, machine)
+        if self.component_works(env, ElectedComponent::ControllerManager) {
+            self.evict(env, id, workload, machine)
         } else {
-            g.after(Span::from_secs(1), KubeEvent::Untolerated { pod: id })
+            env.after(Span::from_secs(1), KubeEvent::Untolerated { pod: id })
         }
     }
 }

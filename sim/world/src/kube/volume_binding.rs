@@ -16,7 +16,7 @@ impl SimKube {
     /// Binds a local volume to the name of a node. With `None`, the volume is fenced, and no pod starts with it.
     pub fn set_volume_node<G: KubeEnv>(
         &mut self,
-        g: &mut G,
+        env: &mut G,
         workload: WorkloadId,
         slot: u32,
         node: Option<String>,
@@ -25,20 +25,20 @@ impl SimKube {
         volume.is_fenced = node.is_none();
         volume.node = node.or(volume.node.take());
         if let Some(id) = volume.claimant {
-            self.resume_start(g, id);
+            self.resume_start(env, id);
         }
         self.work.schedule = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// Whether the PodDisruptionBudgets of a pod allow its eviction now.
-    pub fn can_evict<G: KubeEnv>(&self, g: &mut G, id: PodId) -> bool {
-        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
+    pub fn can_evict<G: KubeEnv>(&self, env: &mut G, id: PodId) -> bool {
+        let controller_works = self.component_works(env, ElectedComponent::ControllerManager);
         self.eviction_refusal(id, controller_works).is_none()
     }
 
     /// Evicts the pod that uses a volume, unless it is terminating or has no node.
-    pub fn evict_claimant<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
+    pub fn evict_claimant<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, slot: u32) {
         if let Some(PodStatus {
             pod,
             machine: Some(machine),
@@ -46,8 +46,8 @@ impl SimKube {
         }) = self.claimant(workload, slot)
             && !self.pods[&pod].terminating
         {
-            self.evict(g, pod, workload, machine);
-            self.queue_follow_ups(g);
+            self.evict(env, pod, workload, machine);
+            self.queue_follow_ups(env);
         }
     }
 }

@@ -103,8 +103,8 @@ pub(super) struct RefusedAttempt {
     /// The index of the webhook among those of the workload.
     pub(super) webhook: usize,
     pub(super) earlier_failures: u32,
-    pub(super) retry: Time,
-    /// The counts and the total number of pods at that time. If they change, the controller retries early.
+    pub(super) retry_at: Time,
+    /// The workload's pod counts and total number of pods at the attempt. If they change, the controller retries early.
     pub(super) pods: (WorkloadCounts, usize),
 }
 
@@ -117,7 +117,7 @@ pub(super) struct WorkloadState {
     /// Whether none of the workload's pods has had a node yet.
     pub(super) is_new: bool,
     pub(super) counts: WorkloadCounts,
-    pub(super) noted_counts: WorkloadCounts,
+    pub(super) last_counts: WorkloadCounts,
     pub(super) series: Vec<(Time, WorkloadCounts)>,
     pub(super) pods: BTreeSet<PodId>,
     pub(super) volumes: Vec<ClaimedVolume>,
@@ -147,7 +147,7 @@ impl WorkloadState {
 
 impl SimKube {
     /// Creates a workload. Controllers and scheduler then create and bind its pods.
-    pub fn deploy<G: KubeEnv>(&mut self, g: &mut G, spec: WorkloadSpec) -> WorkloadId {
+    pub fn deploy<G: KubeEnv>(&mut self, env: &mut G, spec: WorkloadSpec) -> WorkloadId {
         let id = WorkloadId(self.workloads.len() as u16);
         self.has_daemons |= spec.template.is_daemon;
         for budget in &spec.budgets {
@@ -165,7 +165,7 @@ impl SimKube {
             budgets: spec.current_budgets(),
             refused: None,
             spec,
-            noted_counts: WorkloadCounts::default(),
+            last_counts: WorkloadCounts::default(),
             series: Vec::new(),
             pods: BTreeSet::new(),
             volumes: Vec::new(),
@@ -174,22 +174,22 @@ impl SimKube {
             node.running.push(0);
         }
         self.work.replicas = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
         id
     }
 
     /// Changes a workload's number of pods.
-    pub fn scale<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, replicas: u32) {
+    pub fn scale<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, replicas: u32) {
         self.workload_mut(workload).set_replicas(replicas);
         self.work.replicas = true;
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// The workload with this name.
     #[must_use]
     pub fn workload(&self, name: &str) -> Option<WorkloadId> {
-        let at = self.workloads.iter().position(|w| w.spec.name == name)?;
-        Some(WorkloadId(at as u16))
+        let index = self.workloads.iter().position(|w| w.spec.name == name)?;
+        Some(WorkloadId(index as u16))
     }
 
     /// The name of a workload.
@@ -212,20 +212,20 @@ impl SimKube {
 
     /// Whether a container of the workload is actually running on `machine`; the API may say otherwise.
     #[inline(always)]
-    pub fn serves<G: KubeEnv>(&self, g: &G, workload: WorkloadId, machine: EndpointId) -> bool {
+    pub fn serves<G: KubeEnv>(&self, env: &G, workload: WorkloadId, machine: EndpointId) -> bool {
         let up = |node: &super::node::KubeNodeState| node.running[usize::from(workload.0)] > 0;
-        self.node(machine).is_some_and(up) && g.machine_runs(machine)
+        self.node(machine).is_some_and(up) && env.machine_runs(machine)
     }
 
     /// How many containers of the workload are actually running.
-    pub fn running<G: KubeEnv>(&self, g: &G, workload: WorkloadId) -> u32 {
-        let alive = |(machine, node): (usize, &Option<super::node::KubeNodeState>)| {
+    pub fn running<G: KubeEnv>(&self, env: &G, workload: WorkloadId) -> u32 {
+        let running_on = |(machine, node): (usize, &Option<super::node::KubeNodeState>)| {
             let node = node
                 .as_ref()
-                .filter(|_| g.machine_runs(EndpointId::at(machine)))?;
+                .filter(|_| env.machine_runs(EndpointId::at(machine)))?;
             Some(node.running[usize::from(workload.0)])
         };
-        self.nodes.iter().enumerate().filter_map(alive).sum()
+        self.nodes.iter().enumerate().filter_map(running_on).sum()
     }
 
     pub(super) fn workload_mut(&mut self, id: WorkloadId) -> &mut WorkloadState {
@@ -235,8 +235,8 @@ impl SimKube {
     /// Records pod counts that have changed.
     pub(super) fn note_counts(&mut self, now: Time) {
         for state in &mut self.workloads {
-            if state.noted_counts != state.counts {
-                state.noted_counts = state.counts;
+            if state.last_counts != state.counts {
+                state.last_counts = state.counts;
                 state.series.pop_if(|(at, _)| *at == now);
                 state.series.push((now, state.counts));
             }

@@ -6,17 +6,17 @@ use crate::ids::EndpointId;
 
 impl SimKube {
     /// Records that a pod's container has started. Reports each other machine that still has its volume mounted.
-    pub(super) fn mount<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: EndpointId) {
+    pub(super) fn mount<G: KubeEnv>(&mut self, env: &mut G, id: PodId, machine: EndpointId) {
         let Some((workload, slot)) = self.movable_volume(id) else {
             return;
         };
         self.mounts.insert(id, (machine, workload, slot));
-        for &(first, of, number) in self.mounts.values() {
-            if (of, number) == (workload, slot) && first != machine {
-                g.note(KubeNote::MountedTwice {
+        for &(other, owner, other_slot) in self.mounts.values() {
+            if (owner, other_slot) == (workload, slot) && other != machine {
+                env.note(KubeNote::MountedTwice {
                     workload,
                     slot,
-                    machines: [first, machine],
+                    machines: [other, machine],
                 });
             }
         }
@@ -39,7 +39,7 @@ impl SimKube {
             .filter(|(it, _)| self.workloads[usize::from(it.0)].spec.volumes != VolumeClass::Local)
     }
 
-    /// The pods of a node whose volumes can move with them, each with its volume.
+    /// The pods of a node that have a non-local volume, each with that volume's workload and index.
     #[must_use]
     pub fn writers(&self, machine: EndpointId) -> Vec<(PodId, (WorkloadId, u32))> {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
@@ -48,28 +48,28 @@ impl SimKube {
     }
 
     /// Marks a node as not ready, and deletes its [`Self::writers`].
-    pub fn evict_writers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
-        self.set_not_ready(g, machine);
+    pub fn evict_writers<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
+        self.set_not_ready(env, machine);
         for (id, (workload, _)) in self.writers(machine) {
             if !self.pods[&id].terminating {
-                self.evict(g, id, workload, machine);
+                self.evict(env, id, workload, machine);
             }
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// Removes the deleted [`Self::writers`] and detaches their volumes, unless the node is Ready again.
-    pub fn detach_writers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn detach_writers<G: KubeEnv>(&mut self, env: &mut G, machine: EndpointId) {
         if self.node(machine).is_some_and(|it| it.ready) {
             return;
         }
         for (id, (workload, slot)) in self.writers(machine) {
             if self.pods[&id].terminating {
                 self.remove_pod(id);
-                self.detach(g, workload, slot, machine);
+                self.detach(env, workload, slot, machine);
             }
         }
-        self.queue_follow_ups(g);
+        self.queue_follow_ups(env);
     }
 
     /// Sets the class of all non-local volumes, after the storage settings have changed.

@@ -11,7 +11,7 @@ use super::tcp::{
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 
-/// Linux 6.5 and later double the timeout of a handshake only after this time (`tcp_syn_linear_timeouts`).
+/// Linux 6.5 and later start to double a handshake's timeout only after this time (`tcp_syn_linear_timeouts`).
 const LINEAR_SYN_TIMEOUTS: Span = Span::from_secs(5);
 
 impl SimNet {
@@ -90,13 +90,13 @@ impl SimNet {
     ) -> Option<Span> {
         let (mut waited, mut timeout) = (Span::ZERO, INITIAL_TIMEOUT);
         while waited < MAX_DELAY {
-            if let Some(trip) = self.handshake(now, from, to) {
-                let trips = trip.times(1 + call.slow_start_round_trips());
+            if let Some(rtt) = self.handshake(now, from, to) {
+                let setup = rtt.times(1 + call.slow_start_round_trips());
                 let (mut request, response) = self.message_delays(now, &[from, to], call)?;
                 if waited > Span::ZERO && request > Span::ZERO {
                     request = request.max(FALLBACK_TIMEOUT);
                 }
-                return Some(waited + trips + request + response);
+                return Some(waited + setup + request + response);
             }
             waited += timeout;
             if waited >= LINEAR_SYN_TIMEOUTS {
@@ -130,12 +130,10 @@ impl SimNet {
         let hops = route.windows(2).map(|hop| (hop[0], hop[1]));
         let outbound = self.lossy_path(now, hops.clone(), call.request)?;
         let inbound = self.lossy_path(now, hops.map(|(a, b)| (b, a)), call.response)?;
-        let draws = &mut self
-            .link(usize::from(route[0]), usize::from(route[1]))
-            .draws;
+        let rng = &mut self.link(usize::from(route[0]), usize::from(route[1])).rng;
         Some((
-            outbound.delay(call.request, draws)?,
-            inbound.delay(call.response, draws)?,
+            outbound.delay(call.request, rng)?,
+            inbound.delay(call.response, rng)?,
         ))
     }
 

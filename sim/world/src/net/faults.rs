@@ -73,21 +73,20 @@ impl FaultyLinks {
         let (Some(a), Some(b)) = (self.sides.get(from), self.sides.get(to)) else {
             return false; // one of the endpoints was added after the fault ended
         };
-        from != to && self.hits(*a, *b)
+        from != to && self.affects_sides(*a, *b)
     }
 
-    fn hits(&self, [a_from, a_to]: [bool; 2], [b_from, b_to]: [bool; 2]) -> bool {
+    fn affects_sides(&self, [a_from, a_to]: [bool; 2], [b_from, b_to]: [bool; 2]) -> bool {
         (a_from && b_to) || (self.both_ways && a_to && b_from)
     }
 
-    /// The number of links.
     pub(super) fn count(&self) -> usize {
-        const KINDS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
-        let sizes = KINDS.map(|kind| self.sides.iter().filter(|sides| **sides == kind).count());
+        const SIDES: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
+        let sizes = SIDES.map(|kind| self.sides.iter().filter(|sides| **sides == kind).count());
         let mut count = 0;
-        for (a, from) in KINDS.iter().enumerate() {
-            for (b, to) in KINDS.iter().enumerate() {
-                if self.hits(*from, *to) {
+        for (a, from) in SIDES.iter().enumerate() {
+            for (b, to) in SIDES.iter().enumerate() {
+                if self.affects_sides(*from, *to) {
                     count += sizes[a] * sizes[b].saturating_sub(usize::from(a == b));
                 }
             }
@@ -119,8 +118,8 @@ pub(super) struct CutHistory {
     pub(super) open_at: Time,
     /// How often the link has reopened.
     pub(super) reopenings: u32,
-    /// Whether the link's mesh session had expired when it last reopened.
-    pub(super) expired: bool,
+    /// Whether the link's mesh session had expired when the link last reopened.
+    pub(super) session_expired: bool,
 }
 
 /// All faults of a run, indexed by ID, and the IDs of the active ones.
@@ -129,7 +128,7 @@ pub(super) struct NetFaults {
     all: Vec<NetFault>,
     active_ids: Vec<usize>,
     cuts: Vec<CutChange>,
-    /// The start of the current period in which some link has always been cut.
+    /// The time since which at least one link has been cut, without interruption.
     cut_since: Option<Time>,
 }
 
@@ -140,7 +139,6 @@ impl NetFaults {
         self.active_ids.is_empty()
     }
 
-    /// Whether no fault was ever injected.
     pub(super) fn never_had_faults(&self) -> bool {
         self.all.is_empty()
     }
@@ -183,8 +181,8 @@ impl NetFaults {
     /// Adds a new endpoint to the given `sides` of each active fault.
     pub(super) fn add_endpoint(&mut self, sides: impl Fn(NetFaultId) -> [bool; 2]) {
         for fault in &self.active_ids {
-            let known = &mut self.all[*fault].links.sides;
-            known.push(sides(NetFaultId(*fault as u32)));
+            let endpoints = &mut self.all[*fault].links.sides;
+            endpoints.push(sides(NetFaultId(*fault as u32)));
         }
     }
 
@@ -202,7 +200,6 @@ impl NetFaults {
         hits.any(|effect| effect == LinkEffect::Cut)
     }
 
-    /// Whether any active fault affects a link.
     pub(super) fn affects(&self, from: usize, to: usize) -> bool {
         self.active(from, to).next().is_some()
     }
@@ -256,20 +253,20 @@ impl NetFaults {
     /// All cuts of a link so far. Several faults may cut it at the same time.
     pub(super) fn history(&self, from: usize, to: usize) -> CutHistory {
         let mut history = CutHistory::default();
-        let mut cuts = 0u32;
+        let mut active_cuts = 0u32;
         let on_link = |change: &&CutChange| self.all[change.fault].links.contains(from, to);
         for change in self.cuts.iter().filter(on_link) {
             if change.is_start {
-                cuts += 1;
-                if cuts == 1 {
+                active_cuts += 1;
+                if active_cuts == 1 {
                     history.cut_at = change.at;
                 }
             } else {
-                cuts -= 1;
-                if cuts == 0 {
+                active_cuts -= 1;
+                if active_cuts == 0 {
                     history.open_at = change.at;
                     history.reopenings += 1;
-                    history.expired = change.at.since(history.cut_at) >= REJECT_AFTER;
+                    history.session_expired = change.at.since(history.cut_at) >= REJECT_AFTER;
                 }
             }
         }

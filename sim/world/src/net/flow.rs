@@ -34,7 +34,7 @@ impl FlowLimits {
         self.by_window(round_trip_ms).min(self.agent_mbit_per_s)
     }
 
-    /// The bytes that a flow carries in `span`. Uses integer arithmetic, so that traces may depend on the result.
+    /// The bytes that a flow carries in `span`. Uses integer arithmetic, so that the result is deterministic.
     #[must_use]
     pub fn bytes_in(self, span: Span, round_trip: Span) -> u64 {
         let by_window = u128::from(self.window_bytes as u64) * u128::from(span.0)

@@ -8,10 +8,10 @@
 use quorate_manifest::time::Span;
 use quorate_model::random::{Seed, mix};
 
-/// `REJECT_AFTER_TIME`.
+/// How long a session lasts without a handshake (`REJECT_AFTER_TIME`).
 pub(super) const REJECT_AFTER: Span = Span::from_secs(180);
 
-/// `REKEY_TIMEOUT` and its jitter.
+/// The longest time between two handshake attempts: `REKEY_TIMEOUT` plus its jitter.
 const REKEY_TIMEOUT: Span = Span::from_ms(5_333);
 
 /// The time until the first handshake after the `reopening`th cut of a path; the same for both
@@ -25,10 +25,10 @@ pub(super) fn first_handshake(
     let pair = (from.min(to) as u64) << 32 | from.max(to) as u64;
     let key = mix(pair) ^ u64::from(reopening);
     let mut rng = seed.stream_of(key, "mesh-handshake");
-    let tries = [rng.below(REKEY_TIMEOUT.0), rng.below(REKEY_TIMEOUT.0)];
+    let attempts = [rng.below(REKEY_TIMEOUT.0), rng.below(REKEY_TIMEOUT.0)];
     Span(if nat {
-        tries[0]
+        attempts[0]
     } else {
-        tries[0].min(tries[1])
+        attempts[0].min(attempts[1])
     })
 }

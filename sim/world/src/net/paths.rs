@@ -29,7 +29,7 @@ struct PathLocation {
 #[derive(Debug, Clone)]
 pub(super) struct PathLengths {
     distances: Distances,
-    /// How much longer the real paths are than the catalogue says.
+    /// The factor by which this run scales the catalogue's latencies, in thousandths.
     stretch_permille: u64,
     /// Measured round-trip times for pairs of providers, each pair sorted by name. They replace the catalogue's values.
     measured_rtts: BTreeMap<(String, String), Span>,
@@ -49,7 +49,6 @@ impl PathLengths {
         }
     }
 
-    /// See [`super::SimNet::stretch_permille`].
     pub(super) fn stretch_permille(&self) -> u64 {
         self.stretch_permille
     }
@@ -66,8 +65,8 @@ impl PathLengths {
             location: endpoint.location.clone(),
             distance: endpoint.distance,
         };
-        let known = self.locations.iter().position(|location| *location == new);
-        known.unwrap_or_else(|| {
+        let existing = self.locations.iter().position(|location| *location == new);
+        existing.unwrap_or_else(|| {
             self.locations.push(new);
             self.add_missing_lengths();
             self.locations.len() - 1
@@ -98,8 +97,7 @@ impl PathLengths {
             Some(rtt) => (rtt, jitter(rtt), true),
             None => round_trip(&self.distances, a, b),
         };
-        // Only the catalogue's values are stretched, because they may be wrong; measured ones are
-        // not.
+        // Only the catalogue's values are scaled, because they may be wrong. Measured values are not.
         let stretch = if is_measured {
             1_000
         } else {
@@ -111,10 +109,9 @@ impl PathLengths {
         }
     }
 
-    /// The measured round-trip time between two machines.
     fn measured_rtt(&self, a: &PathLocation, b: &PathLocation) -> Option<Span> {
-        let (here, there) = (a.location.as_ref()?, b.location.as_ref()?);
-        let pair = ordered(&here.provider, &there.provider);
+        let (a_site, b_site) = (a.location.as_ref()?, b.location.as_ref()?);
+        let pair = ordered(&a_site.provider, &b_site.provider);
         self.measured_rtts.get(&pair).copied()
     }
 }
@@ -129,17 +126,20 @@ fn jitter(rtt: Span) -> Span {
 }
 
 /// The round-trip time between two locations, its jitter, and whether the user measured it.
-fn round_trip(known: &Distances, a: &PathLocation, b: &PathLocation) -> (Span, Span, bool) {
-    let (Some(here), Some(there)) = (&a.location, &b.location) else {
+fn round_trip(distances: &Distances, a: &PathLocation, b: &PathLocation) -> (Span, Span, bool) {
+    let (Some(a_site), Some(b_site)) = (&a.location, &b.location) else {
         let rtt = a.distance.max(b.distance);
         return (rtt, jitter(rtt), false);
     };
-    let (from, to) = ((here.kind, &*here.region), (there.kind, &*there.region));
-    if let Some(own) = known.measured(from, to) {
-        return (own.rtt, own.jitter, true);
+    let (from, to) = (
+        (a_site.kind, &*a_site.region),
+        (b_site.kind, &*b_site.region),
+    );
+    if let Some(measured) = distances.measured(from, to) {
+        return (measured.rtt, measured.jitter, true);
     }
-    if here.provider == there.provider && here.region == there.region {
-        let rtt = if here.zone == there.zone {
+    if a_site.provider == b_site.provider && a_site.region == b_site.region {
+        let rtt = if a_site.zone == b_site.zone {
             catalog::WITHIN_ZONE
         } else {
             catalog::BETWEEN_ZONES

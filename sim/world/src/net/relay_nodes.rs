@@ -56,8 +56,8 @@ impl SimNet {
     }
 
     pub(super) fn is_open_through(&self, now: Time, [from, relay, to]: [EndpointId; 3]) -> bool {
-        // WireGuard drops a packet that its receiver expects from another relay node. This applies only to private
-        // machines, so that runs with existing hosts keep their released traces.
+        // WireGuard drops a packet that its receiver expects from another relay node. The model applies this only to
+        // private machines, so that runs with existing hosts keep their released trace hashes.
         let is_expected = self.relay_node_between(to, from) == Some(relay)
             || !(self.endpoint(from).is_private() || self.endpoint(to).is_private());
         is_expected

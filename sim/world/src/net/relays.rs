@@ -6,7 +6,7 @@ use super::tcp::SMALL_PACKET;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 
-/// The endpoints that a packet passes through, and their number.
+/// The endpoints that a packet passes through, and how many of the three array elements are used.
 type Route = ([EndpointId; 3], usize);
 
 impl SimNet {
@@ -29,7 +29,7 @@ impl SimNet {
         !self.relays.is_empty()
     }
 
-    /// The pairs whose ends use the same relay node, with the lower endpoint first.
+    /// The pairs of endpoints that both use the same relay node, with the lower endpoint first.
     pub(crate) fn agreed_relays(&self) -> impl Iterator<Item = (EndpointId, EndpointId)> {
         let relays = self.relays.iter();
         relays
@@ -71,7 +71,7 @@ impl SimNet {
         direct: bool,
     ) -> Option<Route> {
         let relay = if direct {
-            // Each end has the address for direct pings only while it uses a relay itself.
+            // An endpoint has an address for direct pings only while it uses a relay itself.
             self.relays.get(&(from, to))?;
             self.is_directly_open(now, from, to).then_some(None)?
         } else if self.is_relayed(from, to) {
@@ -104,7 +104,7 @@ impl SimNet {
         direct: bool,
         bytes: u32,
     ) -> Option<Span> {
-        let mut trip = Span::ZERO;
+        let mut rtt = Span::ZERO;
         for ends in [(from, to), (to, from)] {
             let (route, length) = self.route(now, ends, direct)?;
             for hop in route[..length].windows(2) {
@@ -112,13 +112,13 @@ impl SimNet {
                 let effect = self.faults.added_delay(from, to);
                 let loss = self.faults.loss(from, to, bytes);
                 let link = self.link(from, to);
-                if link.draws.below(1_000) < u64::from(loss) {
+                if link.rng.below(1_000) < u64::from(loss) {
                     return None;
                 }
-                let jitter = link.draws.below((link.path.jitter + effect.jitter).0 + 1);
-                trip += link.path.delay + effect.add + Span(jitter);
+                let jitter = link.rng.below((link.path.jitter + effect.jitter).0 + 1);
+                rtt += link.path.delay + effect.add + Span(jitter);
             }
         }
-        Some(trip)
+        Some(rtt)
     }
 }

@@ -13,7 +13,7 @@ pub const FULL_PACKET: u32 = 1_500;
 /// The largest size of a ping, a handshake, an acknowledgment or a heartbeat, in bytes.
 pub const SMALL_PACKET: u32 = 200;
 
-/// The bytes of a packet that WireGuard (80), IP (20) and TCP with timestamps (32) use.
+/// The header bytes of a packet: WireGuard (80), IP (20) and TCP with timestamps (32).
 const HEADERS: u64 = 132;
 
 /// The data in a full packet.
@@ -34,7 +34,7 @@ pub(super) const INITIAL_TIMEOUT: Span = Span::from_secs(1);
 /// The first timeout of a client that had to repeat its handshake (RFC 6298, 5.7).
 pub(super) const FALLBACK_TIMEOUT: Span = Span::from_secs(3);
 
-/// A transfer that lost packets delay for longer than this counts as failed.
+/// A transfer counts as failed if packet loss delays it for longer than this.
 pub(super) const MAX_DELAY: Span = Span::from_secs(60);
 
 /// The sizes of a request and its response, in bytes. A size of zero stands for one small packet.
@@ -97,7 +97,6 @@ pub(super) fn packet_size(bytes: u64) -> u32 {
     (bytes.min(SEGMENT) + HEADERS) as u32
 }
 
-/// The outcome of one flight.
 #[derive(Default)]
 struct FlightResult {
     arrived: u64,
@@ -109,7 +108,7 @@ struct FlightResult {
 
 impl LossyPath {
     /// The time that lost packets add to a message. Returns `None` if the message does not arrive.
-    pub(super) fn delay(self, bytes: u64, draws: &mut SeededRng) -> Option<Span> {
+    pub(super) fn delay(self, bytes: u64, rng: &mut SeededRng) -> Option<Span> {
         if self.data_loss == 0 && self.ack_loss == 0 {
             return Some(Span::ZERO);
         }
@@ -122,7 +121,7 @@ impl LossyPath {
         let (mut is_recovering, mut is_duplicate) = (false, false);
         while elapsed - without_loss < MAX_DELAY {
             let (sent, has_more) = (window.min(missing), missing > window || is_duplicate);
-            let flight = self.send(sent, draws);
+            let flight = self.send(sent, rng);
             if !is_duplicate {
                 missing -= flight.arrived;
             }
@@ -151,15 +150,15 @@ impl LossyPath {
         None
     }
 
-    /// A tail loss probe precedes the first timeout. For one segment, it allows for a delayed acknowledgment (RFC 8985).
+    /// The delay of a tail loss probe (RFC 8985). With one segment in flight, it allows for a delayed acknowledgment.
     fn probe_timeout(self, in_flight: u64) -> Span {
         self.round_trip.times(2) + RTO_MIN.times(u64::from(in_flight == 1))
     }
 
-    /// The receiver acknowledges each segment, and each acknowledgment also reports the earlier ones.
-    fn send(self, segments: u64, draws: &mut SeededRng) -> FlightResult {
+    /// Sends one flight. The receiver acknowledges each segment, and each acknowledgment also covers the earlier ones.
+    fn send(self, segments: u64, rng: &mut SeededRng) -> FlightResult {
         let mut flight = FlightResult::default();
-        let mut passes = |loss: u32| draws.below(1_000) >= u64::from(loss);
+        let mut passes = |loss: u32| rng.below(1_000) >= u64::from(loss);
         for sent in 1..=segments {
             if passes(self.data_loss) {
                 flight.arrived += 1;

@@ -9,8 +9,8 @@ use quorate_manifest::time::{Span, Time};
 pub struct ServingPod {
     /// The pod's number.
     pub number: u32,
-    /// Counts the starts of the pod's container. A new container has an empty queue.
-    pub start: u32,
+    /// How often the pod's container has started. A new container has an empty queue.
+    pub start_count: u32,
     /// The pod's machine.
     pub machine: EndpointId,
 }
@@ -64,7 +64,7 @@ pub enum ReadState {
     Fails,
 }
 
-/// The completion of one step of a request, identified by the request's slot.
+/// The completion of one step of a request, identified by the request's index in the serving model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServingEvent(pub u32);
 
@@ -74,7 +74,7 @@ pub trait ServingEnv {
     fn now(&self) -> Time;
     /// Passes `event` to [`SimServing::handle`](super::SimServing::handle) after `delay`.
     fn after(&mut self, delay: Span, event: ServingEvent);
-    /// Chooses the pod for a request from this machine. `pick` is random.
+    /// Chooses the pod for a request from this machine, by the random bits in `pick`.
     fn route(
         &mut self,
         from: EndpointId,

@@ -12,7 +12,7 @@ const BACKLOG: u64 = 4_096;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct PodQueue {
-    /// The container start that the queue belongs to.
+    /// The pod's start count when this queue was created. A restarted container gets an empty queue.
     start: u32,
     free_at: Time,
 }

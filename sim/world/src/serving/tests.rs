@@ -31,7 +31,7 @@ impl ServingEnv for TestServingEnv {
     fn route(&mut self, from: EndpointId, _: RequestOrigin, workload: u16, _: u64) -> RequestRoute {
         let pod = ServingPod {
             number: workload.into(),
-            start: self.start,
+            start_count: self.start,
             machine: EndpointId(workload),
         };
         match self.container(pod, from) {
@@ -134,7 +134,10 @@ fn pod_calls_every_dependency_before_it_responds() {
     // The trip to the pod, its own work, the round trip to `ORDERS` with its work, the API, the trip back.
     let expected = 1 + 50 + (1 + 10 + 1) + 5 + 1;
     assert_eq!(fixture.response(0), Some((expected, true)));
-    assert_eq!(fixture.serving.free.len(), fixture.serving.requests.len());
+    assert_eq!(
+        fixture.serving.free_slots.len(),
+        fixture.serving.requests.len()
+    );
 }
 
 #[test]
@@ -154,7 +157,10 @@ fn request_fails_or_waits_with_its_dependency() {
     orders.send(1..2);
     orders.run(Span::from_secs(100));
     assert_eq!(orders.response(1), None, "its client gives up");
-    assert_eq!(orders.serving.free.len(), orders.serving.requests.len());
+    assert_eq!(
+        orders.serving.free_slots.len(),
+        orders.serving.requests.len()
+    );
 
     let mut api = fixture(&[ServingNeed::Api]);
     api.env.read = ReadState::Waits;

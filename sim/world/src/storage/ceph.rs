@@ -50,15 +50,15 @@ impl SimCeph {
         self.bytes += bytes;
     }
 
-    /// Whether a pod on the machine `user` can write; with `None`, whether any pod can.
+    /// Whether a pod on the machine `client` can write; with `None`, whether any pod can.
     pub(super) fn serves(
         &self,
         nodes: &StorageNodes,
         env: &impl StorageEnv,
-        user: Option<EndpointId>,
+        client: Option<EndpointId>,
     ) -> bool {
         let is_reachable =
-            |at: usize| user.is_none_or(|user| env.reaches(user, nodes[at].spec.machine));
+            |at: usize| client.is_none_or(|client| env.reaches(client, nodes[at].spec.machine));
         let reachable: Vec<bool> = nodes
             .iter()
             .map(|(at, it)| it.works() && is_reachable(at))
@@ -74,7 +74,7 @@ impl SimCeph {
     /// Updates the groups' size and replica count, and places the groups if they do not exist yet.
     fn resize(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, size: u32) {
         let bytes = self.bytes / GROUPS;
-        let osds = nodes.iter().filter(|(_, node)| node.is_listed);
+        let osds = nodes.iter().filter(|(_, node)| node.is_enrolled);
         let capacity: Option<u64> = osds.map(|(_, node)| node.spec.capacity).sum();
         self.is_full =
             capacity.is_some_and(|capacity| self.bytes.saturating_mul(size.into()) > capacity);
@@ -91,8 +91,8 @@ impl SimCeph {
         }
     }
 
-    /// Runs one interval of recovery, and returns whether recovery has just finished. An OSD is up while it reaches a
-    /// monitor of the quorum.
+    /// Runs one interval of recovery, in which pods write `written` bytes, and returns whether recovery has just
+    /// finished. An OSD is up while it reaches a monitor of the quorum.
     fn recover(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, written: u64) -> bool {
         let now = env.now();
         let reaches_monitor = |machine: EndpointId| {
@@ -153,7 +153,7 @@ impl SimStorage {
         }
     }
 
-    /// Lets Rook replace the monitor on a machine, if that monitor still should move.
+    /// Lets Rook replace the monitor on a machine, if it should still move to a failure domain that has no monitor.
     ///
     /// # Errors
     /// Why the storage cannot accept commands now.
@@ -193,9 +193,8 @@ impl SimStorage {
         }
         let groups = &self.ceph.groups;
         self.ceph.operator.observe(&mut self.nodes, groups);
-        let writers = uses.iter().filter(|claimed| claimed.is_in_use);
-        let written =
-            writers.map(|claimed| self.templates[&claimed.id.workload].bytes_per_interval());
+        let writers = uses.iter().filter(|it| it.is_in_use);
+        let written = writers.map(|it| self.templates[&it.id.workload].bytes_per_interval());
         self.ceph.resize(&mut self.nodes, env, pool.replicas);
         if self.ceph.recover(&mut self.nodes, env, written.sum()) {
             notes.push(StorageNote::Recovered);

@@ -1,4 +1,4 @@
-//! The interface between the storage model and the rest of the world: its env, inputs and notes.
+//! The interface between the storage model and the other models: its env, its inputs, and the notes that it reports.
 
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};

@@ -24,21 +24,21 @@ pub(super) fn create(
     Some(set)
 }
 
-/// Recreates a lost volume as an empty one. A volume is bound to its node's name, so a replacement node with that name
-/// has an empty directory for it. Only a database replica can make use of that.
+/// Recreates a lost volume as an empty one on the machine `client`. A volume is bound to its node's name, so a
+/// replacement node with that name has an empty directory for it. Only a database replica can use an empty volume.
 pub(super) fn refill(
     set: &mut ReplicaSet,
     nodes: &mut StorageNodes,
-    claimed: &VolumeUse,
-    user: Option<EndpointId>,
+    usage: &VolumeUse,
+    client: Option<EndpointId>,
 ) -> Option<StorageNote> {
-    let successor = user.filter(|_| claimed.has_primary && set.is_lost(nodes))?;
+    let successor = client.filter(|_| usage.has_primary && set.is_lost(nodes))?;
     *set = create(nodes, set.bytes, successor)?;
-    Some(StorageNote::Emptied(claimed.id))
+    Some(StorageNote::Emptied(usage.id))
 }
 
-/// Whether a pod on the machine `user` has the data; with `None`, whether the data exists.
-pub(super) fn serves(set: &ReplicaSet, nodes: &StorageNodes, user: Option<EndpointId>) -> bool {
+/// Whether a pod on the machine `client` has the data; with `None`, whether the data exists.
+pub(super) fn serves(set: &ReplicaSet, nodes: &StorageNodes, client: Option<EndpointId>) -> bool {
     let mut holders = set.holders(nodes);
-    holders.any(|at| user.is_none_or(|user| user == nodes[at].spec.machine))
+    holders.any(|at| client.is_none_or(|client| client == nodes[at].spec.machine))
 }

@@ -15,17 +15,17 @@ pub(super) fn repair(
     set: &mut ReplicaSet,
     nodes: &mut StorageNodes,
     env: &impl StorageEnv,
-    claimed: &VolumeUse,
+    usage: &VolumeUse,
     written: u64,
 ) -> Option<StorageNote> {
     let now = env.now();
-    let writer = claimed.machine.filter(|_| claimed.is_in_use);
+    let writer = usage.machine.filter(|_| usage.is_in_use);
     let is_reached = |at: usize, from: Option<EndpointId>| {
         let node = &nodes[at];
         let has_path = from.is_none_or(|from| env.reaches(from, node.spec.machine));
         node.works() && node.condition.is_ready && has_path
     };
-    // An engine that is cut off from the API cannot record what it sees.
+    // A Longhorn engine that is cut off from the API cannot record which replicas it reaches.
     let recorder = writer.filter(|writer| env.reaches_api(*writer));
     set.update_reachability(now, |at| is_reached(at, recorder));
     let is_source = |good: &VolumeReplica| env.reaches_api(nodes[good.node].spec.machine);
@@ -38,16 +38,16 @@ pub(super) fn repair(
     set.add_missing(now, nodes, recorder);
     let filled = set.fill(nodes, env);
     set.drop_surplus(nodes);
-    filled.map(|node| StorageNote::Rebuilt(claimed.id, nodes[node].spec.machine))
+    filled.map(|node| StorageNote::Rebuilt(usage.id, nodes[node].spec.machine))
 }
 
-/// Whether a pod on the machine `user` reaches a complete replica; with `None`, whether such a replica works.
+/// Whether a pod on the machine `client` reaches a complete replica; with `None`, whether such a replica works.
 pub(super) fn serves(
     set: &ReplicaSet,
     nodes: &StorageNodes,
     env: &impl StorageEnv,
-    user: Option<EndpointId>,
+    client: Option<EndpointId>,
 ) -> bool {
     let mut working = set.holders(nodes).filter(|at| nodes[*at].works());
-    working.any(|at| user.is_none_or(|user| env.reaches(user, nodes[at].spec.machine)))
+    working.any(|at| client.is_none_or(|client| env.reaches(client, nodes[at].spec.machine)))
 }

@@ -10,9 +10,9 @@ use quorate_model::resource::ResourceId;
 /// The cause of a disk's loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskLoss {
-    /// A fault, or an operator.
+    /// A fault, or a person's action.
     Fault,
-    /// The orchestrator.
+    /// An action of the orchestrator.
     Ordered,
 }
 
@@ -39,35 +39,35 @@ impl SimStorage {
         let had_ceph = !self.is_ceph_lost();
         let mut lost = Vec::new();
         // If the node has the last replica, returns when a fault last affected another replica.
-        let take = |holders: Vec<usize>, fault_at: &mut Option<Time>| {
-            let before = *fault_at;
+        let record_loss = |holders: Vec<usize>, fault_at: &mut Option<Time>| {
+            let previous = *fault_at;
             if cause == DiskLoss::Fault && holders.contains(&node) {
                 *fault_at = Some(now);
             }
-            (holders == [node]).then_some(before)
+            (holders == [node]).then_some(previous)
         };
         for (id, volume) in &mut self.volumes {
             let Some(set) = volume.own_set_mut() else {
                 continue;
             };
-            let last = take(set.holders(&self.nodes).collect(), &mut set.last_fault_at);
-            lost.extend(last.map(|fault_at| LostData {
+            let loss = record_loss(set.holders(&self.nodes).collect(), &mut set.last_fault_at);
+            lost.extend(loss.map(|fault_at| LostData {
                 name: volume_name(*id),
                 volumes: vec![*id],
                 last_fault_at: fault_at,
             }));
         }
         let monitors = &mut self.ceph.monitors;
-        let of_monitors = take(
+        let of_monitors = record_loss(
             monitors.holders(&self.nodes).collect(),
             &mut monitors.last_fault_at,
         );
         let groups = self.ceph.groups.iter_mut();
-        let of_groups =
-            groups.filter_map(|it| take(it.holders(&self.nodes).collect(), &mut it.last_fault_at));
-        let last = of_groups.chain(of_monitors).min();
+        let of_groups = groups
+            .filter_map(|it| record_loss(it.holders(&self.nodes).collect(), &mut it.last_fault_at));
+        let loss = of_groups.chain(of_monitors).min();
         let volumes = self.ceph_volumes();
-        if let Some(fault_at) = last.filter(|_| had_ceph && !volumes.is_empty()) {
+        if let Some(fault_at) = loss.filter(|_| had_ceph && !volumes.is_empty()) {
             lost.push(LostData {
                 name: POOL.to_owned(),
                 volumes,
@@ -87,19 +87,19 @@ impl SimStorage {
         if !self.ceph.monitors.members.is_empty() {
             self.check_accepts_commands()?;
         }
-        let mut known = self.nodes.listed_as(id);
+        let mut entries = self.nodes.enrolled_as(id);
         let is_in_use = |at: &usize| {
             let node = &self.nodes[*at];
             !node.is_wiped && node.condition.is_registered
         };
-        if !known.is_empty() && known.iter().all(is_in_use) {
+        if !entries.is_empty() && entries.iter().all(is_in_use) {
             return Err("the machine is still a node");
         }
-        known.retain(|at| !is_in_use(at));
+        entries.retain(|at| !is_in_use(at));
         let mut lost = Vec::new();
-        for node in known {
+        for node in entries {
             lost.extend(self.wipe(now, node, DiskLoss::Ordered));
-            self.nodes[node].is_listed = false;
+            self.nodes[node].is_enrolled = false;
             self.ceph.monitors.members.retain(|it| it.node != node);
             let volumes = self.volumes.values_mut();
             let replicated = volumes.filter(|it| !matches!(it.backing, Backing::Local(_)));
@@ -110,7 +110,7 @@ impl SimStorage {
         }
         let nodes = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
         if let Some((successor, _)) = nodes.last() {
-            self.nodes.list(successor);
+            self.nodes.enroll(successor);
         }
         Ok(lost)
     }
@@ -141,9 +141,9 @@ impl SimStorage {
     /// Whether the data of a lost volume is still in another volume, as each volume of a database has all data.
     #[must_use]
     pub fn is_replicated_elsewhere(&self, id: VolumeId) -> bool {
-        let mut own = self.volumes.keys().filter(|it| it.workload == id.workload);
+        let mut siblings = self.volumes.keys().filter(|it| it.workload == id.workload);
         let replicates = self.templates[&id.workload].data.replication.is_some();
-        replicates && own.any(|other| !self.is_lost(*other))
+        replicates && siblings.any(|other| !self.is_lost(*other))
     }
 
     /// Simulates an operator who deletes the lost volumes, and reinstalls Ceph if it has lost data or the majority of
@@ -159,7 +159,7 @@ impl SimStorage {
             self.ceph = super::SimCeph::default();
             let wiped = self.nodes.iter().filter(|(_, node)| node.is_wiped);
             for at in wiped.map(|(at, _)| at).collect::<Vec<_>>() {
-                self.nodes[at].is_listed = false;
+                self.nodes[at].is_enrolled = false;
             }
         }
         lost.retain(|id| self.volumes.remove(id).is_some());

@@ -10,10 +10,10 @@ use quorate_model::storage::{MONITOR_COOLDOWN, monitor_to_move};
 pub(super) const MONITORS: usize = 3;
 
 /// A monitor fails over after this time out of the quorum (Rook's `healthCheck.daemonHealth.mon.timeout`).
-const FAILOVER: Span = Span::from_secs(600);
+const FAILOVER_TIME: Span = Span::from_secs(600);
 
 /// The failover time of a monitor whose node is evacuated or deleted: one health check, and the start of a pod.
-const MOVE: Span = Span::from_secs(60);
+const MOVE_TIME: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Monitor {
@@ -75,14 +75,14 @@ impl Monitors {
         if self.has_quorum() != had_quorum {
             notes.push(StorageNote::MonitorQuorum(!had_quorum));
         }
-        let leaving = (0..self.members.len()).find(|at| self.must_fail_over(*at, nodes, now));
-        let is_noticed = self.removed_at.is_none_or(|at| now.since(at) >= MOVE);
-        let is_due = leaving.is_some() || (self.members.len() < MONITORS && is_noticed);
+        let replaced = (0..self.members.len()).find(|at| self.must_fail_over(*at, nodes, now));
+        let is_noticed = self.removed_at.is_none_or(|at| now.since(at) >= MOVE_TIME);
+        let is_due = replaced.is_some() || (self.members.len() < MONITORS && is_noticed);
         if is_due
             && self
                 .in_quorum()
                 .any(|at| env.reaches_api(nodes[at].spec.machine))
-            && let Some(node) = self.add(nodes, leaving, now)
+            && let Some(node) = self.add(nodes, replaced, now)
         {
             notes.push(StorageNote::MonitorMoved(nodes[node].spec.machine));
         }
@@ -104,17 +104,17 @@ impl Monitors {
         }
     }
 
-    fn must_fail_over(&self, at: usize, nodes: &StorageNodes, now: Time) -> bool {
-        let monitor = self.members[at];
+    fn must_fail_over(&self, index: usize, nodes: &StorageNodes, now: Time) -> bool {
+        let monitor = self.members[index];
         let node = &nodes[monitor.node];
         let has_elapsed =
             |since: Option<Time>, span| since.is_some_and(|since| now.since(since) >= span);
         let timeout = if node.condition.is_registered {
-            FAILOVER
+            FAILOVER_TIME
         } else {
-            MOVE
+            MOVE_TIME
         };
-        has_elapsed(monitor.out_since, timeout) || has_elapsed(node.evacuated_since, MOVE)
+        has_elapsed(monitor.out_since, timeout) || has_elapsed(node.evacuated_since, MOVE_TIME)
     }
 
     /// Checks that the monitor on a node, if it has one, can move now.
@@ -123,13 +123,13 @@ impl Monitors {
         nodes: &StorageNodes,
         node: usize,
     ) -> Result<(), &'static str> {
-        let own = self.members.iter().position(|it| it.node == node);
+        let index = self.members.iter().position(|it| it.node == node);
         let mut others = self.members.iter().filter(|it| it.node != node);
-        if own.is_none() {
+        if index.is_none() {
             Ok(())
         } else if others.any(|other| other.out_since.is_some()) {
             Err("another monitor is out of the quorum")
-        } else if self.free_node(nodes, own).is_none() {
+        } else if self.free_node(nodes, index).is_none() {
             Err("no other node can take its monitor")
         } else {
             Ok(())
@@ -145,8 +145,8 @@ impl Monitors {
             return None;
         }
         let domains: Vec<_> = self.in_quorum().map(|at| nodes[at].domain).collect();
-        let open = nodes.iter().filter(|(_, node)| node.is_schedulable());
-        let at = monitor_to_move(&domains, open.map(|(_, node)| node.domain))?;
+        let usable = nodes.iter().filter(|(_, node)| node.is_schedulable());
+        let at = monitor_to_move(&domains, usable.map(|(_, node)| node.domain))?;
         Some(self.members[at].node)
     }
 
@@ -156,7 +156,7 @@ impl Monitors {
         self.removed_at = Some(now);
     }
 
-    /// The node for a new monitor that replaces the one at index `replaced`, in the domain with the fewest others.
+    /// The node for a monitor that replaces the one at index `replaced`, in the domain with the fewest monitors.
     fn free_node(&self, nodes: &StorageNodes, replaced: Option<usize>) -> Option<usize> {
         let is_free = |at: usize| self.members.iter().all(|monitor| monitor.node != at);
         let monitors_in = |domain: u64| {

@@ -13,7 +13,7 @@ use quorate_node::{MoveState, VolumeBinding};
 pub(crate) struct MoveEnd {
     pub(crate) id: ResourceId,
     pub(crate) machine: EndpointId,
-    disk: usize,
+    node_index: usize,
 }
 
 #[derive(Debug, Clone)]
@@ -22,6 +22,7 @@ pub(crate) struct SimMove {
     pub(crate) source: MoveEnd,
     pub(crate) target: MoveEnd,
     pub(crate) binding: VolumeBinding,
+    /// The earlier move that this move reverses.
     pub(crate) undoes: Option<Box<SimMove>>,
     copy: Option<CopyPass>,
 }
@@ -37,7 +38,7 @@ struct CopyPass {
 }
 
 impl SimMove {
-    /// The result of the copy that belongs to the current state. A failure is reported once.
+    /// The result of the copy pass for the move's current state. A failure is reported once.
     pub(crate) fn take_result(&mut self) -> Option<Result<(), String>> {
         let result = self
             .copy
@@ -69,10 +70,10 @@ impl SimStorage {
 
     /// Creates a move that has not copied anything yet. Returns `None` if the volume or the target's disk is lost.
     pub(crate) fn new_move(&self, id: VolumeId, target: EndpointId) -> Option<SimMove> {
-        let end = |disk: usize| MoveEnd {
-            id: self.nodes[disk].spec.id.clone(),
-            machine: self.nodes[disk].spec.machine,
-            disk,
+        let end = |node_index: usize| MoveEnd {
+            id: self.nodes[node_index].spec.id.clone(),
+            machine: self.nodes[node_index].spec.machine,
+            node_index,
         };
         Some(SimMove {
             state: MoveState::default(),
@@ -113,19 +114,20 @@ impl SimStorage {
         });
     }
 
-    pub(super) fn observe_move(&mut self, env: &impl StorageEnv, claimed: &VolumeUse) {
+    pub(super) fn observe_move(&mut self, env: &impl StorageEnv, usage: &VolumeUse) {
         let Some(SimMove {
             source,
             target,
             copy: Some(copy),
             ..
-        }) = self.moves.get_mut(&claimed.id)
+        }) = self.moves.get_mut(&usage.id)
         else {
             return;
         };
-        copy.is_outdated |= claimed.is_in_use && claimed.machine == Some(source.machine);
-        let works =
-            |end: &MoveEnd| env.node(end.machine).is_running && !self.nodes[end.disk].is_wiped;
+        copy.is_outdated |= usage.is_in_use && usage.machine == Some(source.machine);
+        let works = |end: &MoveEnd| {
+            env.node(end.machine).is_running && !self.nodes[end.node_index].is_wiped
+        };
         if !(works(source) && works(target) && env.reaches(source.machine, target.machine)) {
             copy.result
                 .get_or_insert_with(|| Err("the copy has lost its connection".to_owned()));
@@ -134,11 +136,11 @@ impl SimStorage {
         }
     }
 
-    /// Points the PersistentVolume at the directory on this node, whatever it contains. Returns whether that is a
-    /// change.
+    /// Points the PersistentVolume at its directory on the node of `end`, whatever the directory contains. Returns
+    /// whether the node changed.
     pub(crate) fn point_at(&mut self, id: VolumeId, end: &MoveEnd) -> bool {
         let set = self.volumes.get_mut(&id).and_then(|it| it.own_set_mut());
         let replica = set.and_then(|set| set.replicas.first_mut());
-        replica.is_some_and(|it| std::mem::replace(&mut it.node, end.disk) != end.disk)
+        replica.is_some_and(|it| std::mem::replace(&mut it.node, end.node_index) != end.node_index)
     }
 }

@@ -38,7 +38,7 @@ pub(super) struct StorageNode {
     /// Whether the node's disk is gone.
     pub(super) is_wiped: bool,
     /// Whether the node is registered with the replicated storage.
-    pub(super) is_listed: bool,
+    pub(super) is_enrolled: bool,
     /// Whether the node has joined a running Ceph cluster with an empty disk that Rook has not examined yet.
     pub(super) awaits_osd: bool,
     pub(super) evacuated_since: Option<Time>,
@@ -61,7 +61,7 @@ impl StorageNode {
     /// Whether the storage system may place new data on the node.
     pub(super) fn is_schedulable(&self) -> bool {
         let accepts = self.condition.is_ready && !self.condition.is_cordoned;
-        self.works() && accepts && self.is_listed && self.evacuated_since.is_none()
+        self.works() && accepts && self.is_enrolled && self.evacuated_since.is_none()
     }
 
     pub(super) fn has_space(&self, bytes: u64) -> bool {
@@ -119,39 +119,37 @@ impl StorageNodes {
     }
 
     /// The nodes that the replicated storage knows by this name.
-    pub(super) fn listed_as(&self, id: &ResourceId) -> Vec<usize> {
+    pub(super) fn enrolled_as(&self, id: &ResourceId) -> Vec<usize> {
         let all = self.iter();
-        let named = all.filter(|(_, node)| node.is_listed && node.spec.id == *id);
+        let named = all.filter(|(_, node)| node.is_enrolled && node.spec.id == *id);
         named.map(|(at, _)| at).collect()
     }
 
-    /// Registers all nodes with this storage system.
-    pub(super) fn list_all(&mut self, engine: StorageEngine, spread: Domain) {
+    pub(super) fn enroll_all(&mut self, engine: StorageEngine, spread: Domain) {
         self.system = Some((engine, spread));
         for at in 0..self.all.len() {
-            self.list(at);
+            self.enroll(at);
         }
     }
 
-    /// Deregisters all nodes from the storage system.
-    pub(super) fn unlist(&mut self) {
+    pub(super) fn unenroll_all(&mut self) {
         self.system = None;
         for node in &mut self.all {
-            (node.is_listed, node.awaits_osd, node.evacuated_since) = (false, false, None);
+            (node.is_enrolled, node.awaits_osd, node.evacuated_since) = (false, false, None);
         }
     }
 
     /// Registers a node with the replicated storage. Longhorn ties a node name to the disk that it first saw there
     /// (longhorn-manager, `DiskFilesystemChanged`), so a replacement stores nothing until the old node is removed.
-    pub(super) fn list(&mut self, at: usize) {
+    pub(super) fn enroll(&mut self, at: usize) {
         let Some((engine, spread)) = self.system else {
             return;
         };
         let node = &self.all[at];
         let is_taken =
-            engine == StorageEngine::Longhorn && !self.listed_as(&node.spec.id).is_empty();
+            engine == StorageEngine::Longhorn && !self.enrolled_as(&node.spec.id).is_empty();
         let node = &mut self.all[at];
-        node.is_listed |= node.spec.takes_pods && !node.is_wiped && !is_taken;
+        node.is_enrolled |= node.spec.takes_pods && !node.is_wiped && !is_taken;
         let [provider, region, zone] = &node.spec.location;
         node.domain = hash_name(&match spread {
             Domain::Provider => provider.clone(),
@@ -170,23 +168,23 @@ impl StorageNodes {
         }
     }
 
-    /// The node for a new replica: `preferred` if possible, otherwise the least used one. `draw` breaks ties.
+    /// The node for a new replica: `preferred` if possible, otherwise the least used one. `salt` breaks ties.
     pub(super) fn best(
         &self,
         bytes: u64,
         fits: impl Fn(usize) -> bool,
         preferred: Option<EndpointId>,
-        draw: u64,
+        salt: u64,
     ) -> Option<usize> {
         let all = self.iter();
         let accepts =
             |node: &StorageNode| node.is_schedulable() && !node.awaits_osd && node.has_space(bytes);
-        let open = all.filter(|(at, node)| accepts(node) && fits(*at));
+        let usable = all.filter(|(at, node)| accepts(node) && fits(*at));
         let rank = |(_, node): &(usize, &StorageNode)| {
             let is_far = Some(node.spec.machine) != preferred;
-            (is_far, node.used, mix(draw ^ node.spec.id.stable_hash()))
+            (is_far, node.used, mix(salt ^ node.spec.id.stable_hash()))
         };
-        open.min_by_key(rank).map(|(at, _)| at)
+        usable.min_by_key(rank).map(|(at, _)| at)
     }
 }
 
@@ -200,7 +198,7 @@ impl SimStorage {
                 spec: spec.clone(),
                 domain: 0,
                 is_wiped: false,
-                is_listed: false,
+                is_enrolled: false,
                 awaits_osd,
                 evacuated_since: None,
                 condition: NodeCondition::default(),
@@ -211,21 +209,21 @@ impl SimStorage {
             nodes.all.len() - 1
         });
         // A machine keeps the disks with which it was created.
-        let capacity = nodes[at].spec.capacity.filter(|_| nodes[at].is_listed);
+        let capacity = nodes[at].spec.capacity.filter(|_| nodes[at].is_enrolled);
         nodes[at].spec = StorageNodeSpec {
             capacity: capacity.or(spec.capacity),
             ..spec
         };
-        nodes.list(at);
+        nodes.enroll(at);
     }
 
     /// A worker that stores nothing, because Longhorn still associates its name with a lost disk.
     #[must_use]
     pub fn blocked_successor(&self) -> Option<&ResourceId> {
         let nodes = self.nodes.iter().map(|(_, node)| node);
-        let unlisted = nodes.filter(|it| it.spec.takes_pods && !it.is_wiped && !it.is_listed);
-        let mut names = unlisted.map(|node| &node.spec.id);
-        names.find(|id| !self.nodes.listed_as(id).is_empty())
+        let unused = nodes.filter(|it| it.spec.takes_pods && !it.is_wiped && !it.is_enrolled);
+        let mut names = unused.map(|node| &node.spec.id);
+        names.find(|id| !self.nodes.enrolled_as(id).is_empty())
     }
 
     /// Moves all replicas off a machine, starting at `since`. `None` cancels the evacuation.
@@ -234,12 +232,12 @@ impl SimStorage {
     /// Why the storage cannot accept commands now.
     pub fn evacuate(&mut self, id: &ResourceId, since: Option<Time>) -> Result<(), &'static str> {
         self.check_accepts_commands()?;
-        for at in self.nodes.listed_as(id) {
+        for at in self.nodes.enrolled_as(id) {
             if since.is_some() {
                 self.ceph.monitors.check_can_move(&self.nodes, at)?;
             }
-            let known = &mut self.nodes[at].evacuated_since;
-            *known = since.map(|since| known.unwrap_or(since));
+            let started = &mut self.nodes[at].evacuated_since;
+            *started = since.map(|since| started.unwrap_or(since));
         }
         Ok(())
     }

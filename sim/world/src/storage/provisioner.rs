@@ -7,7 +7,7 @@ use quorate_model::graph::builtin::PROVISIONER_TOLERATION;
 
 /// The estimated time from the end of the pod's toleration until its replacement works: the delay of the taint, plus
 /// the start of the new pod.
-const REPLACEMENT: Span = Span::from_secs(10);
+const REPLACEMENT_TIME: Span = Span::from_secs(10);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Provisioner {
@@ -17,7 +17,7 @@ pub(super) struct Provisioner {
 }
 
 impl Provisioner {
-    /// Assigns the pod a node if it has none or is evicted. `nodes` are ordered by its preference.
+    /// Assigns the pod a node if it has none or is evicted. `nodes` are ordered from most to least preferred.
     pub(super) fn observe(&mut self, env: &impl StorageEnv, nodes: &[EndpointId]) {
         let (now, node) = (
             env.now(),
@@ -25,7 +25,7 @@ impl Provisioner {
         );
         let since = self.unready_since.unwrap_or(now);
         self.unready_since = (!node.is_ready).then_some(since);
-        let is_evicted = now.since(since) >= PROVISIONER_TOLERATION + REPLACEMENT;
+        let is_evicted = now.since(since) >= PROVISIONER_TOLERATION + REPLACEMENT_TIME;
         if node.is_registered && !node.is_drained && !is_evicted {
             return;
         }

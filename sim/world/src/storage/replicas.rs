@@ -42,7 +42,7 @@ impl VolumeReplica {
 #[derive(Debug, Clone)]
 pub(super) struct ReplicaSet {
     /// A random value that breaks ties between nodes.
-    draw: u64,
+    salt: u64,
     /// The size of one replica.
     pub(super) bytes: u64,
     pub(super) desired: u32,
@@ -56,9 +56,9 @@ pub(super) struct ReplicaSet {
 
 impl ReplicaSet {
     /// Creates a set without replicas.
-    pub(super) fn new(number: u64, bytes: u64, desired: u32) -> Self {
+    pub(super) fn new(seed: u64, bytes: u64, desired: u32) -> Self {
         Self {
-            draw: mix(number),
+            salt: mix(seed),
             is_local: false,
             bytes,
             desired,
@@ -68,7 +68,7 @@ impl ReplicaSet {
         }
     }
 
-    /// Replaces all replicas with as many empty ones as there are nodes for. Returns false if there is no node.
+    /// Replaces all replicas with new, complete ones, as many as the nodes allow. Returns false if there are none.
     pub(super) fn create(
         &mut self,
         now: Time,
@@ -119,7 +119,7 @@ impl ReplicaSet {
         }
     }
 
-    /// Records a write of `bytes`, which the replicas that have been down for at least `timeout` miss.
+    /// Records a write of `bytes`. Replicas that have been down for at least `timeout` miss it.
     pub(super) fn write(&mut self, now: Time, nodes: &StorageNodes, timeout: Span, bytes: u64) {
         for replica in &mut self.replicas {
             if !replica.is_down_for(now, timeout) {
@@ -153,7 +153,7 @@ impl ReplicaSet {
                 return;
             }
             let fits = |at| !domains.contains(&nodes[at].domain) && self.nodes().all(|it| it != at);
-            let Some(node) = nodes.best(self.bytes, fits, preferred, self.draw) else {
+            let Some(node) = nodes.best(self.bytes, fits, preferred, self.salt) else {
                 return;
             };
             nodes[node].used += self.bytes;
@@ -171,7 +171,7 @@ impl ReplicaSet {
         self.replicas.len() == self.desired as usize && self.replicas.iter().all(stays)
     }
 
-    /// Copies data for one interval, limited by the disk and one flow. Returns a node whose replica is now complete.
+    /// Copies one interval's data, limited by the disk and one TCP flow. Returns a node whose replica is complete.
     pub(super) fn fill(
         &mut self,
         nodes: &mut StorageNodes,

@@ -17,15 +17,15 @@ impl SimStorage {
     /// The volumes and the nodes, as the cluster shows them.
     #[must_use]
     pub fn view(&self, env: &impl StorageEnv) -> DataView {
-        let unread = self.check_accepts_commands().err().map(str::to_owned);
+        let read_error = self.check_accepts_commands().err().map(str::to_owned);
         let has_started = !self.ceph.monitors.members.is_empty();
         DataView {
             engine: self.pool.map(|pool| pool.engine),
             volumes: self.volume_views(env, |_| true),
             nodes: self.node_views(),
             bytes_to_copy: self.bytes_to_copy(),
-            unusable: unread.clone().or_else(|| self.disk_shortage()),
-            unread: unread.filter(|_| has_started),
+            unusable: read_error.clone().or_else(|| self.disk_shortage()),
+            unread: read_error.filter(|_| has_started),
             details: self.ceph_details(env.now()),
             ..DataView::default()
         }
@@ -37,9 +37,9 @@ impl SimStorage {
         env: &impl StorageEnv,
         include: impl Fn(VolumeId) -> bool,
     ) -> Vec<VolumeView> {
-        let own = self.volumes.iter().filter(|(id, _)| include(**id));
-        let own = own.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
-        let mut volumes: Vec<VolumeView> = own.collect();
+        let views = self.volumes.iter().filter(|(id, _)| include(**id));
+        let views = views.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
+        let mut volumes: Vec<VolumeView> = views.collect();
         if !self.ceph.monitors.members.is_empty() {
             volumes.push(self.monitors_view(env));
         }
@@ -83,7 +83,7 @@ impl SimStorage {
 
     /// The replica of a local volume. Kubernetes knows only the name of the node, not what is on its disk.
     fn local_replica(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<VolumeReplicaView> {
-        let copy = |at: usize| {
+        let replica = |at: usize| {
             let id = &self.nodes[at].spec.id;
             let mut named = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
             if named.any(|(_, node)| env.node(node.spec.machine).is_ready) {
@@ -92,7 +92,7 @@ impl SimStorage {
                 (at, VolumeReplicaState::Unknown)
             }
         };
-        self.by_machine(set.nodes().map(copy))
+        self.by_machine(set.nodes().map(replica))
     }
 
     /// The reported replicas of a set. The storage system detects an unreachable replica after `timeout`.
@@ -121,8 +121,8 @@ impl SimStorage {
     ) -> Vec<VolumeReplicaView> {
         let mut best: BTreeMap<&ResourceId, VolumeReplicaState> = BTreeMap::new();
         for (node, state) in replicas {
-            let known = best.entry(&self.nodes[node].spec.id).or_insert(state);
-            *known = state.min(*known);
+            let best_state = best.entry(&self.nodes[node].spec.id).or_insert(state);
+            *best_state = state.min(*best_state);
         }
         let view = |(machine, state): (&ResourceId, VolumeReplicaState)| VolumeReplicaView {
             machine: machine.clone(),
@@ -185,8 +185,8 @@ impl SimStorage {
     }
 
     fn node_views(&self) -> Vec<StorageNodeView> {
-        let listed = self.nodes.iter().filter(|(_, node)| node.is_listed);
-        let views = listed.map(|(at, node)| {
+        let enrolled = self.nodes.iter().filter(|(_, node)| node.is_enrolled);
+        let views = enrolled.map(|(at, node)| {
             let evacuating = node.evacuated_since.is_some();
             let view = StorageNodeView {
                 machine: node.spec.id.clone(),
@@ -218,7 +218,7 @@ impl SimStorage {
             1
         };
         let nodes = self.nodes.iter().map(|(_, node)| node);
-        let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.capacity != Some(0));
+        let disks = nodes.filter(|it| it.is_enrolled && it.works() && it.spec.capacity != Some(0));
         let domains: BTreeSet<u64> = disks.map(|node| node.domain).collect();
         let found = domains.len();
         (found < needed as usize).then(|| {

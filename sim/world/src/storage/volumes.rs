@@ -65,18 +65,18 @@ impl SimVolume {
 
 impl SimStorage {
     /// Provisions the volume of a pod that has a node, if there is enough free space.
-    pub(super) fn provision(&mut self, env: &impl StorageEnv, claimed: &VolumeUse) {
-        let Some(machine) = claimed.machine else {
+    pub(super) fn provision(&mut self, env: &impl StorageEnv, usage: &VolumeUse) {
+        let Some(machine) = usage.machine else {
             return;
         };
-        let template = &self.templates[&claimed.id.workload];
+        let template = &self.templates[&usage.id.workload];
         let bytes = template.data.size.0;
         let backing = match template.engine {
             None if self.provisioner.as_ref().is_some_and(|it| !it.works(env)) => None,
             None => local::create(&mut self.nodes, bytes, machine).map(Backing::Local),
             Some(StorageEngine::Longhorn) => {
                 let desired = self.pool.map_or(1, |pool| pool.replicas);
-                let mut set = ReplicaSet::new(claimed.id.number(), bytes, desired);
+                let mut set = ReplicaSet::new(usage.id.number(), bytes, desired);
                 let is_placed = set.create(env.now(), &mut self.nodes, Some(machine));
                 is_placed.then_some(Backing::Longhorn(set))
             }
@@ -91,44 +91,44 @@ impl SimStorage {
             is_writable: true,
             stalled_since: None,
         });
-        self.volumes.extend(volume.map(|it| (claimed.id, it)));
+        self.volumes.extend(volume.map(|it| (usage.id, it)));
     }
 
     pub(super) fn observe_volume(
         &mut self,
         env: &impl StorageEnv,
-        claimed: &VolumeUse,
+        usage: &VolumeUse,
         notes: &mut Vec<StorageNote>,
     ) {
-        let Some(volume) = self.volumes.get_mut(&claimed.id) else {
+        let Some(volume) = self.volumes.get_mut(&usage.id) else {
             return;
         };
         let nodes = &mut self.nodes;
-        let user = claimed
+        let client = usage
             .machine
             .filter(|machine| env.node(*machine).is_running);
         let (is_served, timeout) = match &mut volume.backing {
             Backing::Local(set) => {
                 // The volumes of the built-in provisioner do not mount without their directory.
                 if self.provisioner.is_none() {
-                    notes.extend(local::refill(set, nodes, claimed, user));
+                    notes.extend(local::refill(set, nodes, usage, client));
                 }
-                (local::serves(set, nodes, user), Span::ZERO)
+                (local::serves(set, nodes, client), Span::ZERO)
             }
             Backing::Longhorn(set) => {
-                let written = self.templates[&claimed.id.workload].bytes_per_interval();
-                notes.extend(longhorn::repair(set, nodes, env, claimed, written));
-                (longhorn::serves(set, nodes, env, user), longhorn::TIMEOUT)
+                let written = self.templates[&usage.id.workload].bytes_per_interval();
+                notes.extend(longhorn::repair(set, nodes, env, usage, written));
+                (longhorn::serves(set, nodes, env, client), longhorn::TIMEOUT)
             }
-            Backing::Ceph => (self.ceph.serves(nodes, env, user), ceph::GRACE),
+            Backing::Ceph => (self.ceph.serves(nodes, env, client), ceph::GRACE),
         };
         let now = env.now();
         let since = volume.stalled_since.unwrap_or(now);
         volume.stalled_since = (!is_served).then_some(since);
-        volume.is_attached = claimed.machine.is_some();
-        let is_writable = is_served || (claimed.is_in_use && now.since(since) < timeout);
+        volume.is_attached = usage.machine.is_some();
+        let is_writable = is_served || (usage.is_in_use && now.since(since) < timeout);
         if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
-            notes.push(StorageNote::Writable(claimed.id, is_writable));
+            notes.push(StorageNote::Writable(usage.id, is_writable));
         }
     }
 
@@ -147,10 +147,10 @@ impl SimStorage {
         self.volumes.contains_key(&id)
     }
 
-    /// Whether a machine could take a new local volume of the same size as this one.
+    /// Whether a machine could take a new local volume of the same size as the volume `id`.
     #[must_use]
-    pub fn has_space(&self, like: VolumeId, machine: EndpointId) -> bool {
-        let bytes = self.templates[&like.workload].data.size.0;
+    pub fn has_space(&self, id: VolumeId, machine: EndpointId) -> bool {
+        let bytes = self.templates[&id.workload].data.size.0;
         let node = self.nodes.index_of(machine);
         node.is_some_and(|at| self.nodes[at].has_local_space(bytes))
     }

@@ -1,5 +1,5 @@
-//! Requests that are computed ahead of the clock. While they can take the fast path, many are computed in one event,
-//! and each is counted when its time comes. The first that may meet a fault or needs a name server gets an event.
+//! Requests that are computed ahead of the clock. On the *fast path*, where no fault affects them, one event computes
+//! many, and each is counted at its time. The first that may meet a fault or needs a name server gets an event.
 //!
 //! Any change of a path rolls back the requests that have not started yet. They are computed again, with the same times
 //! and the same draws. Only the load balancers' round robin continues from its current position.
@@ -14,11 +14,11 @@ use quorate_manifest::time::{Span, Time};
 /// The maximum number of a population's requests ahead of the clock, which limits the work that a change wastes.
 const MAX_AHEAD: usize = 64;
 
-/// How far ahead requests may be. It is short enough that none of them can end an outage that starts meanwhile.
+/// How far ahead requests may be. It is so short that no such request can end an outage that starts meanwhile.
 const HORIZON: Span = Span(RECOVERY_PERIOD.0 / 2);
 
 /// After a backend problem, this many requests are simulated stage by stage before the fast path is tried again.
-const PAUSE: u16 = 256;
+const PAUSE_REQUESTS: u16 = 256;
 
 /// A request that succeeds unless something changes.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ pub(crate) struct RequestsAhead {
     started: usize,
     /// The number of leading requests whose responses are counted.
     counted: usize,
-    /// The remaining requests of [`PAUSE`].
+    /// The number of requests for which the fast path is still paused.
     pause: u16,
 }
 
@@ -53,12 +53,12 @@ impl RequestsAhead {
 
     #[inline(never)]
     fn count_open(&mut self, stats: &mut RequestStats, now: Time) {
-        let new = self.all[self.started..]
+        let newly_started = self.all[self.started..]
             .iter()
             .take_while(|it| it.journey.started <= now)
             .count();
-        stats.started += new as u64;
-        self.started += new;
+        stats.started += newly_started as u64;
+        self.started += newly_started;
         let open = &mut self.all[self.counted..self.started];
         for request in &mut *open {
             if let Some(at) = request.response_at.take_if(|at| *at <= now) {
@@ -87,7 +87,7 @@ impl RequestsAhead {
 }
 
 impl SimTraffic {
-    /// Precomputes a population's requests, starting with the one at `at`. Returns when the first remaining one starts.
+    /// Precomputes a population's requests from time `at` on. Returns the start of the first request left over.
     #[inline(always)]
     pub(super) fn run_ahead<G: TrafficEnv>(&mut self, env: &G, population: u16, at: Time) -> Time {
         let clients = &mut self.populations[usize::from(population)];
@@ -110,7 +110,7 @@ impl SimTraffic {
         );
         let limit = clients.settings.shortest_timeout();
         clients.ahead.forget_counted();
-        let earlier = clients.ahead.all.len();
+        let keep = clients.ahead.all.len();
         for _ in 0..MAX_AHEAD {
             if at >= horizon {
                 break;
@@ -129,7 +129,7 @@ impl SimTraffic {
                     clients.draws = draws;
                     return match part {
                         UncertainPart::Front => at,
-                        UncertainPart::Back => self.undo_ahead(population, earlier).unwrap_or(at),
+                        UncertainPart::Back => self.undo_ahead(population, keep).unwrap_or(at),
                     };
                 }
             }
@@ -138,20 +138,20 @@ impl SimTraffic {
         at
     }
 
-    /// Undoes all but the `earlier` requests, and returns the start of the first undone one. Otherwise the round robin
-    /// would stop at a failing backend, and give it to the next request of other clients.
+    /// Undoes all but the first `keep` requests, and returns the start of the first undone one. Without this, the round
+    /// robin would stop at a failing backend, and give that backend to the next request of other clients.
     #[cold]
-    fn undo_ahead(&mut self, population: u16, earlier: usize) -> Option<Time> {
+    fn undo_ahead(&mut self, population: u16, keep: usize) -> Option<Time> {
         let clients = &mut self.populations[usize::from(population)];
-        clients.ahead.pause = PAUSE;
-        let mut first = None;
-        for request in clients.ahead.all.drain(earlier..).rev() {
+        clients.ahead.pause = PAUSE_REQUESTS;
+        let mut first_start = None;
+        for request in clients.ahead.all.drain(keep..).rev() {
             request
                 .journey
                 .undo_fast_path(&clients.settings, &mut self.front_end);
-            (clients.draws, first) = (request.draws, Some(request.journey.started));
+            (clients.draws, first_start) = (request.draws, Some(request.journey.started));
         }
-        first
+        first_start
     }
 
     /// Updates [`Self::stats`] up to `now`.
@@ -198,9 +198,9 @@ impl SimTraffic {
             let clients = &mut self.populations[usize::from(population)];
             clients.draws = first.draws;
             if clients.is_running() {
-                clients.start = clients.start.wrapping_add(2);
-                let (wait, start) = (first.journey.started.since(now), clients.start);
-                env.after(wait, TrafficEvent::Arrival { population, start });
+                clients.epoch = clients.epoch.wrapping_add(2);
+                let (wait, epoch) = (first.journey.started.since(now), clients.epoch);
+                env.after(wait, TrafficEvent::Arrival { population, epoch });
             }
         }
     }

@@ -57,10 +57,10 @@ impl BackendState {
 
     /// Counts a check result with HAProxy's rules for `rise` and `fall`.
     pub(crate) fn count(&mut self, settings: &ForwardSettings, ok: bool) -> BackendTransition {
-        let full = settings.rise + settings.fall - 1;
+        let max_health = settings.rise + settings.fall - 1;
         match (ok, self.is_up(settings)) {
             (true, true) => {
-                self.health = (self.health + 1).min(full);
+                self.health = (self.health + 1).min(max_health);
                 BackendTransition::Stays
             }
             (true, false) => {
@@ -68,7 +68,7 @@ impl BackendState {
                 if self.health < settings.rise {
                     return BackendTransition::Stays;
                 }
-                self.health = full;
+                self.health = max_health;
                 BackendTransition::ComesUp
             }
             (false, true) => {
@@ -103,7 +103,7 @@ impl BackendState {
 pub(super) struct BackendList {
     pub(super) settings: ForwardSettings,
     /// A backend keeps its index, because timers identify it by index and serial.
-    list: Vec<Option<BackendState>>,
+    slots: Vec<Option<BackendState>>,
     /// Healthy machines, in order of index.
     up: Vec<EndpointId>,
     pub(super) steering: BackendSteering,
@@ -112,27 +112,27 @@ pub(super) struct BackendList {
     cursor: usize,
     /// Counts the retries that went to a backend outside the rotation.
     retries: usize,
-    serial: u16,
+    last_serial: u16,
 }
 
 impl BackendList {
     pub(super) fn new(settings: ForwardSettings) -> Self {
         Self {
             settings,
-            list: Vec::new(),
+            slots: Vec::new(),
             up: Vec::new(),
             steering: BackendSteering::default(),
             rotation: Vec::new(),
             cursor: 0,
             retries: 0,
-            serial: 0,
+            last_serial: 0,
         }
     }
 
     fn update_rotation(&mut self) {
         let settings = self.settings;
         self.up.clear();
-        let backends = self.list.iter().flatten();
+        let backends = self.slots.iter().flatten();
         self.up
             .extend(backends.filter(|b| b.is_up(&settings)).map(|b| b.machine));
         self.rotation = self.steering.rotation(&self.up);
@@ -147,7 +147,7 @@ impl BackendList {
 
     /// Whether some backends are up and others are not.
     pub(super) fn is_partly_up(&self) -> bool {
-        !self.up.is_empty() && self.up.len() < self.list.iter().flatten().count()
+        !self.up.is_empty() && self.up.len() < self.slots.iter().flatten().count()
     }
 
     /// The next backend in the rotation.
@@ -195,8 +195,8 @@ impl BackendList {
         let mut others = self.steering.usable(&self.up);
         others.retain(|it| Some(*it) != avoid);
         self.retries += 1;
-        let turn = self.retries.checked_rem(others.len());
-        turn.map(|turn| others[turn]).or(avoid)
+        let index = self.retries.checked_rem(others.len());
+        index.map(|index| others[index]).or(avoid)
     }
 
     #[cfg(test)]
@@ -213,16 +213,15 @@ impl BackendList {
         self.up.is_empty()
     }
 
-    pub(super) fn backend(&mut self, at: BackendRef) -> Option<&mut BackendState> {
-        let backend = self.list.get_mut(usize::from(at.slot))?.as_mut()?;
-        (backend.serial == at.serial).then_some(backend)
+    pub(super) fn backend(&mut self, id: BackendRef) -> Option<&mut BackendState> {
+        let backend = self.slots.get_mut(usize::from(id.slot))?.as_mut()?;
+        (backend.serial == id.serial).then_some(backend)
     }
 
-    /// Counts a check result.
-    pub(super) fn count(&mut self, at: BackendRef, ok: bool) -> BackendTransition {
+    pub(super) fn count(&mut self, id: BackendRef, ok: bool) -> BackendTransition {
         let settings = self.settings;
         let transition = self
-            .backend(at)
+            .backend(id)
             .map_or(BackendTransition::Stays, |backend| {
                 backend.count(&settings, ok)
             });
@@ -233,9 +232,9 @@ impl BackendList {
     }
 
     /// Resets one backend as a restart of the process does: it counts as up until one check fails.
-    pub(super) fn reset(&mut self, at: BackendRef) {
+    pub(super) fn reset(&mut self, id: BackendRef) {
         let rise = self.settings.rise;
-        if let Some(backend) = self.backend(at) {
+        if let Some(backend) = self.backend(id) {
             backend.health = rise;
         }
         self.update_rotation();
@@ -243,7 +242,7 @@ impl BackendList {
 
     /// Indices and serials of backends whose checks are paused.
     pub(super) fn paused(&self) -> impl Iterator<Item = (u16, u16)> {
-        let slots = self.list.iter().enumerate();
+        let slots = self.slots.iter().enumerate();
         slots.filter_map(|(slot, backend)| {
             let backend = backend
                 .as_ref()
@@ -261,7 +260,7 @@ impl BackendList {
     /// Resets all backends, because the process has restarted: each counts as up until one check fails.
     pub(super) fn restart(&mut self) {
         let rise = self.settings.rise;
-        for backend in self.list.iter_mut().flatten() {
+        for backend in self.slots.iter_mut().flatten() {
             backend.health = rise;
         }
         self.update_rotation();
@@ -271,46 +270,46 @@ impl BackendList {
     /// serials of the new backends.
     pub(super) fn set(&mut self, machines: &[EndpointId]) -> Vec<(u16, u16)> {
         // For each machine, whether it should be a backend but is not one yet.
-        let numbers = machines
+        let id_limit = machines
             .iter()
             .max()
             .map_or(0, |last| usize::from(*last) + 1);
-        let mut missing = vec![false; numbers];
+        let mut missing = vec![false; id_limit];
         for &machine in machines {
             missing[usize::from(machine)] = true;
         }
-        for slot in &mut self.list {
+        for slot in &mut self.slots {
             let machine = slot.as_ref().map(|backend| usize::from(backend.machine));
             let desired = machine.and_then(|machine| missing.get_mut(machine));
             if !desired.is_some_and(std::mem::take) {
                 *slot = None;
             }
         }
-        let mut new = Vec::new();
+        let mut added = Vec::new();
         let mut slot = 0;
         for &machine in machines {
             if !std::mem::take(&mut missing[usize::from(machine)]) {
                 continue;
             }
-            while self.list.get(slot).is_some_and(Option::is_some) {
+            while self.slots.get(slot).is_some_and(Option::is_some) {
                 slot += 1;
             }
-            self.serial = self.serial.wrapping_add(1);
+            self.last_serial = self.last_serial.wrapping_add(1);
             let backend = Some(BackendState {
                 machine,
-                serial: self.serial,
+                serial: self.last_serial,
                 health: self.settings.rise,
                 checked_at: Time::ZERO,
                 paused: None,
             });
-            match self.list.get_mut(slot) {
+            match self.slots.get_mut(slot) {
                 Some(free) => *free = backend,
-                None => self.list.push(backend),
+                None => self.slots.push(backend),
             }
-            new.push((slot as u16, self.serial));
+            added.push((slot as u16, self.last_serial));
         }
         self.update_rotation();
-        new
+        added
     }
 }
 
@@ -324,20 +323,20 @@ mod tests {
     fn single_backend(settings: ForwardSettings) -> (BackendList, BackendRef) {
         let mut backends = BackendList::new(settings);
         let (slot, serial) = backends.set(&[7].map(EndpointId))[0];
-        let at = BackendRef {
+        let id = BackendRef {
             load_balancer: EndpointId(0),
             listener: ListenerId(0),
             slot,
             serial,
             with_etcd: false,
         };
-        (backends, at)
+        (backends, id)
     }
 
     #[test]
     fn backend_counts_rise_and_fall_like_haproxy() {
         let settings = ForwardSettings::of(LbKind::Api, &BackendCheck::default());
-        let (mut backends, at) = single_backend(settings);
+        let (mut backends, id) = single_backend(settings);
         let fast = settings.fast_interval;
         // (whether the check passes, the transition, the interval to the next check)
         let steps = [
@@ -353,8 +352,8 @@ mod tests {
             (true, BackendTransition::ComesUp, settings.interval),
         ];
         for (step, (ok, transition, next)) in steps.into_iter().enumerate() {
-            assert_eq!(backends.count(at, ok), transition, "step {step}");
-            let backend = backends.backend(at).expect("it stays configured");
+            assert_eq!(backends.count(id, ok), transition, "step {step}");
+            let backend = backends.backend(id).expect("it stays configured");
             assert_eq!(backend.next_check_after(&settings), next, "step {step}");
         }
     }
@@ -362,8 +361,8 @@ mod tests {
     #[test]
     fn new_backend_goes_down_at_its_first_failed_check() {
         let settings = ForwardSettings::of(LbKind::Ingress, &BackendCheck::default());
-        let (mut backends, at) = single_backend(settings);
-        assert_eq!(backends.count(at, false), BackendTransition::GoesDown);
+        let (mut backends, id) = single_backend(settings);
+        assert_eq!(backends.count(id, false), BackendTransition::GoesDown);
         assert!(backends.is_empty());
     }
 

@@ -1,7 +1,7 @@
 //! Active health checks of a load balancer: when they run, and their results.
 //!
 //! Without polling, checks are paused while their backend is healthy, or down and cut off, because they could only
-//! confirm that. After a change of the environment or of their settings, they resume in their original phase.
+//! confirm that state. After a change of the environment or of their settings, they resume on their original schedule.
 
 use crate::ids::EndpointId;
 use crate::traffic::backend::{BackendList, BackendTransition, KnownCheck};
@@ -14,7 +14,6 @@ use quorate_manifest::time::Span;
 
 /// The result of a check that has just started.
 enum CheckResult {
-    /// The backend is healthy.
     Good,
     /// The check fails after this time.
     Bad(Span),
@@ -25,35 +24,35 @@ enum CheckResult {
 fn run_check(
     env: &mut impl TrafficEnv,
     backends: &BackendList,
-    at: BackendRef,
+    id: BackendRef,
     machine: EndpointId,
 ) -> CheckResult {
     let settings = &backends.settings;
-    let load_balancer = PathEnd::Machine(at.load_balancer);
-    let Some(trip) = env.handshake(load_balancer, PathEnd::Machine(machine)) else {
+    let load_balancer = PathEnd::Machine(id.load_balancer);
+    let Some(rtt) = env.handshake(load_balancer, PathEnd::Machine(machine)) else {
         return CheckResult::Bad(settings.check_connect_timeout);
     };
-    if trip > settings.check_connect_timeout {
+    if rtt > settings.check_connect_timeout {
         return CheckResult::Bad(settings.check_connect_timeout);
     }
     if !env.listens(machine, settings.service) {
-        return CheckResult::Bad(trip);
+        return CheckResult::Bad(rtt);
     }
-    let to_pod = match settings.service {
-        MachineService::Ingress => env.check_handshake(at.listener, machine),
+    let pod_rtt = match settings.service {
+        MachineService::Ingress => env.check_handshake(id.listener, machine),
         MachineService::Api | MachineService::LoadBalancer => Some(Span::ZERO),
     };
-    if to_pod.is_none_or(|it| trip + it > settings.check_connect_timeout) {
+    if pod_rtt.is_none_or(|it| rtt + it > settings.check_connect_timeout) {
         return CheckResult::Bad(settings.check_connect_timeout);
     }
-    let response_time = trip + env.health_delay(machine, settings.service);
+    let response_time = rtt + env.health_delay(machine, settings.service);
     if settings.probe != HealthProbe::Connect && response_time > settings.check_timeout {
-        return CheckResult::Bad(trip + settings.check_timeout);
+        return CheckResult::Bad(rtt + settings.check_timeout);
     }
     match env.health(machine, settings.service, settings.probe) {
         HealthResponse::Ready => CheckResult::Good,
-        HealthResponse::Unready => CheckResult::Bad(trip + trip),
-        HealthResponse::Pending => CheckResult::Pending(trip + settings.check_timeout),
+        HealthResponse::Unready => CheckResult::Bad(rtt + rtt),
+        HealthResponse::Pending => CheckResult::Pending(rtt + settings.check_timeout),
     }
 }
 
@@ -62,34 +61,34 @@ impl LoadBalancerSet {
     pub(crate) fn check(
         &mut self,
         env: &mut impl TrafficEnv,
-        at: BackendRef,
+        id: BackendRef,
         may_pause: bool,
     ) -> Option<EndpointId> {
-        let backends = self.backend_list(at)?;
+        let backends = self.backend_list(id)?;
         let now = env.now();
-        let backend = backends.backend(at)?;
+        let backend = backends.backend(id)?;
         backend.checked_at = now;
         let machine = backend.machine;
-        if !env.listens(at.load_balancer, MachineService::LoadBalancer) {
-            backends.reset(at);
+        if !env.listens(id.load_balancer, MachineService::LoadBalancer) {
+            backends.reset(id);
             let interval = backends.settings.interval;
-            env.after(interval, TrafficEvent::Check(at));
+            env.after(interval, TrafficEvent::Check(id));
             return None;
         }
-        if env.is_frozen(at.load_balancer, MachineService::LoadBalancer) {
+        if env.is_frozen(id.load_balancer, MachineService::LoadBalancer) {
             let interval = backends.settings.interval;
-            env.after(interval, TrafficEvent::Check(at));
+            env.after(interval, TrafficEvent::Check(id));
             return None;
         }
-        let backend = backends.backend(at)?;
-        if may_pause && backend.health == 0 && env.stays_unreachable(at.load_balancer, machine) {
+        let backend = backends.backend(id)?;
+        if may_pause && backend.health == 0 && env.stays_unreachable(id.load_balancer, machine) {
             backend.paused = Some(KnownCheck::TimesOut);
             return None;
         }
-        match run_check(env, backends, at, machine) {
-            CheckResult::Good => self.finish(env, at, true, may_pause),
+        match run_check(env, backends, id, machine) {
+            CheckResult::Good => self.finish(env, id, true, may_pause),
             CheckResult::Bad(after) => {
-                let (backend, was_pending) = (at, false);
+                let (backend, was_pending) = (id, false);
                 env.after(
                     after,
                     TrafficEvent::Checked {
@@ -100,7 +99,7 @@ impl LoadBalancerSet {
                 None
             }
             CheckResult::Pending(after) => {
-                let (backend, was_pending) = (at, true);
+                let (backend, was_pending) = (id, true);
                 env.after(
                     after,
                     TrafficEvent::Checked {
@@ -118,44 +117,44 @@ impl LoadBalancerSet {
     pub(crate) fn checked(
         &mut self,
         env: &mut impl TrafficEnv,
-        at: BackendRef,
+        id: BackendRef,
         was_pending: bool,
     ) -> Option<EndpointId> {
-        let backends = self.backend_list(at)?;
-        let machine = backends.backend(at)?.machine;
-        let ok = was_pending && matches!(run_check(env, backends, at, machine), CheckResult::Good);
-        self.finish(env, at, ok, false)
+        let backends = self.backend_list(id)?;
+        let machine = backends.backend(id)?.machine;
+        let ok = was_pending && matches!(run_check(env, backends, id, machine), CheckResult::Good);
+        self.finish(env, id, ok, false)
     }
 
     fn finish(
         &mut self,
         env: &mut impl TrafficEnv,
-        at: BackendRef,
+        id: BackendRef,
         ok: bool,
         may_pause: bool,
     ) -> Option<EndpointId> {
-        let backends = self.backend_list(at)?;
-        let transition = backends.count(at, ok);
+        let backends = self.backend_list(id)?;
+        let transition = backends.count(id, ok);
         let settings = backends.settings;
         let none_left = backends.is_empty();
-        let backend = backends.backend(at)?;
+        let backend = backends.backend(id)?;
         let machine = backend.machine;
         let pauses = may_pause
             && ok
             && backend.is_fully_up(&settings)
-            && env.accepts_every_check(at.listener, machine);
+            && env.accepts_every_check(id.listener, machine);
         backend.paused = pauses.then_some(KnownCheck::Passes);
         if !pauses {
-            let next = backend.next_check_after(&settings);
-            env.after(next, TrafficEvent::Check(at));
+            let delay = backend.next_check_after(&settings);
+            env.after(delay, TrafficEvent::Check(id));
         }
         self.has_changed |= transition != BackendTransition::Stays;
-        if at.with_etcd {
+        if id.with_etcd {
             // The preference for backends with etcd changes at each election, and closes no
             // connections.
             return None;
         }
-        let (load_balancer, listener) = (at.load_balancer, at.listener);
+        let (load_balancer, listener) = (id.load_balancer, id.listener);
         match transition {
             BackendTransition::Stays => None,
             BackendTransition::ComesUp => {
@@ -190,18 +189,18 @@ impl LoadBalancerSet {
         filter: impl Fn(&BackendRef) -> bool,
     ) {
         let now = env.now();
-        for at in self.paused().into_iter().filter(filter) {
-            let Some(backends) = self.backend_list(at) else {
+        for id in self.paused().into_iter().filter(filter) {
+            let Some(backends) = self.backend_list(id) else {
                 continue;
             };
             let settings = backends.settings;
-            if let Some(backend) = backends.backend(at)
-                && let Some(known) = backend.paused.take()
+            if let Some(backend) = backends.backend(id)
+                && let Some(paused) = backend.paused.take()
             {
-                let period = known.period(&settings).0.max(1);
-                let passed = now.since(backend.checked_at).0;
-                let wait = Span(period - passed % period);
-                env.after(wait, TrafficEvent::Check(at));
+                let period = paused.period(&settings).0.max(1);
+                let elapsed = now.since(backend.checked_at).0;
+                let wait = Span(period - elapsed % period);
+                env.after(wait, TrafficEvent::Check(id));
             }
         }
     }

@@ -32,10 +32,10 @@ pub enum ClientTarget {
 /// The settings of a population: clients of one kind.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PopulationSettings {
-    /// The clients' site.
+    /// The index of the clients' site: their location in the network.
     pub site: u16,
-    /// The clients' group of resolvers.
-    pub resolvers: u16,
+    /// The index of the clients' group of resolvers.
+    pub resolver_group: u16,
     /// The target of their requests.
     pub target: ClientTarget,
     /// The load balancer listener that accepts their connections.
@@ -75,7 +75,7 @@ impl Default for PopulationSettings {
     fn default() -> Self {
         Self {
             site: 0,
-            resolvers: 0,
+            resolver_group: 0,
             target: ClientTarget::Name(RecordId(0)),
             listener: ListenerId(0),
             kind: RequestKind::Ingress,
@@ -97,7 +97,7 @@ impl Default for PopulationSettings {
 }
 
 impl PopulationSettings {
-    /// Not for the API or for pods with a queue, whose responses depend on when a request arrives.
+    /// Whether requests may be precomputed. Responses of the API and of pods with a queue depend on the arrival time.
     pub(crate) fn allows_fast_path(&self) -> bool {
         self.kind == RequestKind::Ingress && !self.queued
     }
@@ -107,8 +107,8 @@ impl PopulationSettings {
         // A request has at most three round trips to its load balancer, three to its pod, its service, and slow start.
         let parts = 7 + self.bytes.slow_start_round_trips();
         let per_part = Span((self.request_timeout - self.work).0 / parts);
-        let systems = self.os_mix.iter().map(|(os, _)| os.gives_up_after());
-        systems
+        let os_timeouts = self.os_mix.iter().map(|(os, _)| os.gives_up_after());
+        os_timeouts
             .chain(self.connect_timeout)
             .fold(per_part, Span::min)
     }

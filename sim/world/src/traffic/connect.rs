@@ -54,7 +54,7 @@ impl ClientOs {
 
     /// When the `n`-th SYN is sent, counted from the first (`n` = 0); `None` after the last.
     #[must_use]
-    pub fn syn(self, n: usize) -> Option<Span> {
+    pub fn syn_time(self, n: usize) -> Option<Span> {
         let gaps = self.gaps_ms();
         (n <= gaps.len()).then(|| Span::from_ms(gaps[..n].iter().sum()))
     }
@@ -106,7 +106,7 @@ mod tests {
             (ClientOs::Android, 6, 31_000, 63_000),
         ];
         for (os, syns, last_ms, error_ms) in rows {
-            let sent: Vec<Span> = (0..).map_while(|n| os.syn(n)).collect();
+            let sent: Vec<Span> = (0..).map_while(|n| os.syn_time(n)).collect();
             assert_eq!(sent.len(), syns, "{os:?}");
             assert_eq!(sent.last().map(|at| at.as_ms()), Some(last_ms), "{os:?}");
             assert_eq!(os.gives_up_after().as_ms(), error_ms, "{os:?}");

@@ -45,7 +45,8 @@ pub struct RecordSettings {
     pub check: Option<DnsCheck>,
     /// What the health check tests.
     pub probe: DnsProbe,
-    /// Whether only the healthy addresses with the lowest rank are published.
+    /// Whether only the healthy addresses with the lowest rank are published. A load balancer raises its rank when it
+    /// is avoided or has no backends.
     pub reads_rank: bool,
     /// The time from a change until all name servers return it.
     pub publish_delay: Span,
@@ -62,11 +63,11 @@ struct CheckedAddress {
     streak: u8,
     rank: Option<u8>,
     /// Consecutive readings of a lower rank.
-    lower_ranks: u8,
+    lower_streak: u8,
 }
 
 impl CheckedAddress {
-    fn at(&self, record: RecordId) -> AddressRef {
+    fn to_ref(&self, record: RecordId) -> AddressRef {
         AddressRef {
             record,
             machine: self.machine,
@@ -82,7 +83,7 @@ struct RecordSetState {
     published: AddressList,
     publication: Publication,
     all_unhealthy: bool,
-    serial: u16,
+    last_serial: u16,
 }
 
 /// The state of a change that is not published yet.
@@ -144,9 +145,9 @@ impl SimDns {
             published: AddressList::default(),
             publication: Publication::None,
             all_unhealthy: false,
-            serial: 0,
+            last_serial: 0,
         });
-        self.change(env, record, machines);
+        self.update(env, record, machines);
         self.records[usize::from(record)].published = AddressList::of(machines.iter().copied());
         record
     }
@@ -158,7 +159,7 @@ impl SimDns {
         record: RecordId,
         machines: &[EndpointId],
     ) {
-        self.change(env, record, machines);
+        self.update(env, record, machines);
         self.publish_later(env, record);
     }
 
@@ -177,19 +178,19 @@ impl SimDns {
             return;
         }
         for address in &mut set.addresses {
-            set.serial = set.serial.wrapping_add(1);
+            set.last_serial = set.last_serial.wrapping_add(1);
             *address = CheckedAddress {
-                serial: set.serial,
+                serial: set.last_serial,
                 // Without checks, every address is published.
                 healthy: address.healthy || settings.check.is_none(),
                 streak: 0,
                 ..*address
             };
-            schedule_first_check(seed, env, &settings, address.at(record));
+            schedule_first_check(seed, env, &settings, address.to_ref(record));
         }
     }
 
-    fn change(&mut self, env: &mut impl TrafficEnv, record: RecordId, machines: &[EndpointId]) {
+    fn update(&mut self, env: &mut impl TrafficEnv, record: RecordId, machines: &[EndpointId]) {
         let seed = self.seed;
         let set = &mut self.records[usize::from(record)];
         set.addresses
@@ -202,16 +203,16 @@ impl SimDns {
             {
                 continue;
             }
-            set.serial = set.serial.wrapping_add(1);
+            set.last_serial = set.last_serial.wrapping_add(1);
             let address = CheckedAddress {
                 machine,
-                serial: set.serial,
+                serial: set.last_serial,
                 healthy: true,
                 rank: None,
-                lower_ranks: 0,
+                lower_streak: 0,
                 streak: 0,
             };
-            schedule_first_check(seed, env, &set.settings, address.at(record));
+            schedule_first_check(seed, env, &set.settings, address.to_ref(record));
             set.addresses.push(address);
         }
     }
@@ -233,26 +234,26 @@ impl SimDns {
             "a publication without a change"
         );
         let planes = self.planes.get(&set.settings.provider);
-        if !planes.unwrap_or(&ALL_UP).control {
+        if !planes.unwrap_or(&ALL_UP).control_up {
             set.publication = Publication::Blocked;
             return;
         }
         set.publication = Publication::None;
-        let before = set.published;
-        let after = set.to_publish();
-        set.published = after;
+        let old = set.published;
+        let new = set.to_publish();
+        set.published = new;
         let all_unhealthy = set.addresses.iter().all(|address| !address.healthy);
-        if all_unhealthy && !set.all_unhealthy && !after.is_empty() {
+        if all_unhealthy && !set.all_unhealthy && !new.is_empty() {
             env.note(TrafficNote::AllAddressesUnhealthy { record });
         }
         set.all_unhealthy = all_unhealthy;
-        for &machine in before.machines() {
-            if !after.machines().contains(&machine) {
+        for &machine in old.machines() {
+            if !new.machines().contains(&machine) {
                 env.note(TrafficNote::AddressLeft { record, machine });
             }
         }
-        for &machine in after.machines() {
-            if !before.machines().contains(&machine) {
+        for &machine in new.machines() {
+            if !old.machines().contains(&machine) {
                 env.note(TrafficNote::AddressEntered { record, machine });
             }
         }
@@ -261,7 +262,7 @@ impl SimDns {
     /// Whether the name servers of the record's provider respond to queries.
     pub(crate) fn responds(&self, record: RecordId) -> bool {
         let provider = self.records[usize::from(record)].settings.provider;
-        self.planes.get(&provider).unwrap_or(&ALL_UP).data
+        self.planes.get(&provider).unwrap_or(&ALL_UP).data_up
     }
 
     /// The answer of the name servers, and its TTL.
@@ -275,7 +276,6 @@ impl SimDns {
         self.records[usize::from(record)].settings.dual_stack
     }
 
-    /// The provider of a record set.
     pub(crate) fn provider(&self, record: RecordId) -> u16 {
         self.records[usize::from(record)].settings.provider
     }

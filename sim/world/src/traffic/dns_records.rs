@@ -25,7 +25,7 @@ impl SimTraffic {
         self.front_end.dns.add(env, settings, machines)
     }
 
-    /// Changes the settings of a record set, as [`Self::set_record`] changes its load balancers.
+    /// Changes the settings of a record set. To change its load balancers, use [`Self::set_record`].
     pub fn configure_record(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -55,7 +55,7 @@ impl SimTraffic {
         self.front_end.dns.replace(env, old, new);
     }
 
-    /// Sets the shared host names. Each group has one name's record sets at several providers; resolvers query any.
+    /// Sets the shared host names. Each group has the record sets of one name at several providers.
     pub fn share_names(&mut self, groups: Vec<Vec<RecordId>>) {
         self.front_end.dns.share_names(groups);
     }

@@ -1,4 +1,4 @@
-//! The random draws that determine when a request starts and how its client behaves.
+//! The random values (*draws*) that determine when a request starts and how its client behaves.
 
 use super::connect::ClientOs;
 use quorate_model::random::{SeededRng, below, mix};
@@ -10,7 +10,6 @@ pub(crate) struct ArrivalDraws {
     pub(super) request_seeds: SeededRng,
 }
 
-/// The random draws of a request.
 pub(crate) struct RequestDraw {
     pub(crate) seed: u64,
     pub(crate) os: ClientOs,
@@ -29,7 +28,7 @@ pub(crate) fn draw(seed: u64, n: u64, limit: u64) -> u64 {
     below(bits(seed, n), limit)
 }
 
-/// These constants number a request's draws by purpose. The halves of its seed choose its OS and its resolver.
+/// The index of the draw that chooses a request's pod. Its OS and its resolver come from the halves of its seed.
 pub(crate) const POD: u64 = 0;
 
 /// This draw and the next one determine a request's times on the fast path.
@@ -39,5 +38,5 @@ pub(super) const KEEP_ALIVE: u64 = 3;
 
 pub(super) const CONNECTION: u64 = 4;
 
-/// Further draws order the addresses: one for each position.
+/// The draws from this index on shuffle the addresses of a DNS answer, with one draw for each position.
 pub(crate) const ORDER: u64 = 5;

@@ -1,4 +1,4 @@
-//! The interface between the traffic model and the rest of the world: its env, events and notes.
+//! The interface between the traffic model and the other models: its env, its events, and the notes that it reports.
 //!
 //! Must not know the other models. The environment determines network paths, processes and service times; the traffic
 //! model determines how clients react.
@@ -68,7 +68,7 @@ pub enum HealthResponse {
 /// The ID of one attempt of a request. A slot is reused with the next generation, so IDs stay unique.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestId {
-    /// The slot of the request.
+    /// The request's index in the table of requests in flight.
     pub slot: u32,
     /// Counts the attempts that have used the slot.
     pub generation: u32,
@@ -98,7 +98,7 @@ pub struct RequestPath {
     pub limit: Span,
 }
 
-/// The part of a path that rules out the fast path, because something may happen to a request there.
+/// The part of a path where a request may be disturbed, which rules out [`TrafficEnv::fast_path`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UncertainPart {
     /// From the client to its load balancer.
@@ -152,8 +152,8 @@ pub enum TrafficEvent {
     Arrival {
         /// The population.
         population: u16,
-        /// The population's start for which the timer was set. Timers from earlier starts are ignored.
-        start: u16,
+        /// The population's timer epoch when the timer was set. The timer is ignored if the epoch has changed.
+        epoch: u16,
     },
     /// The oldest open request of a population may have timed out.
     Deadline {
@@ -206,7 +206,7 @@ pub struct BackendRef {
     pub listener: ListenerId,
     /// The index in the configuration.
     pub slot: u16,
-    /// Counts the backends that have had this index.
+    /// A serial number that distinguishes the backends that have had this index.
     pub serial: u16,
     /// Whether this is the entry in the list of backends with a working etcd, which has its own checks.
     pub with_etcd: bool,
@@ -219,7 +219,7 @@ pub struct AddressRef {
     pub record: RecordId,
     /// The load balancer's machine.
     pub machine: EndpointId,
-    /// Counts how often the machine was added to the set.
+    /// A serial number that changes when the machine is added to the set again, or its health check changes.
     pub serial: u16,
 }
 
@@ -332,7 +332,7 @@ pub trait TrafficEnv {
     fn loss_delay(
         &mut self,
         _request: ServedRequest,
-        _through: (u16, EndpointId, EndpointId),
+        _route: (u16, EndpointId, EndpointId),
         _call: CallBytes,
     ) -> Option<Span> {
         Some(Span::ZERO)
@@ -382,18 +382,18 @@ pub trait TrafficEnv {
     /// Serves a request that has reached its machine.
     fn serve(&mut self, request: ServedRequest, machine: EndpointId) -> ServeResult;
 
-    /// The fast path: returns a request's times if, for any random draws, each is below the limit and the request
-    /// succeeds without an event. The times come from the random bits in `luck`, and are distributed like those of
+    /// The fast path: returns a request's times if, for any random values, each is below the limit and the request
+    /// succeeds without an event. The times come from `random_bits`, and are distributed like those of
     /// [`Self::round_trip`] and [`Self::serve`]. An environment that returns times must call
     /// [`SimTraffic::paths_changed`](crate::traffic::SimTraffic::paths_changed) when they are no longer valid.
     ///
     /// # Errors
-    /// The first part of the path for which that is not certain. Returning an error is always safe.
+    /// The first part of the path where success is not certain. Returning an error is always safe.
     fn fast_path(
         &self,
         _request: ServedRequest,
         _path: RequestPath,
-        _luck: [u64; 2],
+        _random_bits: [u64; 2],
     ) -> Result<PathTimes, UncertainPart> {
         Err(UncertainPart::Front)
     }

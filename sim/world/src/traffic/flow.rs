@@ -14,31 +14,31 @@ use quorate_manifest::time::Span;
 impl SimTraffic {
     /// Starts a request now, and precomputes the following requests as long as they can take the fast path.
     #[inline(never)]
-    pub(super) fn arrive<G: TrafficEnv>(&mut self, env: &mut G, population: u16, start: u16) {
-        let (now, at) = (env.now(), usize::from(population));
-        if self.populations[at].start != start {
+    pub(super) fn arrive<G: TrafficEnv>(&mut self, env: &mut G, population: u16, epoch: u16) {
+        let (now, index) = (env.now(), usize::from(population));
+        if self.populations[index].epoch != epoch {
             return;
         }
         self.count_first_responses(now);
-        let clients = &mut self.populations[at];
+        let clients = &mut self.populations[index];
         clients.ahead.count(&mut clients.stats, now);
         clients.stats.started += 1;
         let draw = clients.next_request(self.front_end.resolvers_of(&clients.settings));
-        let kept = draw
+        let reused = draw
             .connection
-            .and_then(|at| clients.connections[usize::from(at)]);
+            .and_then(|index| clients.connections[usize::from(index)]);
         let times = (now, now + clients.settings.request_timeout);
         let next = now + clients.next_gap();
-        let slot = self.open(env, RequestJourney::new(population, &draw, times, kept));
+        let slot = self.open(env, RequestJourney::new(population, &draw, times, reused));
         self.advance(env, slot);
         let next = self.run_ahead(env, population, next);
-        env.after(next.since(now), TrafficEvent::Arrival { population, start });
+        env.after(next.since(now), TrafficEvent::Arrival { population, epoch });
     }
 
-    /// Gives a request that has started its ID and its deadline. Returns its slot.
+    /// Assigns an ID to a request that has started, and registers its deadline. Returns its index in `journeys`.
     #[inline(always)]
     pub(super) fn open<G: TrafficEnv>(&mut self, env: &mut G, mut journey: RequestJourney) -> u32 {
-        let slot = self.free.pop().unwrap_or(self.journeys.len() as u32);
+        let slot = self.free_slots.pop().unwrap_or(self.journeys.len() as u32);
         let previous = self.journeys.get_mut(slot as usize);
         let generation = previous
             .as_ref()
@@ -62,8 +62,8 @@ impl SimTraffic {
         }
     }
 
-    /// Makes one pass through the stages of a request. If another is needed, returns how far it is ahead of the clock.
-    /// Most requests need one pass, so the loop is in the caller: here the compiler would load all settings before it.
+    /// Makes one pass through a request's stages. If it needs another pass, returns how far it is ahead of the clock.
+    /// Most requests need one pass, so the caller loops: with a loop here, the compiler would load all settings first.
     #[inline(never)]
     fn pass<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, ahead: Span) -> Option<Span> {
         let journey = &mut self.journeys[slot as usize];
@@ -94,7 +94,7 @@ impl SimTraffic {
         self.count_responses(now);
         loop {
             let clients = &mut self.populations[usize::from(population)];
-            let Some(&(id, deadline)) = clients.pending.front() else {
+            let Some(&(id, deadline)) = clients.deadlines.front() else {
                 clients.deadline_at = None;
                 return;
             };
@@ -105,7 +105,7 @@ impl SimTraffic {
                 env.after(deadline.since(now), TrafficEvent::Deadline { population });
                 return;
             }
-            clients.pending.pop_front();
+            clients.deadlines.pop_front();
             if is_open {
                 self.finish(env, id.slot, Err(RequestError::Timeout));
             }
@@ -122,7 +122,7 @@ impl SimTraffic {
         }
         let journey = &mut self.journeys[slot as usize];
         journey.is_open = false;
-        self.free.push(slot);
+        self.free_slots.push(slot);
         let population = journey.population;
         let clients = &mut self.populations[usize::from(population)];
         if let Some(connection) = journey.kept_connection {
@@ -155,7 +155,7 @@ impl SimTraffic {
     pub(super) fn close_sessions<G: TrafficEnv>(
         &mut self,
         env: &mut G,
-        at: BackendRef,
+        backend: BackendRef,
         went_down: Option<EndpointId>,
     ) {
         let Some(machine) = went_down else {
@@ -164,9 +164,9 @@ impl SimTraffic {
         let forward = self
             .front_end
             .load_balancers
-            .forward(at.load_balancer, at.listener);
+            .forward(backend.load_balancer, backend.listener);
         if forward.is_some_and(|forward| forward.settings.shutdown_sessions) {
-            self.end_connections(env, at.load_balancer, machine, Some(at.listener));
+            self.end_connections(env, backend.load_balancer, machine, Some(backend.listener));
         }
     }
 
@@ -179,7 +179,7 @@ impl SimTraffic {
         listener: Option<ListenerId>,
     ) {
         self.schedule_responses(env);
-        let has_listener = |own: ListenerId| listener.is_none_or(|listener| listener == own);
+        let has_listener = |it: ListenerId| listener.is_none_or(|listener| listener == it);
         for clients in &mut self.populations {
             if !has_listener(clients.settings.listener) {
                 continue;

@@ -53,9 +53,9 @@ pub struct ForwardSettings {
 impl ForwardSettings {
     /// The settings of a listener in the manifest.
     ///
-    /// A backend is up as long as it accepts connections. The protocol of a workload is not known. And if the check of
-    /// an API server included etcd, all API servers would go down at once while etcd has no leader, and clients would
-    /// not even get an error.
+    /// A backend is up as long as it accepts connections, because the protocol of a workload is not known. If the check
+    /// of an API server included etcd, all API servers would go down at once while etcd has no leader, and clients
+    /// would not even get an error.
     #[must_use]
     pub fn of(kind: LbKind, check: &BackendCheck) -> Self {
         let interval = check.interval.0;

@@ -1,7 +1,7 @@
 //! A request in flight: DNS lookup, connection, load balancer, backend, response.
 //!
 //! The request is a state machine. Without faults it runs ahead of the clock and needs one timer. At a fault it stops,
-//! and continues when a packet would be retransmitted. Must not know statistics: `flow` records its result.
+//! and continues when a packet would be retransmitted. Must not know statistics: `flow` records the result.
 
 mod connecting;
 mod exchange;
@@ -18,7 +18,6 @@ use crate::traffic::stats::RequestError;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 
-/// The result of a request.
 pub(crate) type RequestResult = Result<(), RequestError>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +44,6 @@ enum JourneyStage {
     Ended(RequestResult),
 }
 
-/// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum JourneyStep {
     /// The next stage starts after this time, counted on the request's own clock.
@@ -90,7 +88,7 @@ pub(crate) struct RequestJourney {
     attempt_started: Time,
     load_balancer: EndpointId,
     backend: EndpointId,
-    dials: u8,
+    failed_dials: u8,
     dial_started: Time,
     client_trip: Span,
     backend_trip: Span,
@@ -98,7 +96,7 @@ pub(crate) struct RequestJourney {
     /// The version of the environment in which the request's path was last open.
     env_version: u32,
     is_lost: bool,
-    is_reused: bool,
+    reuses_connection: bool,
 }
 
 fn half(span: Span) -> Span {
@@ -135,14 +133,14 @@ impl RequestJourney {
             attempt_started: started,
             load_balancer: connection.map_or(NO_MACHINE, |connection| connection.load_balancer),
             backend: connection.map_or(NO_MACHINE, |connection| connection.backend),
-            dials: 0,
+            failed_dials: 0,
             dial_started: started,
             client_trip: Span::ZERO,
             backend_trip: Span::ZERO,
             pod_trip: Span::ZERO,
             env_version: 0,
             is_lost: connection.is_some_and(|connection| connection.is_lost),
-            is_reused: connection.is_some(),
+            reuses_connection: connection.is_some(),
         }
     }
 
@@ -171,8 +169,8 @@ impl RequestJourney {
     /// Whether this machine is the load balancer or the backend of the request's connection.
     pub(crate) fn is_carried_by(&self, machine: EndpointId) -> bool {
         let dialling = self.stage == JourneyStage::Dial && self.load_balancer == machine;
-        let through = self.load_balancer == machine || self.backend == machine;
-        dialling || (through && self.goes_through(self.load_balancer, self.backend))
+        let is_on_path = self.load_balancer == machine || self.backend == machine;
+        dialling || (is_on_path && self.goes_through(self.load_balancer, self.backend))
     }
 
     /// The load balancer that the request has reached.
@@ -191,7 +189,7 @@ impl RequestJourney {
             return None;
         }
         self.stage = JourneyStage::Return { ok, resends: 0 };
-        Some(half(self.trip()))
+        Some(half(self.round_trip()))
     }
 
     /// Prepares the next attempt after a failed one, and returns its seed. Timers and responses of the failed attempt
@@ -202,7 +200,7 @@ impl RequestJourney {
         self.seed = mix(self.seed.wrapping_add(1));
         self.stage = JourneyStage::BackOff;
         (self.load_balancer, self.backend) = (NO_MACHINE, NO_MACHINE);
-        (self.is_lost, self.is_reused) = (false, false);
+        (self.is_lost, self.reuses_connection) = (false, false);
         self.seed
     }
 
@@ -218,7 +216,7 @@ impl RequestJourney {
     }
 
     #[inline(always)]
-    fn trip(&self) -> Span {
+    fn round_trip(&self) -> Span {
         self.client_trip + self.backend_trip
     }
 

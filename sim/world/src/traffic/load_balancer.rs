@@ -29,9 +29,9 @@ impl LoadBalancerSet {
     }
 
     /// The list that contains a backend.
-    pub(super) fn backend_list(&mut self, at: BackendRef) -> Option<&mut BackendList> {
-        self.forward(at.load_balancer, at.listener)?
-            .backend_list(at.with_etcd)
+    pub(super) fn backend_list(&mut self, id: BackendRef) -> Option<&mut BackendList> {
+        self.forward(id.load_balancer, id.listener)?
+            .backend_list(id.with_etcd)
     }
 
     /// Whether a listener has a backend that is up.
@@ -60,9 +60,9 @@ impl LoadBalancerSet {
                 .flatten()
                 .flatten()
         };
-        let own = u8::from(listeners().any(|it| it.steering().is_avoided)) * RANK_IF_AVOIDED;
+        let base = u8::from(listeners().any(|it| it.steering().is_avoided)) * RANK_IF_AVOIDED;
         let empty = listeners().filter(|it| it.steering().counts_for_rank && it.is_empty());
-        empty.fold(own, |rank, _| rank.saturating_add(RANK_PER_EMPTY_LISTENER))
+        empty.fold(base, |rank, _| rank.saturating_add(RANK_PER_EMPTY_LISTENER))
     }
 
     pub(crate) fn steer(
@@ -104,7 +104,7 @@ impl LoadBalancerSet {
         }
     }
 
-    /// See [`PortForward::set`].
+    /// Sets the backends of a listener, and returns the new ones. See [`BackendList::set`].
     ///
     /// # Panics
     /// If the load balancer does not forward the listener.
@@ -117,9 +117,9 @@ impl LoadBalancerSet {
         self.has_changed = true;
         let forward = self.forward(load_balancer, listener);
         let forward = forward.expect("backends of a role that is not forwarded");
-        let mut new = Vec::new();
+        let mut added = Vec::new();
         for (with_etcd, backends) in forward.lists_mut() {
-            new.extend(
+            added.extend(
                 backends
                     .set(machines)
                     .into_iter()
@@ -132,7 +132,7 @@ impl LoadBalancerSet {
                     }),
             );
         }
-        new
+        added
     }
 
     /// Resets the health checks of a load balancer whose process has restarted.
@@ -146,7 +146,6 @@ impl LoadBalancerSet {
         }
     }
 
-    /// Removes a load balancer with all its listeners.
     pub(crate) fn remove(&mut self, machine: EndpointId) {
         self.has_changed = true;
         if let Some(listeners) = self.machines.get_mut(usize::from(machine)) {
@@ -154,13 +153,12 @@ impl LoadBalancerSet {
         }
     }
 
-    /// All backends whose checks are paused.
     pub(crate) fn paused(&self) -> Vec<BackendRef> {
-        let mut found = Vec::new();
+        let mut paused = Vec::new();
         for (load_balancer, listeners) in self.machines.iter().enumerate() {
             for (listener, forward) in listeners.iter().enumerate() {
                 for (with_etcd, backends) in forward.iter().flat_map(PortForward::lists) {
-                    found.extend(backends.paused().map(|(slot, serial)| BackendRef {
+                    paused.extend(backends.paused().map(|(slot, serial)| BackendRef {
                         load_balancer: EndpointId::at(load_balancer),
                         listener: ListenerId::at(listener),
                         slot,
@@ -170,6 +168,6 @@ impl LoadBalancerSet {
                 }
             }
         }
-        found
+        paused
     }
 }

@@ -1,4 +1,4 @@
-//! Populations of clients: when they send requests, and their results.
+//! Populations (groups of clients of one kind): when they send requests, and their results.
 
 use super::SimTraffic;
 use crate::traffic::ahead::RequestsAhead;
@@ -18,9 +18,9 @@ pub(crate) struct PopulationState {
     pub(crate) connections: Vec<Option<KeptConnection>>,
     /// Counts starts and stops, so that earlier arrival timers are ignored. It is odd while the clients send requests,
     /// and grows by two when requests are rolled back.
-    pub(crate) start: u16,
+    pub(crate) epoch: u16,
     /// Requests ordered by deadline. Some of them have already finished.
-    pub(crate) pending: VecDeque<(RequestId, Time)>,
+    pub(crate) deadlines: VecDeque<(RequestId, Time)>,
     /// When the deadlines are checked next.
     pub(crate) deadline_at: Option<Time>,
     pub(crate) ahead: RequestsAhead,
@@ -31,7 +31,7 @@ pub(crate) struct PopulationState {
 const MILLIONTHS: u64 = 1_000_000;
 
 impl PopulationState {
-    pub(crate) fn new(seed: Seed, number: u16, settings: PopulationSettings) -> Self {
+    pub(crate) fn new(seed: Seed, index: u16, settings: PopulationSettings) -> Self {
         let total_weight = settings.os_mix.iter().map(|(_, w)| u64::from(*w)).sum();
         assert!(total_weight > 0, "a population of clients without a system");
         assert!(
@@ -41,13 +41,13 @@ impl PopulationState {
         Self {
             stats: RequestStats::default(),
             connections: vec![None; usize::from(settings.connections)],
-            start: 0,
-            pending: VecDeque::new(),
+            epoch: 0,
+            deadlines: VecDeque::new(),
             deadline_at: None,
             ahead: RequestsAhead::default(),
             draws: ArrivalDraws {
-                gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
-                request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
+                gaps: seed.stream_of(u64::from(index), "traffic-arrivals"),
+                request_seeds: seed.stream_of(u64::from(index), "traffic-requests"),
             },
             total_weight,
             settings,
@@ -55,7 +55,7 @@ impl PopulationState {
     }
 
     pub(crate) fn is_running(&self) -> bool {
-        self.start % 2 == 1
+        self.epoch % 2 == 1
     }
 
     /// Registers the deadline of an attempt that has started.
@@ -66,13 +66,13 @@ impl PopulationState {
         request: RequestId,
         deadline: Time,
     ) {
-        match self.pending.back() {
-            // The request was started ahead of the clock, so its deadline is out of order.
+        match self.deadlines.back() {
+            // The new request was precomputed, so it started before the last one in the queue.
             Some((_, last)) if *last > deadline => {
-                let index = self.pending.partition_point(|(_, it)| *it <= deadline);
-                self.pending.insert(index, (request, deadline));
+                let index = self.deadlines.partition_point(|(_, it)| *it <= deadline);
+                self.deadlines.insert(index, (request, deadline));
             }
-            _ => self.pending.push_back((request, deadline)),
+            _ => self.deadlines.push_back((request, deadline)),
         }
         if self.deadline_at.is_none_or(|at| deadline < at) {
             self.deadline_at = Some(deadline);
@@ -93,8 +93,8 @@ impl PopulationState {
 
     #[inline(always)]
     pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
-        let rng = self.draws.request_seeds.bits();
-        let mut ticket = below(rng, self.total_weight);
+        let seed = self.draws.request_seeds.bits();
+        let mut ticket = below(seed, self.total_weight);
         let mut os = self.settings.os_mix[0].0;
         for &(candidate, weight) in &self.settings.os_mix {
             os = candidate;
@@ -105,12 +105,12 @@ impl PopulationState {
         }
         let pool_size = self.connections.len() as u64;
         let threshold = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
-        let reuses = pool_size > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < threshold();
+        let reuses = pool_size > 0 && draw(seed, KEEP_ALIVE, MILLIONTHS) < threshold();
         RequestDraw {
-            seed: rng,
+            seed,
             os,
-            resolver: below(rng << 32, u64::from(resolvers)) as u16,
-            connection: reuses.then(|| draw(rng, CONNECTION, pool_size) as u16),
+            resolver: below(seed << 32, u64::from(resolvers)) as u16,
+            connection: reuses.then(|| draw(seed, CONNECTION, pool_size) as u16),
         }
     }
 }
@@ -132,11 +132,11 @@ impl SimTraffic {
         self.roll_back(env);
         let clients = &mut self.populations[usize::from(population)];
         if !clients.is_running() {
-            clients.start = clients.start.wrapping_add(1);
-            let start = clients.start;
+            clients.epoch = clients.epoch.wrapping_add(1);
+            let epoch = clients.epoch;
             env.after(
                 clients.next_gap(),
-                TrafficEvent::Arrival { population, start },
+                TrafficEvent::Arrival { population, epoch },
             );
         }
     }
@@ -146,7 +146,7 @@ impl SimTraffic {
         self.paths_changed();
         let clients = &mut self.populations[usize::from(population)];
         if clients.is_running() {
-            clients.start = clients.start.wrapping_add(1);
+            clients.epoch = clients.epoch.wrapping_add(1);
         }
     }
 
@@ -171,7 +171,7 @@ impl SimTraffic {
         }
     }
 
-    /// Records the latencies of requests that start from now on separately: see [`RequestStats::latencies`].
+    /// Starts a new part of the run, whose latencies are recorded separately: see [`RequestStats::latencies`].
     pub fn begin_part(&mut self, env: &impl TrafficEnv) {
         for clients in &mut self.populations {
             clients.stats.begin_part(env.now());

@@ -5,7 +5,6 @@ use super::forward::ForwardSettings;
 use super::steering::BackendSteering;
 use crate::ids::EndpointId;
 
-/// A forwarded listener.
 #[derive(Debug, Clone)]
 pub(crate) struct PortForward {
     pub(crate) settings: ForwardSettings,
@@ -50,7 +49,7 @@ impl PortForward {
         &self.backends.steering
     }
 
-    /// The list that a check belongs to: backends with etcd, or all.
+    /// The backend list whose checks include etcd, or else the main list.
     pub(super) fn backend_list(&mut self, with_etcd: bool) -> Option<&mut BackendList> {
         if with_etcd {
             self.with_etcd.as_mut()
@@ -64,13 +63,11 @@ impl PortForward {
         std::iter::once((false, &self.backends)).chain(self.with_etcd.iter().map(|it| (true, it)))
     }
 
-    /// Like `lists`, but mutable.
     pub(super) fn lists_mut(&mut self) -> impl Iterator<Item = (bool, &mut BackendList)> {
         std::iter::once((false, &mut self.backends))
             .chain(self.with_etcd.iter_mut().map(|it| (true, it)))
     }
 
-    /// Reloads the listener with new settings.
     pub(super) fn reload(&mut self, settings: ForwardSettings) {
         self.settings = settings;
         self.backends.reload(settings);

@@ -16,7 +16,7 @@ pub struct ResolverSettings {
     /// The site of the resolvers.
     pub site: u16,
     /// The number of resolvers; each has its own cache.
-    pub resolvers: u16,
+    pub count: u16,
     /// Whether the resolvers cache answers. If not, they stand for the clients' own resolver libraries.
     pub caches: bool,
     /// The minimum time for which an answer is cached.
@@ -28,7 +28,7 @@ pub struct ResolverSettings {
     /// assumption.
     pub extended_ttl: Span,
     /// How long an expired answer may be used while the name servers are unreachable (RFC 8767).
-    pub stale: Option<Span>,
+    pub max_stale: Option<Span>,
     /// The timeout of one query.
     pub query_timeout: Span,
     /// The number of queries without a response after which the name servers count as dead.
@@ -57,12 +57,12 @@ impl Default for ResolverSettings {
     fn default() -> Self {
         Self {
             site: 0,
-            resolvers: 100,
+            count: 100,
             caches: true,
             ttl_floor: Span::ZERO,
             extending_share: 0.0874,
             extended_ttl: Span::from_secs(600),
-            stale: None,
+            max_stale: None,
             query_timeout: Span::from_secs(2),
             attempts: 3,
             failure_ttl: Span::from_secs(5),
@@ -86,11 +86,11 @@ impl Default for KnownAnswers {
 
 impl KnownAnswers {
     fn id_of(&mut self, answer: AddressList) -> AnswerId {
-        let known = self
+        let index = self
             .0
             .iter()
-            .rposition(|known| known.machines() == answer.machines());
-        AnswerId(known.unwrap_or_else(|| {
+            .rposition(|index| index.machines() == answer.machines());
+        AnswerId(index.unwrap_or_else(|| {
             self.0.push(answer);
             self.0.len() - 1
         }) as u32)
@@ -110,8 +110,7 @@ struct CachedAnswer {
 #[derive(Debug, Clone)]
 struct ResolverGroup {
     settings: ResolverSettings,
-    /// Whether each resolver extends the TTL.
-    extends: Vec<bool>,
+    extends_ttl: Vec<bool>,
     /// By record, then by resolver.
     entries: Vec<CachedAnswer>,
 }
@@ -119,7 +118,7 @@ struct ResolverGroup {
 impl ResolverGroup {
     #[inline]
     fn index(&self, resolver: u16, record: RecordId) -> usize {
-        usize::from(record) * self.extends.len() + usize::from(resolver)
+        usize::from(record) * self.extends_ttl.len() + usize::from(resolver)
     }
 }
 
@@ -136,7 +135,6 @@ pub(crate) enum LookupResult {
     Failed,
 }
 
-/// All groups of resolvers.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ResolverGroups {
     groups: Vec<ResolverGroup>,
@@ -146,12 +144,12 @@ pub(crate) struct ResolverGroups {
 impl ResolverGroups {
     /// Adds a group with cold caches.
     pub(crate) fn add(&mut self, seed: Seed, settings: ResolverSettings) -> u16 {
-        assert!(settings.resolvers > 0, "a group without resolvers");
+        assert!(settings.count > 0, "a group without resolvers");
         let number = self.groups.len() as u64;
         let mut stream = seed.stream_of(number, "resolver-extends-ttl");
-        let extends = (0..settings.resolvers).map(|_| stream.chance(settings.extending_share));
+        let extends = (0..settings.count).map(|_| stream.chance(settings.extending_share));
         self.groups.push(ResolverGroup {
-            extends: extends.collect(),
+            extends_ttl: extends.collect(),
             entries: Vec::new(),
             settings,
         });
@@ -160,7 +158,7 @@ impl ResolverGroups {
 
     /// The number of resolvers in a group.
     pub(crate) fn size(&self, group: u16) -> u16 {
-        self.groups[usize::from(group)].settings.resolvers
+        self.groups[usize::from(group)].settings.count
     }
 
     /// The addresses of an answer, in the order of the zone.
@@ -193,8 +191,8 @@ impl ResolverGroups {
         record: RecordId,
         now: Time,
     ) -> Option<AnswerId> {
-        let known = &self.groups[usize::from(group)];
-        let cached = known.entries.get(known.index(resolver, record))?;
+        let state = &self.groups[usize::from(group)];
+        let cached = state.entries.get(state.index(resolver, record))?;
         (now < cached.expires).then_some(cached.answer)
     }
 
@@ -228,33 +226,33 @@ impl ResolverGroups {
         let (record, server) = dns.route_query(record, resolver.wrapping_add(first_server));
         let servers = PathEnd::DnsProvider(dns.provider(record));
         let is_down = || !dns.responds(record) || dns.is_frozen(record);
-        let tries_next =
+        let must_try_next =
             dns.is_next_server_down(record, server) || (dns.is_shared(record) && is_down());
-        if tries < settings.attempts && tries_next {
+        if tries < settings.attempts && must_try_next {
             cached.first_server = first_server.wrapping_add(1);
             return LookupResult::Retry(settings.query_timeout);
         }
-        let path = env.round_trip(PathEnd::Client(settings.site), servers);
-        let reached = path.filter(|_| !is_down());
-        if let Some(trip) = reached {
+        let rtt = env.round_trip(PathEnd::Client(settings.site), servers);
+        let reached = rtt.filter(|_| !is_down());
+        if let Some(delay) = reached {
             let (answer, ttl) = dns.published(record);
             let answer = self.answers.id_of(answer);
             let mut cache_ttl = ttl.max(settings.ttl_floor);
-            if group.extends[usize::from(resolver)] {
+            if group.extends_ttl[usize::from(resolver)] {
                 cache_ttl = cache_ttl.max(settings.extended_ttl);
             }
             if !settings.caches {
-                return LookupResult::Answer(answer, trip);
+                return LookupResult::Answer(answer, delay);
             }
             *cached = CachedAnswer {
                 answer,
-                expires: now + trip + cache_ttl,
+                expires: now + delay + cache_ttl,
                 dead_until: Time::ZERO,
                 first_server,
             };
-            return LookupResult::Answer(answer, trip);
+            return LookupResult::Answer(answer, delay);
         }
-        if path.is_some() && dns.is_frozen(record) {
+        if rtt.is_some() && dns.is_frozen(record) {
             return LookupResult::Queued;
         }
         if tries < settings.attempts {
@@ -267,7 +265,7 @@ impl ResolverGroups {
 
 /// The result while the name servers count as dead.
 fn stale_or_failed(settings: &ResolverSettings, cached: &CachedAnswer, now: Time) -> LookupResult {
-    match settings.stale {
+    match settings.max_stale {
         Some(stale) if cached.answer != AnswerId::default() && now < cached.expires + stale => {
             LookupResult::Answer(cached.answer, Span::ZERO)
         }

@@ -60,7 +60,7 @@ impl SimTraffic {
             "a request ended before its answer"
         );
         journey.is_open = false;
-        self.free.push(request.slot);
+        self.free_slots.push(request.slot);
         let stats = &mut self.populations[usize::from(journey.population)].stats;
         let change = stats.succeed(journey.started, at);
         assert!(change == ServiceChange::Same, "nobody waited for it");

@@ -13,14 +13,14 @@ use quorate_manifest::time::Span;
 /// The maximum pause, unless the first pause is already longer.
 const PAUSE_MAX: Span = Span::from_secs(20);
 
-/// The number of the draw for the pause. A request has no other draw with this number.
-const PAUSE: u64 = 0;
+/// The index of the attempt's random value that determines the pause.
+const PAUSE_DRAW: u64 = 0;
 
 /// How often a client retries, and after which pauses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct RetrySettings {
     /// The number of attempts after the first.
-    pub times: u8,
+    pub max_retries: u8,
     /// The longest pause before the first retry; it doubles with each further retry.
     pub backoff: Span,
 }
@@ -37,13 +37,13 @@ impl RetrySettings {
     #[must_use]
     pub fn pause(self, retry: u8, seed: u64) -> Span {
         let longest = self.longest_pause(retry);
-        Span(draw(seed, PAUSE, longest.0.saturating_add(1)))
+        Span(draw(seed, PAUSE_DRAW, longest.0.saturating_add(1)))
     }
 
     /// How long a request takes at most, with this timeout for each attempt.
     #[must_use]
     pub fn longest_request(self, timeout: Span) -> Span {
-        let pauses = (1..=self.times).map(|retry| self.longest_pause(retry));
+        let pauses = (1..=self.max_retries).map(|retry| self.longest_pause(retry));
         pauses.fold(timeout, |sum, pause| sum + pause + timeout)
     }
 }
@@ -54,7 +54,7 @@ impl SimTraffic {
         let journey = &mut self.journeys[slot as usize];
         let clients = &mut self.populations[usize::from(journey.population)];
         let settings = clients.settings.retries;
-        if journey.retries == settings.times {
+        if journey.retries == settings.max_retries {
             return false;
         }
         if let Some(connection) = journey.kept_connection {
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn pause_doubles_up_to_its_limit_and_is_random() {
         let settings = RetrySettings {
-            times: 9,
+            max_retries: 9,
             backoff: Span::from_secs(1),
         };
         let longest: Vec<u64> = (1..=7)
@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn longest_request_has_every_attempt_and_pause() {
         let settings = RetrySettings {
-            times: 2,
+            max_retries: 2,
             backoff: Span::from_secs(1),
         };
         let timeout = Span::from_secs(10);

@@ -126,7 +126,7 @@ pub struct RequestStats {
     /// The failures, ordered by end time.
     pub failures: Vec<FailedRequest>,
     marks: Vec<RecoveryMark>,
-    open_marks: usize,
+    waiting_marks: usize,
     failing: bool,
 }
 
@@ -148,7 +148,7 @@ impl Default for RequestStats {
             seconds: Vec::new(),
             failures: Vec::new(),
             marks: Vec::new(),
-            open_marks: 0,
+            waiting_marks: 0,
             failing: false,
         }
     }
@@ -156,7 +156,7 @@ impl Default for RequestStats {
 
 impl RequestStats {
     #[inline(always)]
-    fn second(&mut self, start: Time) -> &mut SecondCounts {
+    fn counts_at(&mut self, start: Time) -> &mut SecondCounts {
         let second = start.since(Time::ZERO).as_secs() as usize;
         if self.seconds.len() <= second {
             self.seconds.resize(second + 1, SecondCounts::default());
@@ -166,7 +166,7 @@ impl RequestStats {
 
     /// Whether the time of the next success matters, either for a mark or as the end of a series of failures.
     pub(crate) fn awaits_success(&self) -> bool {
-        self.failing || self.open_marks > 0
+        self.failing || self.waiting_marks > 0
     }
 
     #[inline(always)]
@@ -174,21 +174,21 @@ impl RequestStats {
         self.ok += 1;
         let took_us = (end.since(start).0 / 1_000).max(1);
         self.latency_parts.record(start, took_us);
-        self.second(start).ok += 1;
+        self.counts_at(start).ok += 1;
         if self.awaits_success() {
-            self.take_awaited_success(start, end)
+            self.record_awaited_success(start, end)
         } else {
             ServiceChange::Same
         }
     }
 
     #[inline(never)]
-    fn take_awaited_success(&mut self, start: Time, end: Time) -> ServiceChange {
-        if self.open_marks > 0 {
+    fn record_awaited_success(&mut self, start: Time, end: Time) -> ServiceChange {
+        if self.waiting_marks > 0 {
             for mark in &mut self.marks {
                 if mark.first_success.is_none() && start >= mark.at {
                     mark.first_success = Some(end);
-                    self.open_marks -= 1;
+                    self.waiting_marks -= 1;
                 }
             }
         }
@@ -206,7 +206,7 @@ impl RequestStats {
         let last = self.failures.last().map_or(Time::ZERO, |last| last.end);
         assert!(last <= failed.end, "failures end in the order of time");
         self.failed_by_cause[failed.cause as usize] += 1;
-        self.second(failed.start).failed += 1;
+        self.counts_at(failed.start).failed += 1;
         self.failures.push(failed);
         if self.failing {
             return ServiceChange::Same;
@@ -234,14 +234,14 @@ impl RequestStats {
 
     /// Marks a time for [`Self::first_success_after`].
     pub fn mark(&mut self, at: Time) {
-        self.open_marks += 1;
+        self.waiting_marks += 1;
         self.marks.push(RecoveryMark {
             at,
             first_success: None,
         });
     }
 
-    /// Records latencies separately from now on: see [`Self::latencies`].
+    /// Starts a new part of the run, whose latencies are recorded separately: see [`Self::latencies`].
     pub fn begin_part(&mut self, at: Time) {
         self.latency_parts.begin(at);
     }
@@ -283,7 +283,7 @@ impl RequestStats {
     /// The time from a mark to the first success of a request that started after it.
     #[must_use]
     pub fn first_success_after(&self, mark: Time) -> Option<Span> {
-        let mark = self.marks.iter().find(|known| known.at == mark)?;
+        let mark = self.marks.iter().find(|it| it.at == mark)?;
         Some(mark.first_success?.since(mark.at))
     }
 
@@ -309,7 +309,7 @@ impl RequestStats {
         outages
     }
 
-    /// Counts the successful and all finished requests that started in `[from, to)`, by whole seconds.
+    /// Returns the numbers of successful and of all finished requests that started in `[from, to)`, by whole seconds.
     #[must_use]
     pub fn between(&self, from: Time, to: Time) -> (u64, u64) {
         let second = |time: Time| time.since(Time::ZERO).as_secs() as usize;

@@ -13,9 +13,9 @@ pub struct BackendSteering {
     pub local: Option<(LocalBackends, BTreeSet<EndpointId>)>,
     /// The backends that are used only if no other one is healthy.
     pub bypassed: BTreeSet<EndpointId>,
-    /// Whether the load balancer itself is avoided, which worsens its rank in DNS.
+    /// Whether the load balancer itself is avoided. This raises its rank, and DNS publishes only the lowest rank.
     pub is_avoided: bool,
-    /// Whether that rank also worsens while this listener has no healthy backend.
+    /// Whether that rank also rises while this listener has no healthy backend.
     pub counts_for_rank: bool,
 }
 
@@ -32,11 +32,11 @@ impl BackendSteering {
     /// The order in which backends get connections. Each backend occurs in proportion to its share.
     pub(super) fn rotation(&self, healthy: &[EndpointId]) -> Vec<EndpointId> {
         let usable = self.usable(healthy);
-        let Some((rule, own)) = &self.local else {
+        let Some((rule, same_provider)) = &self.local else {
             return usable;
         };
         let mut local = usable.clone();
-        local.retain(|it| own.contains(it) && !self.bypassed.contains(it));
+        local.retain(|it| same_provider.contains(it) && !self.bypassed.contains(it));
         match rule.reserved_per_mille(local.len(), usable.len() - local.len()) {
             0 => usable,
             1_000 => local,

@@ -18,7 +18,7 @@ impl SharedState {
 
     /// Sets when the machine's API server starts to serve. `None` means that it no longer has one.
     pub(crate) fn set_api_from(&mut self, endpoint: EndpointId, at: Option<Time>) {
-        self.machine_mut(endpoint).api_from = at;
+        self.machine_mut(endpoint).api_serves_at = at;
         match at {
             Some(_) => self.api_servers.insert(endpoint),
             None => self.api_servers.remove(&endpoint),
@@ -33,8 +33,8 @@ impl SharedState {
             let connected = if self.api_servers.contains(&node) {
                 node == server
             } else {
-                let both = u64::from(node) << 16 | u64::from(server);
-                self.seed.stream_of(both, "API connection").below(servers) == 0
+                let pair = u64::from(node) << 16 | u64::from(server);
+                self.seed.stream_of(pair, "API connection").below(servers) == 0
             };
             if connected && self.machine(node).is_some() {
                 self.machine_mut(node).stuck_api_server = Some(server);
@@ -57,7 +57,7 @@ impl SharedState {
     /// Whether the machine's API server accepts connections.
     pub(crate) fn api_listens(&self, endpoint: EndpointId) -> bool {
         let has_started = |machine: &SimMachine| {
-            self.runs(endpoint) && machine.api_from.is_some_and(|at| at <= self.now())
+            self.runs(endpoint) && machine.api_serves_at.is_some_and(|at| at <= self.now())
         };
         self.machine(endpoint).is_some_and(has_started)
             && self.process_state(endpoint, FaultProcess::KubeApiserver) != ProcessState::Dead
@@ -74,8 +74,12 @@ fn has_leader(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: EndpointId
 }
 
 /// Whether a write of this caller to the API would succeed now.
-pub(super) fn api_writable(etcd: Option<&SimEtcd>, shared: &SharedState, from: ApiCaller) -> bool {
-    match from {
+pub(super) fn api_writable(
+    etcd: Option<&SimEtcd>,
+    shared: &SharedState,
+    caller: ApiCaller,
+) -> bool {
+    match caller {
         // A node needs its kubelet.
         ApiCaller::Node(node)
             if shared.process_state(node, FaultProcess::Kubelet) != ProcessState::Running
@@ -120,7 +124,7 @@ pub(super) fn api_responds_locally(
         && shared.is_certified(endpoint, FaultProcess::KubeApiserver)
 }
 
-/// Whether a write from a pod on this machine to the API would succeed now. The API's Service has all API servers.
+/// Whether a pod on this machine could write to the API now. The `kubernetes` Service routes to all API servers.
 pub(super) fn pod_reaches_api(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,

@@ -24,20 +24,20 @@ pub struct ClientSite {
 }
 
 impl WorldView<'_> {
-    /// The DNS name of a load balancer, or the address of its first node.
-    pub(super) fn target_of(&self, through: &str) -> Option<ClientTarget> {
+    /// Resolves `balancer/listener[@node]` to that node, or else to the load balancer's DNS name or its first node.
+    pub(super) fn target_of(&self, listener: &str) -> Option<ClientTarget> {
         let spec = &self.manifest.spec;
-        if let Some((_, node)) = through.split_once('@') {
+        if let Some((_, node)) = listener.split_once('@') {
             let node = format!("{}/{node}", self.manifest.metadata.name);
             let endpoint = self.shared.find(&ResourceId::new(node));
             return endpoint.map(ClientTarget::LoadBalancer);
         }
-        let load_balancer = through.split('/').next()?;
-        let named = spec
+        let load_balancer = listener.split('/').next()?;
+        let dns_entry = spec
             .dns
             .iter()
             .find(|dns| dns.load_balancer == load_balancer);
-        if let Some(record) = named.and_then(|dns| self.record_of(dns)) {
+        if let Some(record) = dns_entry.and_then(|dns| self.record_of(dns)) {
             return Some(ClientTarget::Name(record));
         }
         let load_balancer = spec
@@ -52,7 +52,7 @@ impl WorldView<'_> {
     pub(super) fn record_of(&self, dns: &Dns) -> Option<RecordId> {
         let cluster = &self.manifest.metadata.name;
         let id = record_id(cluster, &dns.provider, &dns.full_name());
-        self.dns_records.number(&id)
+        self.dns_records.id_of(&id)
     }
 
     /// The node of a load balancer whose address clients use if the load balancer has no host name.

@@ -14,7 +14,7 @@ mod storage_pods;
 mod view;
 
 pub(super) use env::ClusterEnv;
-pub(super) use init::found_cluster;
+pub(super) use init::create_cluster;
 pub(super) use members::{add_learner, promote_learner};
 pub use restore::EtcdRestore;
 
@@ -57,21 +57,21 @@ enum ClusterCallStage {
     Finish,
 }
 
-/// The calls in progress.
+/// The calls in progress, by work ID: a sequence number that this adapter gives to each call and each etcd restore.
 #[derive(Debug, Clone, Default)]
 struct ClusterCalls {
-    next: u64,
+    next_id: u64,
     open: BTreeMap<u64, ClusterCall>,
-    /// Calls that wait for a drain, by endpoint.
+    /// The work IDs of the calls that wait for a drain, by node.
     drains: BTreeMap<EndpointId, u64>,
     /// The running procedures of calls and of a restore.
     work: BTreeMap<u64, RunningWork>,
 }
 
 impl ClusterCalls {
-    fn next_number(&mut self) -> u64 {
-        self.next += 1;
-        self.next - 1
+    fn next_work_id(&mut self) -> u64 {
+        self.next_id += 1;
+        self.next_id - 1
     }
 }
 
@@ -85,35 +85,35 @@ pub(super) struct SimCluster {
 impl SimCluster {
     /// Accepts a call to the cluster adapter.
     pub(super) fn call(&mut self, env: &mut impl ClusterEnv, id: CallId, call: &Arc<Call>) {
-        let number = self.calls.next_number();
+        let work_id = self.calls.next_work_id();
         let job = ClusterCall {
             id,
             driver_start: env.driver().starts(),
             call: Arc::clone(call),
             stage: ClusterCallStage::Arrive,
         };
-        self.calls.open.insert(number, job);
+        self.calls.open.insert(work_id, job);
         if needs_procedures(call) {
             if call.verb == Verb::AddLearner {
                 env.observer().check_join(&call.target.machine());
             }
-            return self.begin_work(env, number, Work::Call(Arc::clone(call)));
+            return self.begin_work(env, work_id, Work::Call(Arc::clone(call)));
         }
         let travel = one_way_delay(env).unwrap_or(CONNECT_TIMEOUT);
-        schedule_call(env, number, travel);
+        schedule_call(env, work_id, travel);
     }
 
     /// Continues a call with its next stage.
-    pub(super) fn continue_call(&mut self, env: &mut impl ClusterEnv, number: u64) {
-        if self.calls.work.contains_key(&number) {
-            return self.continue_work(env, number);
+    pub(super) fn continue_call(&mut self, env: &mut impl ClusterEnv, work_id: u64) {
+        if self.calls.work.contains_key(&work_id) {
+            return self.continue_work(env, work_id);
         }
-        let Some(job) = self.calls.open.get(&number).cloned() else {
+        let Some(job) = self.calls.open.get(&work_id).cloned() else {
             return;
         };
         match job.stage {
-            ClusterCallStage::Arrive => self.begin_call(env, number, &job.call),
-            ClusterCallStage::Finish => self.finish_call(env, number, &job.call),
+            ClusterCallStage::Arrive => self.begin_call(env, work_id, &job.call),
+            ClusterCallStage::Finish => self.finish_call(env, work_id, &job.call),
         }
     }
 
@@ -124,12 +124,12 @@ impl SimCluster {
         self.calls.work.clear();
     }
 
-    /// Responds to a call's running procedures if it has any, or else to its orchestrator, if that is still running.
-    fn reply(&mut self, env: &mut impl ClusterEnv, number: u64, outcome: CallResult) {
-        if self.calls.work.contains_key(&number) {
-            return self.on_cluster_response(env, number, outcome);
+    /// Sends a result to the call's running procedure, or else to its orchestrator, if that has not restarted since.
+    fn reply(&mut self, env: &mut impl ClusterEnv, work_id: u64, outcome: CallResult) {
+        if self.calls.work.contains_key(&work_id) {
+            return self.on_cluster_response(env, work_id, outcome);
         }
-        let Some(job) = self.calls.open.remove(&number) else {
+        let Some(job) = self.calls.open.remove(&work_id) else {
             return;
         };
         if job.driver_start == env.driver().starts() {
@@ -142,13 +142,18 @@ impl SimCluster {
         }
     }
 
-    fn refuse(&mut self, env: &mut impl ClusterEnv, number: u64, class: ErrorClass, why: &str) {
-        self.reply(env, number, Err(ApiError::new(class, why)));
+    fn refuse(&mut self, env: &mut impl ClusterEnv, work_id: u64, class: ErrorClass, why: &str) {
+        self.reply(env, work_id, Err(ApiError::new(class, why)));
     }
 
-    fn begin_call(&mut self, env: &mut impl ClusterEnv, number: u64, call: &Arc<Call>) {
+    fn begin_call(&mut self, env: &mut impl ClusterEnv, work_id: u64, call: &Arc<Call>) {
         let Some(via) = env.world().reachable_control_plane(None) else {
-            return self.refuse(env, number, ErrorClass::Retryable, "no API server responds");
+            return self.refuse(
+                env,
+                work_id,
+                ErrorClass::Retryable,
+                "no API server responds",
+            );
         };
         let machine = call.target.machine();
         match call.verb {
@@ -157,21 +162,21 @@ impl SimCluster {
                 view.pods = call
                     .reads_pods()
                     .then(|| Box::new(env.world().pods_view(&view.data)));
-                self.reply(env, number, Ok(Reply::Cluster(view)));
+                self.reply(env, work_id, Ok(Reply::Cluster(view)));
             }
             _ if call.kind == Kind::StorageNode => {
                 let outcome = env.call_storage(call);
-                self.reply(env, number, outcome);
+                self.reply(env, work_id, outcome);
             }
             Verb::Promote | Verb::RemoveMember | Verb::MoveLeader => {
-                self.change_membership(env, number, call.verb, &machine);
+                self.change_membership(env, work_id, call.verb, &machine);
             }
-            Verb::Drain => self.drain(env, number, &machine, drained_for(call)),
+            Verb::Drain => self.drain(env, work_id, &machine, drained_for(call)),
             Verb::Create | Verb::Update | Verb::Delete => {
-                let job = self.calls.open.get_mut(&number).expect("it has arrived");
+                let job = self.calls.open.get_mut(&work_id).expect("it has arrived");
                 job.stage = ClusterCallStage::Finish;
                 let duration = env.world().work_time(call);
-                schedule_call(env, number, duration);
+                schedule_call(env, work_id, duration);
             }
             Verb::List
             | Verb::Await
@@ -190,7 +195,7 @@ impl SimCluster {
         }
     }
 
-    fn finish_call(&mut self, env: &mut impl ClusterEnv, number: u64, call: &Call) {
+    fn finish_call(&mut self, env: &mut impl ClusterEnv, work_id: u64, call: &Call) {
         match (call.verb, &call.resource) {
             (Verb::Delete, _) => remove_node(env, call),
             (_, Some(addon)) if call.kind == Kind::Addon => {
@@ -198,20 +203,20 @@ impl SimCluster {
             }
             _ => install_storage(env, call),
         }
-        self.reply(env, number, Ok(Reply::Done));
+        self.reply(env, work_id, Ok(Reply::Done));
     }
 
     fn drain(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         machine: &ResourceId,
         taints: Option<Vec<Taint>>,
     ) {
         let Some(endpoint) = env.shared().find(machine) else {
-            return self.reply(env, number, Ok(Reply::Done));
+            return self.reply(env, work_id, Ok(Reply::Done));
         };
-        self.calls.drains.insert(endpoint, number);
+        self.calls.drains.insert(endpoint, work_id);
         env.drain(endpoint, taints);
     }
 
@@ -225,29 +230,29 @@ impl SimCluster {
         self.calls.drains.contains_key(&endpoint)
     }
 
-    pub(super) fn drained(
+    pub(super) fn on_drain_ended(
         &mut self,
         env: &mut impl ClusterEnv,
         endpoint: EndpointId,
         outcome: DrainOutcome,
     ) {
-        let Some(number) = self.calls.drains.remove(&endpoint) else {
+        let Some(work_id) = self.calls.drains.remove(&endpoint) else {
             return;
         };
         match outcome {
-            DrainOutcome::Done => self.reply(env, number, Ok(Reply::Done)),
+            DrainOutcome::Done => self.reply(env, work_id, Ok(Reply::Done)),
             DrainOutcome::Stuck => {
                 let why = env.world().why_drain_waits(endpoint);
                 let why = why.as_deref().unwrap_or("the drain was canceled");
-                self.refuse(env, number, ErrorClass::Busy, why);
+                self.refuse(env, work_id, ErrorClass::Busy, why);
             }
         }
     }
 }
 
-fn schedule_call(env: &mut impl ClusterEnv, number: u64, delay: Span) {
+fn schedule_call(env: &mut impl ClusterEnv, work_id: u64, delay: Span) {
     env.shared_mut()
-        .after(delay, WorldEvent::Control(DriverTimer::Work(number)));
+        .after(delay, WorldEvent::Control(DriverTimer::Work(work_id)));
 }
 
 /// The one-way delay to the control plane that serves a call.
@@ -288,7 +293,7 @@ fn remove_node(env: &mut impl ClusterEnv, call: &Call) {
 }
 
 impl WorldView<'_> {
-    /// A reachable control plane whose member knows a leader, other than `except`.
+    /// A reachable control plane node, other than `except`, whose etcd member knows a leader.
     fn reachable_control_plane(&self, except: Option<EndpointId>) -> Option<EndpointId> {
         let etcd = self.etcd;
         let is_usable = |endpoint: &EndpointId| {

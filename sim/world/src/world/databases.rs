@@ -1,4 +1,4 @@
-//! The databases of workloads: which pod has which replica, and whether it can hold the primary's lock.
+//! The databases of workloads: the pod in each replica slot, and whether that pod can hold the primary's lock.
 //!
 //! Only observes the world: the model in `database` decides which replica is the primary.
 
@@ -21,7 +21,7 @@ use quorate_manifest::manifest::Workload;
 use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How often the holder of the lock is checked.
+/// How often the holder of each database's primary lock is checked.
 const INTERVAL: Span = Span::from_secs(1);
 
 /// A workload that is a database.
@@ -31,16 +31,16 @@ pub(super) struct WorldDatabase {
     /// The operator that promotes replicas, if they do not promote themselves.
     operator: Option<DatabaseOperator>,
     pub(super) model: SimDatabase,
-    /// The volumes of the replicas that the orchestrator is about to retire. To retire a replica is to remove it.
+    /// The slots of the replicas that the orchestrator is about to retire (remove).
     pub(super) retiring: BTreeSet<u32>,
-    /// The volumes of the retired replicas, each with the machine that had it.
+    /// The machine and slot of each retired replica.
     pub(super) retired: BTreeSet<(EndpointId, u32)>,
     /// The retired replicas that were up to date and whose successors have never caught up, with their removal times.
     pub(super) unreplaced: BTreeMap<(EndpointId, u32), Time>,
     /// The pod in which the primary last ran, with its machine.
     primary_pod: Option<(EndpointId, PodId)>,
     /// The date on which failover agents last moved the primary.
-    handed_over: Option<Time>,
+    handed_over_at: Option<Time>,
 }
 
 impl WorldDatabase {
@@ -80,8 +80,8 @@ impl WorldDatabase {
         let now = shared.now();
         let failover = self.model.observe(now, &connected, desired, transfer);
         self.unreplaced.retain(|(_, slot), _| {
-            let complete = (0..count).filter(|at| self.model.is_in_sync(*at));
-            let is_replaced = self.model.is_in_sync(*slot as usize) || complete.count() >= desired;
+            let in_sync = (0..count).filter(|at| self.model.is_in_sync(*at));
+            let is_replaced = self.model.is_in_sync(*slot as usize) || in_sync.count() >= desired;
             self.retiring.contains(slot) || !is_replaced
         });
         let primary = self.model.primary();
@@ -154,13 +154,13 @@ impl WorldDatabases {
         self.0.keys().copied()
     }
 
-    /// Whether a volume belongs to a replica whose primary accepts requests.
+    /// Whether the replica in `slot` is a standby whose primary accepts requests.
     pub(super) fn has_primary(&self, workload: WorkloadId, slot: u32) -> bool {
         let model = self.get(workload).map(|database| &database.model);
         model.is_some_and(|model| model.is_serving() && model.primary() != Some(slot as usize))
     }
 
-    /// Empties the replica with this volume, which then has to fetch all data again.
+    /// Empties the replica in `slot`, which then has to fetch all data again.
     pub(super) fn empty_replica(&mut self, workload: WorkloadId, slot: u32) {
         if let Some(database) = self.0.get_mut(&workload) {
             database.model.empty_replica(slot as usize);
@@ -173,7 +173,7 @@ impl WorldDatabases {
             .0
             .values()
             .map(|database| database.model.history().in_sync.last());
-        latest.all(|whole| whole.is_none_or(|(_, whole)| *whole))
+        latest.all(|in_sync| in_sync.is_none_or(|(_, in_sync)| *in_sync))
     }
 
     /// Adds the database of a workload, if it is one.
@@ -194,7 +194,7 @@ impl WorldDatabases {
             retired: BTreeSet::new(),
             unreplaced: BTreeMap::new(),
             primary_pod: None,
-            handed_over: None,
+            handed_over_at: None,
         };
         self.0.insert(id, database);
     }
@@ -204,7 +204,7 @@ impl WorldDatabases {
         Some(self.get(workload)?.model.history())
     }
 
-    /// Checks the locks of all databases.
+    /// Updates each database and its operator with the pods that run and reach the API. Schedules the next check.
     pub(super) fn observe(
         &mut self,
         shared: &mut SharedState,
@@ -223,7 +223,7 @@ impl WorldDatabases {
                 let primary = database.primary_pod.map(|(_, pod)| pod);
                 let looks_ready = (kube.pod_statuses(*workload))
                     .any(|it| Some(it.pod) == primary && it.progress == PodProgress::Ready);
-                if !operator.works(shared.now(), &candidates)
+                if !operator.renew_lease(shared.now(), &candidates)
                     || (looks_ready && !operator.is_marked)
                 {
                     database.model.note_unattended(shared.now());
@@ -235,8 +235,8 @@ impl WorldDatabases {
     }
 }
 
-/// The running replicas that can hold the lock, by volume number. While no replica reaches the API, the lock stays
-/// where it is, so all of them count.
+/// The running replicas that can hold the primary lock, by slot. While no replica reaches the API, the lock cannot
+/// move, so all replicas count.
 fn connected_replicas(
     shared: &SharedState,
     kube: &SimKube,
@@ -247,10 +247,10 @@ fn connected_replicas(
     let running: Vec<RunningContainer> = kube.containers(&env, workload).collect();
 
     let reaches_api = |replica: &&RunningContainer| pod_reaches_api(etcd, shared, replica.machine);
-    let any = running.iter().any(|replica| reaches_api(&replica));
+    let has_api = running.iter().any(|replica| reaches_api(&replica));
     let replicas = running
         .iter()
-        .filter(|replica| !any || reaches_api(replica));
+        .filter(|replica| !has_api || reaches_api(replica));
     replicas
         .filter_map(|replica| Some((replica.volume?, *replica)))
         .collect()

@@ -23,7 +23,7 @@ pub(super) struct DnsRecords {
 }
 
 impl DnsRecords {
-    pub(super) fn number(&self, id: &ResourceId) -> Option<RecordId> {
+    pub(super) fn id_of(&self, id: &ResourceId) -> Option<RecordId> {
         self.records.get(id).copied()
     }
 
@@ -47,12 +47,12 @@ impl DnsRecords {
         let mut by_name: BTreeMap<&str, Vec<RecordId>> = BTreeMap::new();
         for id in &desired {
             let name = id.as_str().rsplit('/').next().unwrap_or_default();
-            by_name.entry(name).or_default().extend(self.number(id));
+            by_name.entry(name).or_default().extend(self.id_of(id));
         }
         by_name.into_values().collect()
     }
 
-    /// All pairs of a record set that the manifest no longer has and a record set that it has.
+    /// Every pair of an obsolete record set (no longer in the manifest) and a desired one, in that order.
     pub(super) fn successions(&self, manifest: &Manifest) -> Vec<(RecordId, RecordId)> {
         let desired: BTreeSet<_> = record_ids(manifest).collect();
         let records = self.records.iter();
@@ -63,7 +63,7 @@ impl DnsRecords {
         pairs.collect()
     }
 
-    /// Records that a record set was written under this ID. Returns false if it was already known.
+    /// Records a written record set with its ID in the traffic model. Returns false if it was already known.
     pub(super) fn set(
         &mut self,
         manifest: &Manifest,
@@ -119,14 +119,14 @@ fn entry_of<'a>(manifest: &'a Manifest, record: &ResourceId) -> Option<&'a Dns> 
 /// The health check of a record set: whether the listener that the real check uses has a live
 /// backend. A provider's own check of an ingress only connects.
 fn probe_of(manifest: &Manifest, listeners: &mut Listeners, record: &ResourceId) -> DnsProbe {
-    let role = entry_of(manifest, record).and_then(|dns| {
+    let listener_name = entry_of(manifest, record).and_then(|dns| {
         let (balancer, listener) = checked_listener(&manifest.spec, dns)?;
         let by_provider = dns.health_check.is_some_and(|check| check.by_provider);
         (!by_provider || listener.kind == LbKind::Api)
             .then(|| format!("{}/{}", balancer.name, listener.name))
     });
-    role.map_or(DnsProbe::Handshake, |role| DnsProbe::LiveBackend {
-        listener: listeners.register(&role),
+    listener_name.map_or(DnsProbe::Handshake, |listener_name| DnsProbe::LiveBackend {
+        listener: listeners.register(&listener_name),
     })
 }
 

@@ -53,9 +53,9 @@ pub(crate) struct SimDriver {
     /// Counts the orchestrator's starts, so that timers from earlier starts are ignored.
     starts: u32,
     /// The calls that have no response yet, with their deadlines.
-    open: BTreeMap<CallId, (Arc<Call>, Time)>,
+    open_calls: BTreeMap<CallId, (Arc<Call>, Time)>,
     durable_at: Time,
-    ending: Option<EngineExit>,
+    exit: Option<EngineExit>,
     converged_at: Option<Time>,
     /// Whether the last plan has blocked resources, or only powers on a machine and leaves the rest to the next plan.
     is_plan_partial: bool,
@@ -66,7 +66,7 @@ pub(crate) struct SimDriver {
     contract: Contract,
     /// The number of events that one engine may use without converging. Tests set a lower budget.
     event_budget: u64,
-    /// The simulated operator. Without one, the same process runs with the correct manifest all the time.
+    /// The simulated human operator. Without one, the same process runs with the correct manifest all the time.
     operator: Option<SimOperator>,
     /// Whether the running process was asked to stop.
     is_stopping: bool,
@@ -84,9 +84,9 @@ impl SimDriver {
             crash: None,
             restart_delay,
             starts: 0,
-            open: BTreeMap::new(),
+            open_calls: BTreeMap::new(),
             durable_at: Time::ZERO,
-            ending: None,
+            exit: None,
             converged_at: None,
             is_plan_partial: false,
             waits: waits::OrchestratorWaits::default(),
@@ -107,7 +107,7 @@ impl SimDriver {
 
     /// The calls that have no response yet.
     pub(super) fn open_calls(&self) -> impl Iterator<Item = &Call> {
-        self.open.values().map(|(call, _)| &**call)
+        self.open_calls.values().map(|(call, _)| &**call)
     }
 
     /// The engine, while the orchestrator runs.
@@ -115,7 +115,7 @@ impl SimDriver {
         self.engine.as_ref()
     }
 
-    /// A real orchestrator finishes its plan before it accepts another manifest.
+    /// The manifest of the current plan. A real orchestrator finishes its plan before it accepts another manifest.
     pub(super) fn manifest_of_plan(&self) -> &Arc<Manifest> {
         &self.manifest_of_plan
     }
@@ -140,8 +140,8 @@ impl SimDriver {
         &self.journal
     }
 
-    pub(super) fn ending(&self) -> Option<&EngineExit> {
-        self.ending.as_ref()
+    pub(super) fn exit(&self) -> Option<&EngineExit> {
+        self.exit.as_ref()
     }
 
     pub(super) fn converged_at(&self) -> Option<Time> {
@@ -158,7 +158,7 @@ impl SimDriver {
 
     /// A call that has no response yet.
     pub(super) fn open_call(&self, id: CallId) -> Option<&Call> {
-        self.open.get(&id).map(|(call, _)| &**call)
+        self.open_calls.get(&id).map(|(call, _)| &**call)
     }
 
     /// Starts the engine from the journal, unless the operator has stopped all processes.
@@ -196,7 +196,7 @@ impl SimDriver {
         match effect {
             Effect::Record(entry) => return self.record(shared, entry),
             Effect::Call { id, call, deadline } => {
-                self.open.insert(id, (call, deadline));
+                self.open_calls.insert(id, (call, deadline));
                 set_timer(self.durable_at.max(now), DriverTimer::Launch(start, id));
                 set_timer(deadline, DriverTimer::Deadline(start, id));
             }
@@ -205,7 +205,7 @@ impl SimDriver {
             }
             Effect::Notify(notice) => self.on_notice(shared, &notice),
             Effect::Done(ending) => {
-                self.ending = Some(ending);
+                self.exit = Some(ending);
                 let is_command = self.operator().is_some_and(SimOperator::runs_command);
                 self.stop(shared);
                 if self.is_stopping || is_command {
@@ -218,8 +218,8 @@ impl SimDriver {
 
     /// The crash point, if the orchestrator dies at its next journal entry.
     fn next_crash(&self) -> Option<CrashPoint> {
-        let number = self.journal.len() as u32 + 1;
-        self.crash.filter(|point| point.entry == number)
+        let entry = self.journal.len() as u32 + 1;
+        self.crash.filter(|point| point.entry == entry)
     }
 
     /// Whether the next journal entry becomes durable.
@@ -246,14 +246,14 @@ impl SimDriver {
 
     /// Starts a call. Returns the call with its deadline, if the engine still waits for it.
     pub(super) fn launch(&mut self, id: CallId) -> Option<(Arc<Call>, Time)> {
-        let (call, deadline) = self.open.get(&id).cloned()?;
+        let (call, deadline) = self.open_calls.get(&id).cloned()?;
         self.is_plan_partial |= matches!(call.verb, Verb::Start | Verb::Restart);
         Some((call, deadline))
     }
 
     /// Closes a call that gets its response. Returns the call, if the engine still waited for it.
     pub(super) fn close_call(&mut self, id: CallId) -> Option<Arc<Call>> {
-        self.open.remove(&id).map(|(call, _)| call)
+        self.open_calls.remove(&id).map(|(call, _)| call)
     }
 }
 

@@ -199,7 +199,7 @@ impl cloud::CloudEnv for WorldCloudEnv<'_> {
 
     fn note(&mut self, note: cloud::CloudNote) {
         match note {
-            // The world's fault has a line of its own.
+            // The injected fault already has its own timeline entry.
             cloud::CloudNote::Fault { .. } => {}
             cloud::CloudNote::Lost { ref call, .. } if !call.verb.mutates() => {}
             cloud::CloudNote::Lost { .. } => {

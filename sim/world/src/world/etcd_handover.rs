@@ -1,4 +1,4 @@
-//! Failover agents move the etcd leader away from an avoided machine.
+//! Failover agents move the etcd leader off a machine that they avoid because of its degraded network.
 //!
 //! The model assumes that the leader's own transfer does not cross the bad link, so the healthy members finish it.
 
@@ -14,9 +14,9 @@ use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 
 /// The agents need about half a second to find the leader, and then wait for the leader's own transfer.
-const FIRST_ATTEMPT: Span = Span::from_ms(500 + TRANSFER_WAIT_MS);
+const INITIAL_DELAY: Span = Span::from_ms(500 + TRANSFER_WAIT_MS);
 
-/// The attempts during one incident.
+/// The attempts to move the leader during one incident.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct EtcdHandover {
     attempts: u32,
@@ -33,7 +33,7 @@ impl EtcdHandover {
     ) {
         let now = shared.now();
         if let Some(member) = successor(shared, etcd, states)
-            && now >= *self.next_attempt.get_or_insert(now + FIRST_ATTEMPT)
+            && now >= *self.next_attempt.get_or_insert(now + INITIAL_DELAY)
         {
             self.attempts += 1;
             self.next_attempt = Some(now + Span::from_secs(etcd_pause_seconds(self.attempts)));

@@ -7,7 +7,7 @@ use crate::kube::KubeEvent;
 use crate::traffic::{RequestId, TrafficEvent};
 use quorate_model::random::mix;
 
-/// Encodes an event's kind and subject as a number for the hash chain.
+/// Encodes an event's kind and the IDs that it refers to as a number for the hash chain.
 #[inline(always)]
 pub(super) fn event_number(event: &WorldEvent) -> u64 {
     match event {
@@ -25,8 +25,8 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
         WorldEvent::PathsChanged => 8 << 60,
         WorldEvent::MembersConnected => 9 << 60,
         WorldEvent::Respawn(endpoint, process, boot) => {
-            let which = *process as u64;
-            10 << 60 ^ u64::from(*endpoint) << 32 ^ which << 24 ^ u64::from(*boot)
+            let process_id = *process as u64;
+            10 << 60 ^ u64::from(*endpoint) << 32 ^ process_id << 24 ^ u64::from(*boot)
         }
         WorldEvent::NameServersUp(provider) => 11 << 60 ^ u64::from(*provider),
         WorldEvent::ReadExpires(id) => 12 << 60 ^ request_number(*id),
@@ -66,8 +66,8 @@ fn request_number(id: RequestId) -> u64 {
 #[inline(always)]
 fn traffic_number(event: TrafficEvent) -> u64 {
     match event {
-        TrafficEvent::Arrival { population, start } => {
-            1 << 52 ^ u64::from(population) << 16 ^ u64::from(start)
+        TrafficEvent::Arrival { population, epoch } => {
+            1 << 52 ^ u64::from(population) << 16 ^ u64::from(epoch)
         }
         TrafficEvent::Deadline { population } => 2 << 52 ^ u64::from(population),
         TrafficEvent::Wake { request: id } => 3 << 52 ^ request_number(id),

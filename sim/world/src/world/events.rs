@@ -22,13 +22,13 @@ pub(crate) enum WorldEvent {
     Control(DriverTimer),
     /// A node's timer is due.
     Node(EndpointId),
-    /// The kubelet of a machine starts: endpoint, boot.
+    /// The kubelet of a machine starts: endpoint, boot count.
     Boot(EndpointId, u32),
-    /// The API server of a machine starts serving: endpoint, boot.
+    /// The API server of a machine starts serving: endpoint, boot count.
     ApiUp(EndpointId, u32),
     /// The API server of a machine is killed, because its etcd member was removed.
     ApiDown(EndpointId),
-    /// A dead process restarts: endpoint, process, boot.
+    /// A dead process restarts: endpoint, process, boot count.
     Respawn(EndpointId, FaultProcess, u32),
     /// Killed name servers restart. The value is their provider's number.
     NameServersUp(u16),
@@ -40,7 +40,7 @@ pub(crate) enum WorldEvent {
     ReadExpires(RequestId),
     /// A request finishes a step at a pod.
     Serving(ServingEvent),
-    /// The locks of databases are checked.
+    /// The primary locks of databases are checked.
     ObserveDatabases,
     /// The storage system checks its replicas.
     ObserveStorage,
@@ -54,7 +54,7 @@ pub(crate) enum WorldEvent {
     WriteApplied(RequestId),
 }
 
-/// A timer of the driver.
+/// A timer of the driver. Each `u32` is the orchestrator's start count, so that timers of earlier starts are ignored.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum DriverTimer {
     /// A wake-up that the engine requested.
@@ -65,7 +65,7 @@ pub(crate) enum DriverTimer {
     Deadline(u32, CallId),
     /// The orchestrator starts or restarts.
     Start(u32),
-    /// A call to the cluster's adapter enters its next stage.
+    /// The cluster adapter's call or procedure with this work ID enters its next stage.
     Work(u64),
     /// An etcd snapshot may be due.
     Snapshot,
@@ -98,7 +98,7 @@ pub(crate) enum ModelEffect {
     Kube(KubeNote),
     Cloud(cloud::CloudEffect),
     Node(EndpointId, NodeEffect),
-    /// A node has finished a step of a call to the cluster's adapter.
+    /// A node has finished a step of the cluster adapter's procedure with this work ID.
     StepFinished(u64, Box<NodeResult<NodeResponse>>),
     /// A fault occurs before the next change on a node: either the node reboots, or the orchestrator crashes.
     Interrupted {
@@ -120,7 +120,7 @@ pub(crate) enum ModelEffect {
         request: RequestId,
         endpoint: EndpointId,
     },
-    /// A request to a workload whose pods have a limit or dependencies.
+    /// A request to a workload whose pods have a throughput limit or dependencies.
     Serve {
         request: RequestId,
         endpoint: EndpointId,

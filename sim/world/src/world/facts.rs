@@ -51,9 +51,9 @@ impl WorldView<'_> {
         facts.extend(self.member_facts(monitor, &lost));
         facts.extend(self.dns_facts(&lost));
         facts.extend(self.replica_facts(&lost));
-        let all = &self.manifest.spec.workloads;
-        for workload in all {
-            let outage = first_outage(workload, all, obstacles);
+        let workloads = &self.manifest.spec.workloads;
+        for workload in workloads {
+            let outage = first_outage(workload, workloads, obstacles);
             facts.extend(self.pod_facts(&workload.name, outage, &lost, last_old_pod));
         }
         // A lost address remains an obstacle as long as the loss lasts, even after DNS has stopped returning it.
@@ -79,16 +79,19 @@ impl WorldView<'_> {
                 (true, _) => RecordedMachineState::Lost,
                 (false, Some(node)) if !node.ready => RecordedMachineState::NotReady,
                 (false, Some(node)) if !node.schedulable => RecordedMachineState::Cordoned,
-                (false, None) if !self.load_balancers.is_on(machine) => RecordedMachineState::Idle,
+                (false, None) if !self.load_balancers.is_configured(machine) => {
+                    RecordedMachineState::Idle
+                }
                 (false, _) => RecordedMachineState::Works,
             };
             facts.push(ClusterFact::Machine(machine, state));
-            for role in self.load_balancers.listeners_of(machine) {
-                let number = self.listeners.find(role);
-                let is_up = number.is_some_and(|role| self.traffic.has_live_backend(machine, role));
+            for listener in self.load_balancers.listeners_of(machine) {
+                let listener_id = self.listeners.find(listener);
+                let is_up = listener_id
+                    .is_some_and(|listener| self.traffic.has_live_backend(machine, listener));
                 facts.push(ClusterFact::Forward {
                     machine,
-                    listener: role.to_owned(),
+                    listener: listener.to_owned(),
                     has_backend: (!is_lost).then_some(is_up),
                 });
             }
@@ -126,9 +129,9 @@ impl WorldView<'_> {
     }
 
     fn dns_facts(&self, lost: &BTreeSet<EndpointId>) -> Vec<ClusterFact> {
-        let unreachable = self.name_servers.lost(self.manifest);
+        let unreachable = self.name_servers.lost_providers(self.manifest);
         let facts = record_ids(self.manifest).filter_map(|id| {
-            let record = self.dns_records.number(&id)?;
+            let record = self.dns_records.id_of(&id)?;
             let (provider, name) = id.as_str().split_once("/dns.")?.1.split_once('/')?;
             let machines = self.traffic.published(record).into_iter();
             let addresses = machines.map(|machine| (machine, lost.contains(&machine)));
@@ -219,10 +222,14 @@ fn owner(volume: &VolumeView) -> &str {
 }
 
 /// Returns the workload's name if it is down, or else the name of its first dependency that is down.
-fn first_outage(workload: &Workload, all: &[Workload], obstacles: &[&Obstacle]) -> Option<String> {
+fn first_outage(
+    workload: &Workload,
+    workloads: &[Workload],
+    obstacles: &[&Obstacle],
+) -> Option<String> {
     obstacles.iter().find(|it| it.kind.is_outage())?;
     let own = WorkloadNeed::Workload(&workload.name);
-    let mut needs = [own].into_iter().chain(workload.all_needs(all));
+    let mut needs = [own].into_iter().chain(workload.all_needs(workloads));
     needs.find_map(|need| {
         let (kind, name) = match need {
             WorkloadNeed::Workload(name) => (ObstacleKind::Pods(name.to_owned()), name),
@@ -246,9 +253,11 @@ fn is_dns_obstacle(obstacle: &Obstacle) -> bool {
 }
 
 fn obstacle_fact(obstacle: &Obstacle) -> ClusterFact {
-    let Obstacle { text, wait, .. } = obstacle;
+    let Obstacle {
+        text, waiting_for, ..
+    } = obstacle;
     let text = match &obstacle.kind {
-        ObstacleKind::Pods(name) => format!("{name} is down: {text}, and {wait}"),
+        ObstacleKind::Pods(name) => format!("{name} is down: {text}, and {waiting_for}"),
         // The text is the same for all workloads, because other facts identify the pods.
         ObstacleKind::LostPods(_) => {
             "lost pods get requests until Kubernetes notices the loss".to_owned()

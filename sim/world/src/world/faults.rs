@@ -82,15 +82,15 @@ impl FaultPlan {
         std::mem::take(&mut self.steps)
     }
 
-    /// The timeline entry, given whether each step had an effect. `None` if no step had one.
-    pub(super) fn label(self, has_hit: &[bool]) -> Option<String> {
-        let machines = self.machines.into_iter().zip(has_hit);
-        let hit: Vec<String> = machines.filter(|it| *it.1).map(|it| it.0).collect();
-        has_hit.contains(&true).then(|| {
-            if hit.is_empty() {
+    /// The timeline entry, or `None` if no step had an effect. `had_effect` has one flag for each step.
+    pub(super) fn label(self, had_effect: &[bool]) -> Option<String> {
+        let machines = self.machines.into_iter().zip(had_effect);
+        let affected: Vec<String> = machines.filter(|it| *it.1).map(|it| it.0).collect();
+        had_effect.contains(&true).then(|| {
+            if affected.is_empty() {
                 self.text
             } else {
-                format!("{}: {}", hit.join(", "), self.text)
+                format!("{}: {}", affected.join(", "), self.text)
             }
         })
     }

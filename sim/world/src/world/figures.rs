@@ -10,7 +10,7 @@ use quorate_model::timing::EtcdTiming;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name prefix of parameters that were measured, not drawn at random.
-pub const MEASURED: &str = "round trip ";
+pub const MEASURED_PREFIX: &str = "round trip ";
 
 impl WorldView<'_> {
     pub(super) fn machines_by_pool(&self) -> BTreeMap<String, u64> {
@@ -44,9 +44,9 @@ impl WorldView<'_> {
     /// For each provider, the number of calls so far that were refused, failed or got no response.
     pub(super) fn failed_calls(&self) -> BTreeMap<String, u64> {
         let mut providers = BTreeMap::new();
-        for ((adapter, _, ended), count) in self.cloud.request_results() {
+        for ((adapter, _, result), count) in self.cloud.request_results() {
             if let (AdapterId::Provider(name), CallerResult::Failed(_) | CallerResult::NoResponse) =
-                (adapter, ended)
+                (adapter, result)
             {
                 *providers.entry(name.to_string()).or_insert(0) += count;
             }
@@ -54,7 +54,7 @@ impl WorldView<'_> {
         providers
     }
 
-    /// All parameters that are drawn at random once per run.
+    /// The names and values of the run's parameters: random draws, etcd's settings and measured round trips.
     pub(super) fn parameters(&self) -> Vec<(String, String)> {
         let percent = self.shared.net.stretch_permille() as f64 / 10.0;
         let fsync = self.shared.fsync_median();
@@ -63,7 +63,7 @@ impl WorldView<'_> {
         if !timing.is_default() {
             etcd.push_str(&format!(", {}", timing.reason()));
         }
-        let mut all = vec![
+        let mut parameters = vec![
             (
                 "network paths".to_owned(),
                 format!("{percent}% of the catalog's round-trip times"),
@@ -77,16 +77,16 @@ impl WorldView<'_> {
             locations.contains(&a) && locations.contains(&b)
         };
         let rows = self.manifest.spec.distances.iter().filter(is_relevant);
-        all.extend(rows.map(|row| {
+        parameters.extend(rows.map(|row| {
             let [a, b] = &row.between;
-            let known = [&row.statistic, &row.source, &row.date].map(String::as_str);
-            let known = known.into_iter().filter(|word| !word.is_empty());
+            let details = [&row.statistic, &row.source, &row.date].map(String::as_str);
+            let details = details.into_iter().filter(|word| !word.is_empty());
             (
-                format!("{MEASURED}{} - {}", a.region, b.region),
-                format!("{} ({})", row.rtt, known.collect::<Vec<_>>().join(", ")),
+                format!("{MEASURED_PREFIX}{} - {}", a.region, b.region),
+                format!("{} ({})", row.rtt, details.collect::<Vec<_>>().join(", ")),
             )
         }));
-        all
+        parameters
     }
 }
 

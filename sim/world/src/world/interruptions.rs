@@ -1,12 +1,12 @@
-//! Faults that occur just before a given change of a node procedure: the orchestrator crashes, or the node loses power.
+//! Faults just before the n-th change that procedures make to nodes: the orchestrator crashes, or the node loses power.
 
 use crate::fault::{Fault, FaultVerb};
 
-/// One such fault, from the time of its injection.
+/// One injected interruption.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Interruption {
     reboots: bool,
-    step: u64,
+    change_number: u64,
     /// The number of changes since the injection.
     changes_seen: u64,
     state: InterruptionState,
@@ -25,7 +25,7 @@ impl Interruption {
     pub(super) fn new(fault: &Fault, seed: u64) -> Self {
         Self {
             reboots: fault.verb == FaultVerb::ProcedureReboot,
-            step: fault.step.map_or(seed.max(1), |step| step.get().into()),
+            change_number: fault.step.map_or(seed.max(1), |step| step.get().into()),
             changes_seen: 0,
             state: InterruptionState::Waiting,
             is_optional: fault.optional,
@@ -39,7 +39,10 @@ impl Interruption {
         } else {
             "the orchestrator will crash"
         };
-        format!("{what} before change {} of the node procedures", self.step)
+        format!(
+            "{what} before change {} of the node procedures",
+            self.change_number
+        )
     }
 }
 
@@ -54,24 +57,24 @@ impl Interruptions {
         self.0.len() - 1
     }
 
-    pub(super) fn end(&mut self, number: usize) {
-        if self.0[number].state == InterruptionState::Waiting {
-            self.0[number].state = InterruptionState::Missed;
+    pub(super) fn end(&mut self, index: usize) {
+        if self.0[index].state == InterruptionState::Waiting {
+            self.0[index].state = InterruptionState::Missed;
         }
     }
 
     /// Called before each change; `is_detached` means that the change also happens without the orchestrator. If an
     /// interruption fires, returns whether it reboots the node.
     pub(super) fn before_change(&mut self, is_detached: bool) -> Option<bool> {
-        let counts = |it: &&mut Interruption| {
+        let applies = |it: &&mut Interruption| {
             it.state == InterruptionState::Waiting && (it.reboots || !is_detached)
         };
-        let mut waiting = self.0.iter_mut().filter(counts);
-        if let Some(due) = waiting.find(|it| it.changes_seen + 1 == it.step) {
+        let mut waiting = self.0.iter_mut().filter(applies);
+        if let Some(due) = waiting.find(|it| it.changes_seen + 1 == it.change_number) {
             due.state = InterruptionState::Fired;
             return Some(due.reboots);
         }
-        (self.0.iter_mut().filter(counts)).for_each(|it| it.changes_seen += 1);
+        (self.0.iter_mut().filter(applies)).for_each(|it| it.changes_seen += 1);
         None
     }
 
@@ -80,7 +83,7 @@ impl Interruptions {
         let missed = self.0.iter();
         let missed = missed.filter(|it| it.state != InterruptionState::Fired && !it.is_optional);
         let text = |it: &Interruption| {
-            let (step, passed) = (it.step, it.changes_seen);
+            let (step, passed) = (it.change_number, it.changes_seen);
             format!(
                 "a fault waited for change {step} of the node procedures, but they made only \
                  {passed}"

@@ -1,4 +1,4 @@
-//! The listeners of load balancers: their numbers in the traffic model, and the workload behind each.
+//! The listeners of load balancers: their IDs in the traffic model, and the workload behind each.
 
 use crate::ids::ListenerId;
 use crate::kube::WorkloadId;

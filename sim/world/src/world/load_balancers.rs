@@ -19,7 +19,7 @@ struct ConfiguredLoadBalancer {
     resource: Arc<Resource>,
     /// The endpoint of each backend, by forwarded port; `None`: its machine has not booted yet.
     backends: Vec<Vec<Option<EndpointId>>>,
-    /// The first endpoint number that has not yet been checked for new backends.
+    /// Endpoints are numbered in order of creation. Those from this number on may be backends that are not known yet.
     first_unchecked: usize,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct ForwardChange {
     pub(super) backends: Vec<EndpointId>,
 }
 
-/// The machines that one failover agent avoids.
+/// The machines that one failover agent steers traffic away from.
 #[derive(Debug, Clone, Default)]
 struct AvoidedMachines {
     machines: BTreeSet<EndpointId>,
@@ -56,7 +56,7 @@ impl SimLoadBalancers {
         endpoint: EndpointId,
         resource: &Arc<Resource>,
     ) -> Vec<ForwardChange> {
-        let (mut all, mut changes) = (Vec::new(), Vec::new());
+        let (mut port_backends, mut changes) = (Vec::new(), Vec::new());
         for forward in forwards(resource) {
             let kind = if forward.api {
                 LbKind::Api
@@ -71,11 +71,11 @@ impl SimLoadBalancers {
                 settings: Some(ForwardSettings::of(kind, &forward.check)),
                 backends: used_backends(forward, &backends),
             });
-            all.push(backends);
+            port_backends.push(backends);
         }
         let balancer = ConfiguredLoadBalancer {
             resource: Arc::clone(resource),
-            backends: all,
+            backends: port_backends,
             first_unchecked: shared.machines.len(),
         };
         self.configured.insert(endpoint, balancer);
@@ -96,7 +96,7 @@ impl SimLoadBalancers {
         };
     }
 
-    /// How each listener on a machine chooses among its backends.
+    /// How each listener on the machine `own` chooses among its backends.
     pub(super) fn steering(
         &self,
         shared: &SharedState,
@@ -108,7 +108,8 @@ impl SimLoadBalancers {
         let avoided = self.avoided.get(&own);
         let provider_of = |at| shared.machine(at).map(|it| &it.place.provider);
         let is_avoided = |at| avoided.is_some_and(|it| it.machines.contains(&at));
-        let is_at_avoided = |at| avoided.is_some_and(|it| it.provider.as_ref() == provider_of(at));
+        let at_avoided_provider =
+            |at| avoided.is_some_and(|it| it.provider.as_ref() == provider_of(at));
         let listeners = forwards(&balancer.resource).iter().zip(&balancer.backends);
         let all = listeners.map(|(forward, backends)| {
             let backends = || backends.iter().flatten().copied();
@@ -117,7 +118,7 @@ impl SimLoadBalancers {
                     !is_avoided(own) && is_avoided(*at)
                 } else {
                     forward.steering.follows_agent
-                        && bypasses_backend(own, *at, is_avoided, is_at_avoided)
+                        && bypasses_backend(own, *at, is_avoided, at_avoided_provider)
                 }
             };
             let local = backends().filter(|it| provider_of(*it) == provider_of(own));
@@ -138,7 +139,7 @@ impl SimLoadBalancers {
         self.configured.remove(&endpoint);
     }
 
-    pub(super) fn is_on(&self, endpoint: EndpointId) -> bool {
+    pub(super) fn is_configured(&self, endpoint: EndpointId) -> bool {
         self.configured.contains_key(&endpoint)
     }
 
@@ -161,8 +162,8 @@ impl SimLoadBalancers {
             if machine.is_none_or(|at| shared.find(&at.id) != Some(endpoint)) {
                 continue;
             }
-            let all = shared.machines.len();
-            let new = std::mem::replace(&mut balancer.first_unchecked, all)..all;
+            let count = shared.machines.len();
+            let new = std::mem::replace(&mut balancer.first_unchecked, count)..count;
             for (forward, backends) in forwards(&balancer.resource)
                 .iter()
                 .zip(&mut balancer.backends)
@@ -191,14 +192,14 @@ fn find_backends(
     backends: &mut [Option<EndpointId>],
 ) -> bool {
     let mut changed = false;
-    for number in new {
-        let Some(machine) = &shared.machines[number] else {
+    for index in new {
+        let Some(machine) = &shared.machines[index] else {
             continue;
         };
         // Backends are sorted by machine.
-        let known = &forward.backends;
-        if let Ok(at) = known.binary_search_by(|backend| backend.machine.cmp(&machine.id)) {
-            backends[at] = Some(EndpointId::at(number));
+        let desired = &forward.backends;
+        if let Ok(at) = desired.binary_search_by(|backend| backend.machine.cmp(&machine.id)) {
+            backends[at] = Some(EndpointId::at(index));
             changed = true;
         }
     }

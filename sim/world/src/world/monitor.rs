@@ -41,11 +41,11 @@ pub enum Invariant {
     Owned,
     /// After a complete plan, and in a converged world, all machines have tunnels to each other.
     Mesh,
-    /// Every plan passes the independent check and keeps capacity for pods. The plan for a converged world is empty.
+    /// Every plan passes the plan check and keeps capacity for pods. The plan for a converged world is empty.
     Plan,
     /// The engine does not use up its budget of events without converging.
     Progress,
-    /// Failover agents avoid at most one provider, only for a reason, only while that is safe, and without flapping.
+    /// Failover agents keep traffic off at most one provider, only for a reason, while safe, and without flapping.
     Avoidance,
 }
 
@@ -81,7 +81,7 @@ pub struct WorldMonitor {
 
     /// When the orchestrator found nothing left to do.
     converged: Vec<Time>,
-    reached: BTreeSet<Sometimes>,
+    reached_states: BTreeSet<Sometimes>,
     memory: InvariantMemory,
 }
 
@@ -122,7 +122,7 @@ impl WorldMonitor {
         &self.lost_volumes
     }
 
-    /// The times by which the failover agents have to end an avoidance.
+    /// The times by which the failover agents must stop avoiding machines, because that has become unsafe.
     pub(super) fn reaction_deadlines(&self) -> Vec<Time> {
         self.memory.reaction_deadlines()
     }
@@ -157,18 +157,18 @@ impl WorldMonitor {
         &self.converged
     }
 
-    /// States of `sometimes` assertions that the run reached.
+    /// The rare states that the run reached. A `sometimes` assertion requires that some run reaches its state.
     #[must_use]
     pub fn reached(&self) -> &BTreeSet<Sometimes> {
-        &self.reached
+        &self.reached_states
     }
 
-    pub(super) fn reach(&mut self, state: Sometimes) {
-        self.reached.insert(state);
+    pub(super) fn note_reached(&mut self, state: Sometimes) {
+        self.reached_states.insert(state);
     }
 
     pub(super) fn forget_reached(&mut self) {
-        self.reached.clear();
+        self.reached_states.clear();
     }
 
     fn note_converged(&mut self, at: Time) {
@@ -191,7 +191,7 @@ impl WorldMonitor {
         self.populations.push(name.to_owned());
     }
 
-    /// The name of a population.
+    /// The name of a population (a group of clients).
     #[must_use]
     pub fn population(&self, number: u16) -> &str {
         self.populations
@@ -217,20 +217,20 @@ impl WorldMonitor {
             return;
         };
         match verb {
-            Verb::Promote => self.reach(Sometimes::VoterAdded),
-            Verb::RemoveMember => self.reach(Sometimes::MemberRemoved),
+            Verb::Promote => self.note_reached(Sometimes::VoterAdded),
+            Verb::RemoveMember => self.note_reached(Sometimes::MemberRemoved),
             _ => {}
         }
         if *resource != resource.machine() || resource.as_str().matches('/').count() != 2 {
             return;
         }
-        let is_shared = resource
+        let is_network_resource = resource
             .as_str()
             .split('/')
             .nth(1)
             .is_some_and(|part| part.contains('.'));
         let replaced = match verb {
-            _ if is_shared => false,
+            _ if is_network_resource => false,
             // Recreating the machine later is part of the same replacement.
             Verb::Delete => {
                 self.created.remove(resource);
@@ -296,7 +296,7 @@ impl<'a> Observer<'a> {
         });
         let healthy = healthy_voters(etcd, leader, now);
         let has_quorum = healthy >= quorum(voters.len() as u32);
-        if self.monitor.leader.last().map(|(_, known)| known) != Some(&label) {
+        if self.monitor.leader.last().map(|(_, previous)| previous) != Some(&label) {
             let is_lost = label.is_none();
             self.monitor.leader.push((now, label));
             if is_lost {
@@ -304,15 +304,15 @@ impl<'a> Observer<'a> {
             }
         }
         if !has_quorum {
-            self.monitor.reach(Sometimes::QuorumLost);
+            self.monitor.note_reached(Sometimes::QuorumLost);
         }
         let quorum = (now, voters.len() as u32, healthy);
-        let known = self
+        let previous = self
             .monitor
             .quorum
             .last()
             .map(|(_, voters, healthy)| (*voters, *healthy));
-        if known != Some((quorum.1, quorum.2)) {
+        if previous != Some((quorum.1, quorum.2)) {
             self.monitor.quorum.push(quorum);
         }
     }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// endpoint.
 const DNS_RTT: Span = Span::from_ms(20);
 
-/// The planes of a DNS provider that one fault takes down.
+/// The planes of a DNS provider that one fault takes down: `control` accepts changes, and `data` responds to queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DnsOutage {
     /// The provider's number in the traffic model.
@@ -26,7 +26,7 @@ pub(super) struct StoppedNameServers {
     pub(super) provider: u16,
     /// The number of stopped name servers and their total number, or `None` if all are stopped.
     pub(super) partial: Option<(u16, u16)>,
-    /// Whether they were killed rather than paused.
+    /// Whether the name servers were killed rather than paused.
     pub(super) killed: bool,
 }
 
@@ -36,7 +36,7 @@ impl StoppedNameServers {
     }
 }
 
-/// The parts of a DNS provider that are working.
+/// The state of a DNS provider under all active faults.
 pub(super) struct NameServerState {
     /// All of its name servers are paused.
     pub(super) frozen: bool,
@@ -73,7 +73,7 @@ impl SimNameServers {
     }
 
     /// The providers whose DNS records do not resolve now, because of an outage.
-    pub(super) fn lost(&self, manifest: &Manifest) -> Vec<&str> {
+    pub(super) fn lost_providers(&self, manifest: &Manifest) -> Vec<&str> {
         let is_lost = |number: u16| {
             let mut outages = self.outages.iter();
             outages.any(|outage| outage.provider == number && outage.data)
@@ -107,7 +107,7 @@ impl SimNameServers {
         self.stopped.push(stop);
     }
 
-    /// Ends one pause of name servers; other pauses may continue. Returns false if they were killed in the meantime.
+    /// Ends one pause of name servers; other pauses may continue. Returns false if the servers were killed meanwhile.
     pub(super) fn end_pause(&mut self, pause: StoppedNameServers) -> bool {
         let at = self.stopped.iter().position(|on| *on == pause);
         at.map(|at| self.stopped.remove(at)).is_some()
@@ -119,20 +119,19 @@ impl SimNameServers {
         self.stopped.retain(stays);
     }
 
-    /// The state of a DNS provider under all active faults.
     pub(super) fn state(&self, provider: u16) -> NameServerState {
         let stopped = self.stopped.iter();
         let stopped = stopped.filter(|stop| stop.provider == provider);
-        let all = |killed: bool| {
+        let are_all_stopped = |killed: bool| {
             let mut stopped = stopped.clone();
             stopped.any(|stop| stop.partial.is_none() && stop.killed == killed)
         };
-        let (killed, frozen) = (all(true), all(false));
-        let some = stopped.filter_map(|stop| stop.partial).max();
+        let (killed, frozen) = (are_all_stopped(true), are_all_stopped(false));
+        let partial = stopped.filter_map(|stop| stop.partial).max();
         let (control, data) = self.working_dns_planes(provider);
         NameServerState {
             frozen,
-            some_down: some.filter(|_| !frozen),
+            some_down: partial.filter(|_| !frozen),
             control,
             data: data && !killed,
         }

@@ -1,7 +1,7 @@
 //! The node models of all prepared machines, and the cluster objects that they share.
 //!
-//! `quorate-node-model` defines a node's behaviour. This file gives each node its timers and its env, and caches in the
-//! machine the facts that other models query often.
+//! `quorate-node-model` defines a node's behaviour. This file gives each node its timers and its env. Facts that other
+//! models query often are cached in the node's `SimMachine`.
 
 use super::api_servers::{api_responds_locally, proxy_reaches_api};
 use super::events::{ModelEffect, WorldEvent};
@@ -23,7 +23,7 @@ use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, Si
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Clones of a world share the nodes that they have not changed.
+/// All nodes. They are copy-on-write, so clones of a world share the nodes that they have not changed.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimNodes {
     nodes: BTreeMap<EndpointId, PlacedNode>,
@@ -86,7 +86,7 @@ impl SimNodes {
     ) -> Option<T> {
         let placed = self.nodes.get_mut(&endpoint)?;
         let (node, now) = (Arc::make_mut(&mut placed.node), models.shared.now());
-        let changes = node.changes();
+        let changes_before = node.changes();
         let env = &mut WorldNodeEnv {
             models,
             endpoint,
@@ -117,7 +117,7 @@ impl SimNodes {
             placed.wakes_at = Some(at);
             shared.queue.at(at, WorldEvent::Node(endpoint));
         }
-        if node.changes() != changes {
+        if node.changes() != changes_before {
             cache_facts(shared, endpoint, node);
         }
         Some(result)
@@ -133,8 +133,10 @@ impl SimNodes {
         let Some(node) = self.get(endpoint) else {
             return;
         };
-        let parts = [Kind::EtcdMember, Kind::ControlPlane, Kind::Worker];
-        report.installed.retain(|(kind, _)| !parts.contains(kind));
+        let node_kinds = [Kind::EtcdMember, Kind::ControlPlane, Kind::Worker];
+        report
+            .installed
+            .retain(|(kind, _)| !node_kinds.contains(kind));
         report.installed.extend(node.fingerprints());
         report.installed.sort_by_key(|(kind, _)| *kind);
         report.settings = node.settings();
@@ -147,18 +149,18 @@ impl SimNodes {
         if has(Kind::EtcdMember) {
             report.certificates = shared.certificates(endpoint);
         }
-        if let Some(found) = &mut report.certificates {
+        if let Some(certificates) = &mut report.certificates {
             if node.is_exchanging_certificate() {
-                found.age = CertificateAge::Expired;
+                certificates.age = CertificateAge::Expired;
             } else if node.is_renewing() {
                 // Processes still use the old certificates.
-                found.age = found.age.max(CertificateAge::Due);
+                certificates.age = certificates.age.max(CertificateAge::Due);
             }
         }
     }
 }
 
-/// Caches in the machine the facts that follow from its node's files.
+/// Caches a node's maintenance state and CAs, which follow from its files, in its `SimMachine`.
 fn cache_facts(shared: &mut SharedState, endpoint: EndpointId, node: &SimNode) {
     let machine = shared.machine_mut(endpoint);
     machine.maintenance = SimMaintenance::of(node);
@@ -192,9 +194,9 @@ impl NodeEnv for WorldNodeEnv<'_> {
         self.models.shared.date()
     }
 
-    fn duration(&mut self, usual: Span) -> Span {
-        let takes = self.rng.lognormal(usual, 0.2);
-        takes + self.models.shared.extra_work(self.endpoint, takes)
+    fn duration(&mut self, median: Span) -> Span {
+        let time = self.rng.lognormal(median, 0.2);
+        time + self.models.shared.extra_work(self.endpoint, time)
     }
 
     fn objects(&self) -> &ClusterObjects {
@@ -264,7 +266,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
         self.date().0.to_string()
     }
 
-    fn changed(&mut self, effect: NodeEffect) {
+    fn emit(&mut self, effect: NodeEffect) {
         let effect = ModelEffect::Node(self.endpoint, effect);
         self.models.shared.outbox.push_back(effect);
     }

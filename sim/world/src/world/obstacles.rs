@@ -1,5 +1,5 @@
 //! The obstacles that currently keep the cluster from serving, according to the true state of the world. Read-only.
-//! Pods are tracked by the scenario run instead, which remembers where they were.
+//! Obstacles that concern pods come from the scenario run instead, which remembers where the pods were.
 
 mod entries;
 mod volumes;
@@ -28,7 +28,7 @@ impl WorldView<'_> {
         self.shared.endpoints().filter(is_lost).collect()
     }
 
-    /// The obstacles for requests. They change only when machines or the timeline change.
+    /// The obstacles on the path of clients' requests. They change only when machines change or the timeline grows.
     pub(super) fn obstacles_of_requests(&self, lost: &BTreeSet<EndpointId>) -> Vec<Obstacle> {
         let populations = 0..self.populations.count();
         let entries = populations.filter_map(|population| self.entry_obstacle(population, lost));
@@ -48,29 +48,29 @@ impl WorldView<'_> {
         let machines = voters.map(|member| self.shared.machine_of(member));
         let gone = machines.filter(|machine| lost.contains(machine));
         let gone: Vec<&str> = gone.map(|machine| self.shared.label(machine)).collect();
-        let (all, left) = (voters.len(), voters.len() - gone.len());
+        let (total, remaining) = (voters.len(), voters.len() - gone.len());
         let pool_of = |label: &&str| label.split('/').next().unwrap_or_default().to_owned();
         let pools: Vec<String> = gone.iter().map(pool_of).collect();
         let size = |pool: &&String| pools.iter().filter(|other| other == pool).count();
-        if left as u32 >= quorum(all as u32) {
+        if remaining as u32 >= quorum(total as u32) {
             let machines = voters.map(|member| self.shared.machine_of(member));
             if let Some(obstacle) = self.relay_obstacle(&machines.collect::<Vec<_>>(), lost) {
                 return Some(obstacle);
             }
-            let text = match all {
+            let text = match total {
                 1 => "etcd has no leader: its only member is unreachable".to_owned(),
                 _ => "etcd has no leader".to_owned(),
             };
-            let field_path = match all {
+            let field_path = match total {
                 1 => self.pool_path(self.shared.label(self.shared.machine_of(voters.min()?))),
                 _ => spec_path("kubernetes").field("etcd"),
             };
             return Some(Obstacle::new(ObstacleKind::Leader, text, field_path));
         }
         let text = format!(
-            "etcd has no quorum: {}, which leaves {left} of {}",
+            "etcd has no quorum: {}, which leaves {remaining} of {}",
             are_lost(&gone),
-            count_text(all, "member")
+            count_text(total, "member")
         );
         let field_path = self.pool_path(pools.iter().rev().max_by_key(size)?);
         Some(Obstacle::new(ObstacleKind::Leader, text, field_path).persistent())
@@ -82,8 +82,8 @@ impl WorldView<'_> {
         members: &[EndpointId],
         lost: &BTreeSet<EndpointId>,
     ) -> Option<Obstacle> {
-        let left = || members.iter().copied().filter(|it| !lost.contains(it));
-        let mut pairs = left().flat_map(|a| left().map(move |b| (a, b)));
+        let survivors = || members.iter().copied().filter(|it| !lost.contains(it));
+        let mut pairs = survivors().flat_map(|a| survivors().map(move |b| (a, b)));
         let machines = pairs.find_map(|(a, b)| {
             let relay_node = self.shared.net.relay_node_between(a, b)?;
             (lost.contains(&relay_node) && !self.shared.reaches(a, b)).then_some([a, b, relay_node])
@@ -129,14 +129,14 @@ impl WorldView<'_> {
         for endpoint in self.machines_of_pools(|pool| self.pool_has_role(pool, Role::Worker)) {
             let machine = self.shared.machine(endpoint)?;
             if !lost.contains(&endpoint) && self.kube.readiness(endpoint) == Some(true) {
-                let own = self
+                let nat_key = self
                     .shared
                     .net
                     .endpoint(endpoint)
                     .behind_nat
                     .then_some(endpoint);
                 workers
-                    .entry((machine.id.pool(), &machine.place, own))
+                    .entry((machine.id.pool(), &machine.place, nat_key))
                     .or_insert(endpoint);
             }
         }
@@ -169,7 +169,7 @@ impl WorldView<'_> {
         &self,
         drained: impl Iterator<Item = EndpointId>,
     ) -> Vec<Obstacle> {
-        let mut found = Vec::new();
+        let mut obstacles = Vec::new();
         for node in drained {
             for (at, why) in self.blocking_budgets(node) {
                 let workload = &self.manifest.spec.workloads[at];
@@ -177,14 +177,14 @@ impl WorldView<'_> {
                     Some(_) => "minAvailable",
                     None => "replicas",
                 };
-                found.push(Obstacle::new(
+                obstacles.push(Obstacle::new(
                     ObstacleKind::Drain(workload.name.clone()),
                     format!("the drain of {} waits: {why}", self.shared.label(node)),
                     spec_path("workloads").index(at).field(field),
                 ));
             }
         }
-        found
+        obstacles
     }
 
     /// Describes the first PodDisruptionBudget that blocks the drain of a node.

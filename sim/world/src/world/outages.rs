@@ -6,9 +6,9 @@ use quorate_model::domains::{LostServices, OutageArea, SupportService};
 
 /// The effect of an outage on the orchestrator, given its location in the manifest.
 pub(super) enum OrchestratorLoss {
-    /// No process is left.
+    /// No orchestrator process is left.
     Stops,
-    /// Another process takes over.
+    /// The primary orchestrator is lost, and a standby takes over.
     HandsOver,
 }
 
@@ -27,29 +27,31 @@ impl ProviderOutages {
         let before = LostServices::within(spec, &self.0);
         self.0.push(area);
         let lost = LostServices::within(spec, &self.0);
-        let has_first = |lost: &LostServices| lost.0.contains(&SupportService::Orchestrator(0));
+        let has_lost_primary =
+            |lost: &LostServices| lost.0.contains(&SupportService::Orchestrator(0));
         if before.stops_orchestrator(spec) {
             None
         } else if lost.stops_orchestrator(spec) {
             Some(OrchestratorLoss::Stops)
         } else {
-            (has_first(&lost) && !has_first(&before)).then_some(OrchestratorLoss::HandsOver)
+            (has_lost_primary(&lost) && !has_lost_primary(&before))
+                .then_some(OrchestratorLoss::HandsOver)
         }
     }
 
     /// Ends an outage. Returns true if the orchestrator can run again as a result.
     pub(super) fn end(&mut self, manifest: &Manifest, area: &OutageArea) -> bool {
         let spec = &manifest.spec;
-        let stop =
+        let stops =
             |areas: &[OutageArea]| LostServices::within(spec, areas).stops_orchestrator(spec);
-        let was_stopped = stop(&self.0);
+        let was_stopped = stops(&self.0);
         let at = self.0.iter().position(|known| known == area);
         self.0.remove(at.expect("it has begun"));
-        was_stopped && !stop(&self.0)
+        was_stopped && !stops(&self.0)
     }
 
     /// Whether machines at this location are cut off.
-    pub(super) fn cover(&self, place: &EndpointLocation) -> bool {
+    pub(super) fn cuts_off(&self, place: &EndpointLocation) -> bool {
         let (region, zone) = (Some(place.region.as_str()), Some(place.zone.as_str()));
         self.0
             .iter()

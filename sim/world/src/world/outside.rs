@@ -25,8 +25,8 @@ impl WorldView<'_> {
         }
         let load_balancers = self.manifest.spec.load_balancers.iter();
         let forwards = load_balancers.flat_map(|load_balancer| {
-            let roles = load_balancer.listeners.iter();
-            let api = roles.filter(|listener| listener.kind == LbKind::Api);
+            let listeners = load_balancer.listeners.iter();
+            let api = listeners.filter(|listener| listener.kind == LbKind::Api);
             api.map(move |listener| {
                 (
                     load_balancer,
@@ -41,7 +41,7 @@ impl WorldView<'_> {
         }
         forwards.any(|(load_balancer, listener)| {
             let listener = self.listeners.find(&listener);
-            let mut entries = self.known_entries(load_balancer, &is_dns_down).into_iter();
+            let mut entries = self.entry_nodes(load_balancer, &is_dns_down).into_iter();
             listener
                 .is_some_and(|listener| entries.any(|entry| self.forwards_writes(entry, listener)))
         })
@@ -49,19 +49,19 @@ impl WorldView<'_> {
 
     /// The load balancer nodes whose addresses clients get: those in its DNS records or, without a record, its first
     /// node.
-    fn known_entries(
+    fn entry_nodes(
         &self,
         load_balancer: &LoadBalancer,
         is_dns_down: &impl Fn(&str) -> bool,
     ) -> Vec<EndpointId> {
-        let names = self.manifest.spec.dns.iter();
-        let mut names = names
+        let records = self.manifest.spec.dns.iter();
+        let mut records = records
             .filter(|dns| dns.load_balancer == load_balancer.name)
             .peekable();
-        if names.peek().is_none() {
+        if records.peek().is_none() {
             return self.first_node_of(load_balancer).into_iter().collect();
         }
-        let resolving = names.filter(|dns| !is_dns_down(&dns.provider));
+        let resolving = records.filter(|dns| !is_dns_down(&dns.provider));
         resolving
             .filter_map(|dns| self.record_of(dns))
             .flat_map(|record| self.traffic.published(record))

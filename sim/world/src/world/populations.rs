@@ -1,4 +1,4 @@
-//! The listener and the workload that each population of clients uses.
+//! The listener and the workload that each population (a group of clients) uses.
 
 use crate::ids::ListenerId;
 use crate::kube::WorkloadId;

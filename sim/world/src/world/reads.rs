@@ -32,14 +32,14 @@ pub(super) fn read_time(
     let status = etcd.status(member);
     let can_serve = status.healthy && shared.keeps_etcd(endpoint);
     let leader = status.leader.filter(|_| can_serve)?;
-    let confirmed = confirmation_time(etcd, shared, leader)? + shared.database_wait(endpoint);
+    let confirmation = confirmation_time(etcd, shared, leader)? + shared.database_wait(endpoint);
     if leader == member {
-        return Some(confirmed);
+        return Some(confirmation);
     }
     let leader_machine = shared.machine_of(leader);
     let is_reachable = shared.reaches(endpoint, leader_machine);
     is_reachable.then(|| {
-        shared.log_wait(endpoint) + shared.net.base_rtt(endpoint, leader_machine) + confirmed
+        shared.log_wait(endpoint) + shared.net.base_rtt(endpoint, leader_machine) + confirmation
     })
 }
 
@@ -64,26 +64,27 @@ fn confirmation_time(etcd: &SimEtcd, shared: &SharedState, leader: MemberId) -> 
     if !status.healthy || status.role != RaftRole::Leader {
         return None;
     }
-    let at = shared.machine_of(leader);
+    let leader_machine = shared.machine_of(leader);
     let confirms = |peer: &MemberId| {
         let status = etcd.status(*peer);
-        status.running && !status.paused && shared.reaches(at, shared.machine_of(*peer))
+        status.running && !status.paused && shared.reaches(leader_machine, shared.machine_of(*peer))
     };
     let others = status.config.voters.without(leader);
     let reachable: MemberSet = others.filter(confirms).collect();
     let needed = status.config.quorum() - 1;
-    let busy = shared.log_wait(at);
+    let disk_wait = shared.log_wait(leader_machine);
     if needed == 0 {
-        return Some(busy);
+        return Some(disk_wait);
     }
     let trip = |peer: MemberId| {
         let peer_machine = shared.machine_of(peer);
-        let trip = shared.net.base_rtt(at, peer_machine) + shared.log_wait(peer_machine);
+        let trip =
+            shared.net.base_rtt(leader_machine, peer_machine) + shared.log_wait(peer_machine);
         (trip, peer)
     };
-    let nearer = |one: (Span, MemberId)| reachable.map(trip).filter(|other| *other < one).count();
-    let last = reachable.map(trip).find(|one| nearer(*one) + 1 == needed);
-    last.map(|(trip, _)| busy + trip)
+    let rank = |one: (Span, MemberId)| reachable.map(trip).filter(|other| *other < one).count();
+    let farthest = reachable.map(trip).find(|one| rank(*one) + 1 == needed);
+    farthest.map(|(trip, _)| disk_wait + trip)
 }
 
 #[derive(Debug, Clone, Default)]

@@ -17,7 +17,7 @@ struct DisplacedWorkload {
     /// The providers at which the workload has lost pods.
     providers: BTreeSet<String>,
     budget: RespreadBudget,
-    /// The workload's concentration before an eviction whose result is not known yet.
+    /// How unevenly the pods were spread ([`concentration`]) before an eviction whose result is not known yet.
     previous_concentration: Option<usize>,
     paused_until: Time,
 }
@@ -32,8 +32,8 @@ enum NextStep {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Respread {
     workloads: BTreeMap<WorkloadId, DisplacedWorkload>,
-    /// Set only while there is work, and no machine is lost or avoided.
-    pub(super) next_step: Option<Time>,
+    /// The time of the next step. Set only while a workload is displaced, and no machine is lost or avoided.
+    pub(super) next_step_at: Option<Time>,
 }
 
 impl Respread {
@@ -44,13 +44,13 @@ impl Respread {
         displaced.budget.displaced += 1;
     }
 
-    /// Returns whether it is time for a step, and schedules the next one.
+    /// Returns whether a step is due, and schedules the next one. `is_undisturbed` means that no machine is lost or avoided.
     pub(super) fn advance_timer(&mut self, now: Time, is_calm: bool) -> bool {
         let due = self
-            .next_step
+            .next_step_at
             .unwrap_or(now + Span::from_secs(RESPREAD_CALM_SECONDS));
         let may_work = is_calm && !self.workloads.is_empty();
-        self.next_step = may_work.then_some(if now < due { due } else { now + INTERVAL });
+        self.next_step_at = may_work.then_some(if now < due { due } else { now + INTERVAL });
         may_work && now >= due
     }
 
@@ -87,12 +87,12 @@ impl DisplacedWorkload {
         if counts.ready < counts.desired {
             return NextStep::Wait;
         }
-        let (mut nodes, mut pods) = (kube.ready_nodes(workload), BTreeMap::new());
+        let (mut nodes, mut pod_counts) = (kube.ready_nodes(workload), BTreeMap::new());
         for node in &nodes {
-            *pods.entry(shared.provider_of(*node)).or_insert(0) += 1;
+            *pod_counts.entry(shared.provider_of(*node)).or_insert(0) += 1;
         }
         if let Some(before) = self.previous_concentration.take() {
-            match self.budget.record(concentration(&pods) < before) {
+            match self.budget.record(concentration(&pod_counts) < before) {
                 Some(pause) => self.paused_until = shared.now() + Span::from_secs(pause),
                 None => return NextStep::Finish,
             }
@@ -101,16 +101,16 @@ impl DisplacedWorkload {
             .endpoints()
             .filter(|it| kube.readiness(*it) == Some(true) && !kube.is_cordoned(*it));
         let providers = usable.map(|it| shared.provider_of(it));
-        let returned: Vec<_> = providers
+        let recovered: Vec<_> = providers
             .filter(|it| self.providers.contains(*it))
             .collect();
-        if returned.is_empty() || shared.now() < self.paused_until {
+        if recovered.is_empty() || shared.now() < self.paused_until {
             return NextStep::Wait;
         }
-        let Some(&crowded) = crowded_providers(&pods, &returned).first() else {
+        let Some(&crowded) = crowded_providers(&pod_counts, &recovered).first() else {
             return NextStep::Finish;
         };
         nodes.retain(|it| shared.provider_of(*it) == crowded);
-        NextStep::Evict(nodes, concentration(&pods))
+        NextStep::Evict(nodes, concentration(&pod_counts))
     }
 }

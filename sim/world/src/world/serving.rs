@@ -1,4 +1,4 @@
-//! Serving settings for workloads whose pods have a limit or dependencies.
+//! Serving settings for workloads whose pods have a throughput limit or dependencies.
 
 use super::view::WorldView;
 use crate::kube::WorkloadId;
@@ -32,7 +32,7 @@ impl WorldView<'_> {
         };
         Some(ServingSettings {
             // Rates are in thousandths per second.
-            slot_time: per_pod.map(|each| Span(1_000_000_000_000 / each.0.max(1))),
+            slot_time: per_pod.map(|rate| Span(1_000_000_000_000 / rate.0.max(1))),
             needs: workload.needs().filter_map(need).collect(),
         })
     }

@@ -61,7 +61,7 @@ pub(crate) struct SimMachine {
     pub(crate) place: EndpointLocation,
     /// When its API server starts serving, or `None` if no API server pod is running. Changed by
     /// [`SharedState::set_api_from`].
-    pub(crate) api_from: Option<Time>,
+    pub(crate) api_serves_at: Option<Time>,
     /// Its API server is out of rotation at proxies and load balancers.
     pub(super) is_aside: bool,
     pub(super) has_etcd_pod: bool,
@@ -102,7 +102,7 @@ pub(crate) struct SharedState {
     pub(crate) seed: Seed,
     pub(crate) queue: SimQueue<WorldEvent>,
     pub(super) calendar: Calendar,
-    pub(crate) chain: HashChain,
+    pub(crate) hash_chain: HashChain,
     pub(crate) net: SimNet,
     /// Machines by endpoint; `None` for endpoints that are not machines.
     pub(crate) machines: Vec<Option<SimMachine>>,
@@ -140,10 +140,10 @@ pub(crate) struct SharedState {
     /// The orchestrator has crashed or is lost, and has not restarted.
     pub(super) is_orchestrator_down: bool,
 
-    /// The mean service time of a pod without a limit.
+    /// The mean service time of a pod without a throughput limit.
     pub(super) pod_work: Span,
-    disks: Vec<SeededRng>,
-    services: SeededRng,
+    disk_rngs: Vec<SeededRng>,
+    service_rng: SeededRng,
     /// The median duration of a synced write on a member's disk.
     fsync_median: Span,
 }
@@ -152,9 +152,9 @@ impl SharedState {
     pub(crate) fn new(seed: Seed, measured: &[Distance], orchestrator: NetEndpoint) -> Self {
         let mut net = SimNet::new(seed, Distances::of(measured));
         // Different measured distances give a different trace hash, even if no packet uses them.
-        let mut chain = HashChain::default();
+        let mut hash_chain = HashChain::default();
         for row in measured {
-            chain.add(hash_name(&csv_line(row)), 0);
+            hash_chain.add(hash_name(&csv_line(row)), 0);
         }
         net.add(orchestrator);
         // Between a good SSD (below 1 ms) and a busy shared disk (4.5 ms, measured by fdatasync).
@@ -165,7 +165,7 @@ impl SharedState {
             seed,
             queue: SimQueue::default(),
             calendar: Calendar::default(),
-            chain,
+            hash_chain,
             net,
             machines: vec![None],
             power: vec![MachineRunState::Off],
@@ -188,8 +188,8 @@ impl SharedState {
             is_orchestrator_down: false,
 
             pod_work: crate::serving::WORK,
-            disks: Vec::new(),
-            services: seed.stream("service", "time"),
+            disk_rngs: Vec::new(),
+            service_rng: seed.stream("service", "time"),
             fsync_median,
         }
     }
@@ -257,7 +257,7 @@ impl SharedState {
     }
 
     fn add_note(&mut self, track: TimelineTrack, text: String, event: Option<TimelineEvent>) {
-        self.chain
+        self.hash_chain
             .add(quorate_model::random::hash_name(&text), self.now().0);
         self.notes.push(TimelineNote {
             at: self.now(),
@@ -271,13 +271,13 @@ impl SharedState {
     pub(crate) fn add_endpoint(&mut self, endpoint: NetEndpoint) -> EndpointId {
         self.machines.push(None);
         self.power.push(MachineRunState::Off);
-        let number = self.net.add(endpoint);
+        let id = self.net.add(endpoint);
         assert_eq!(
-            usize::from(number) + 1,
+            usize::from(id) + 1,
             self.machines.len(),
             "endpoints are numbered alike"
         );
-        number
+        id
     }
 
     /// Adds a machine, which replaces any earlier machine with the same ID. `sides` gives its side in each active
@@ -296,13 +296,13 @@ impl SharedState {
             meshed: true,
             behind_nat,
         };
-        let number = self.net.add_under_faults(endpoint, |fault| sides[&fault]);
+        let id = self.net.add_under_faults(endpoint, |fault| sides[&fault]);
         self.power.push(MachineRunState::Running);
         self.machines.push(Some(SimMachine {
             id: machine.clone(),
             label: label(machine),
             place,
-            api_from: None,
+            api_serves_at: None,
             is_aside: false,
             has_etcd_pod: false,
             stuck_api_server: None,
@@ -319,12 +319,12 @@ impl SharedState {
             processes: MachineProcesses::default(),
         }));
         assert_eq!(
-            usize::from(number) + 1,
+            usize::from(id) + 1,
             self.machines.len(),
             "endpoints are numbered alike"
         );
-        self.by_machine.insert(machine.clone(), number);
-        number
+        self.by_machine.insert(machine.clone(), id);
+        id
     }
 
     /// All current endpoints.
@@ -332,16 +332,16 @@ impl SharedState {
         (0..self.machines.len()).map(EndpointId::at)
     }
 
-    pub(crate) fn machine(&self, number: EndpointId) -> Option<&SimMachine> {
-        self.machines.get(usize::from(number))?.as_ref()
+    pub(crate) fn machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
+        self.machines.get(usize::from(endpoint))?.as_ref()
     }
 
-    pub(crate) fn machine_mut(&mut self, number: EndpointId) -> &mut SimMachine {
+    pub(crate) fn machine_mut(&mut self, endpoint: EndpointId) -> &mut SimMachine {
         let machine = self
             .machines
-            .get_mut(usize::from(number))
+            .get_mut(usize::from(endpoint))
             .and_then(Option::as_mut);
-        machine.unwrap_or_else(|| panic!("endpoint {} is a machine", number.0))
+        machine.unwrap_or_else(|| panic!("endpoint {} is a machine", endpoint.0))
     }
 
     /// The endpoint of the machine with this id.
@@ -408,9 +408,9 @@ impl SharedState {
             self.members.resize(at + 1, ORCHESTRATOR);
         }
         self.members[at] = endpoint;
-        while self.disks.len() <= at {
-            let disk = self.seed.stream_of(self.disks.len() as u64, "fsync");
-            self.disks.push(disk);
+        while self.disk_rngs.len() <= at {
+            let disk = self.seed.stream_of(self.disk_rngs.len() as u64, "fsync");
+            self.disk_rngs.push(disk);
         }
         self.machine_mut(endpoint).member = Some(member);
     }
@@ -419,8 +419,8 @@ impl SharedState {
     pub(crate) fn reset_members(&mut self) {
         self.former_clusters += 1;
         self.members.clear();
-        for endpoint in self.machines.iter_mut().flatten() {
-            endpoint.member = None;
+        for machine in self.machines.iter_mut().flatten() {
+            machine.member = None;
         }
     }
 
@@ -430,14 +430,14 @@ impl SharedState {
 
     /// The duration of a synced write.
     pub(crate) fn fsync(&mut self, member: MemberId) -> Span {
-        let normal_time = write_time(self.fsync_median, self.disks[member.index()].bits());
+        let normal_time = write_time(self.fsync_median, self.disk_rngs[member.index()].bits());
         self.log_write(self.machine_of(member), normal_time)
     }
 
-    /// The service time of a request.
+    /// Draws the service time of a request.
     #[inline(always)]
     pub(crate) fn service(&mut self, mean: Span) -> Span {
-        service_time(mean, self.services.bits())
+        service_time(mean, self.service_rng.bits())
     }
 
     /// All endpoints that a machine with this id has ever had.

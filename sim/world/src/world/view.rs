@@ -45,12 +45,12 @@ impl WorldView<'_> {
     /// Whether an outage of its provider cuts a machine off.
     pub(super) fn is_in_outage(&self, endpoint: EndpointId) -> bool {
         let machine = self.shared.machine(endpoint);
-        machine.is_some_and(|machine| self.outages.cover(&machine.place))
+        machine.is_some_and(|machine| self.outages.cuts_off(&machine.place))
     }
 
     /// The location of a machine, and whether it is behind NAT.
     pub(super) fn location_of(&self, machine: &ResourceId) -> (EndpointLocation, bool) {
-        let fact = self
+        let record = self
             .cloud
             .machine(machine)
             .unwrap_or_else(|| panic!("{machine} exists"));
@@ -59,19 +59,19 @@ impl WorldView<'_> {
             zone,
             creation,
             ..
-        } = &fact.resource.spec
+        } = &record.resource.spec
         else {
             panic!("{machine} is a machine")
         };
         let place = EndpointLocation {
-            provider: fact.account.name.clone(),
-            kind: fact.account.kind,
+            provider: record.account.name.clone(),
+            kind: record.account.kind,
             region: region.clone(),
             zone: zone.clone(),
         };
-        let own = static_host(self.manifest, machine);
-        let nat = creation.private || own.is_some_and(|host| host.behind_nat);
-        (place, nat)
+        let static_entry = static_host(self.manifest, machine);
+        let behind_nat = creation.private || static_entry.is_some_and(|host| host.behind_nat);
+        (place, behind_nat)
     }
 
     /// The properties of a node for the control loops.
@@ -94,13 +94,13 @@ impl WorldView<'_> {
         };
         let mut pools = self.manifest.spec.node_pools.iter();
         // A machine keeps its roles and its provider until it is replaced, whatever its pool says.
-        let known = pools.find(|pool| pool.name == machine.pool());
+        let declared = pools.find(|pool| pool.name == machine.pool());
         let roles = [Role::ControlPlane, Role::Worker].into_iter();
         let pool = NodePool {
             provider: place.provider.clone(),
             roles: roles.filter(|role| self.has_role(machine, *role)).collect(),
             taints,
-            ..known.cloned().unwrap_or_default()
+            ..declared.cloned().unwrap_or_default()
         };
         KubeNodeSpec {
             node: pool_node(self.manifest, &pool, &site),

@@ -1,4 +1,4 @@
-//! The movable local volumes, as the cluster reports them. A pod has one volume, so each volume is a group. Read-only.
+//! The movable local volumes, in groups that move together. A pod has one volume, and so has each group. Read-only.
 
 use super::view::WorldView;
 use crate::ids::EndpointId;

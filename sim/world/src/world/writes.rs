@@ -18,7 +18,7 @@ const API_WRITE: Span = Span::from_ms(2);
 /// The writes in progress in etcd, with the requests that wait for them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ApiWrites {
-    /// Sorted by write number.
+    /// Pairs of a write's number and its request, sorted by number.
     pending: VecDeque<(u64, RequestId)>,
     last_number: u64,
 }

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-const ENDPOINT: [&str; 2] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
-const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
+const ENDPOINT_VARS: [&str; 2] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
+const REGION_VARS: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 
 impl S3Bucket {
     /// Looks up the access key like the AWS adapter does. Settings in the URL take precedence. Runs the profile's
@@ -33,9 +33,12 @@ impl S3Bucket {
         }
         let UserKey { key, region } = access_key(url, user)?;
         let region = url.region.clone().or(region);
-        let region = region.or_else(|| user.first_var(&REGION));
+        let region = region.or_else(|| user.first_var(&REGION_VARS));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
-        let endpoint = url.endpoint.clone().or_else(|| user.first_var(&ENDPOINT));
+        let endpoint = url
+            .endpoint
+            .clone()
+            .or_else(|| user.first_var(&ENDPOINT_VARS));
         Self::new(url, endpoint.as_deref(), region, key)
     }
 
@@ -81,7 +84,7 @@ impl BucketUrl {
     /// Returns the bucket's endpoint from the environment, if requests to it would cross a network unencrypted.
     #[must_use]
     pub fn unencrypted_endpoint(&self) -> Option<String> {
-        let endpoint = UserEnvironment::of_process().first_var(&ENDPOINT);
+        let endpoint = UserEnvironment::of_process().first_var(&ENDPOINT_VARS);
         endpoint.filter(|endpoint| self.endpoint.is_none() && is_unencrypted(endpoint))
     }
 }

@@ -3,7 +3,7 @@
 //! The caller verifies the content: both backups and the records of a state contain checksums.
 
 use super::S3Bucket;
-use super::request::{S3Request, error_of, next_part, read_text, too_long};
+use super::request::{S3Request, error_of, read_chunk, read_text, too_long};
 use super::retry::TransferRetries;
 use crate::ObjectError;
 use crate::response::{code, status_error};
@@ -37,7 +37,7 @@ impl<'a> ObjectDownload<'a> {
             }));
         }
         let body = read_text(key, response).await.unwrap_or_default();
-        // The bucket itself may be missing.
+        // Status 404 can also mean that the bucket itself is missing, which is an error.
         if status == StatusCode::NOT_FOUND && code(&body).as_deref() != Some("NoSuchBucket") {
             Ok(None)
         } else {
@@ -48,11 +48,11 @@ impl<'a> ObjectDownload<'a> {
     /// Returns the next bytes of the object, or `None` at its end.
     pub(super) async fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, ObjectError> {
         let mut retries = TransferRetries::default();
-        let mut result = next_part(self.key, &mut self.response).await;
+        let mut result = read_chunk(self.key, &mut self.response).await;
         while let Err(error) = result {
             retries.wait_after(error.clone()).await?;
             result = match self.resume().await {
-                Ok(true) => next_part(self.key, &mut self.response).await,
+                Ok(true) => read_chunk(self.key, &mut self.response).await,
                 Ok(false) => return Err(error),
                 Err(error) => Err(error),
             };
@@ -76,13 +76,13 @@ impl<'a> ObjectDownload<'a> {
                 error @ ObjectError::Transient(_) => Err(error),
             };
         }
-        let (version, range) = (
+        let (etag, range) = (
             response.headers().get(ETAG),
             response.headers().get(CONTENT_RANGE),
         );
         let start = format!("bytes {}-", self.received);
-        let can_resume = version.is_some()
-            && version == self.response.headers().get(ETAG)
+        let can_resume = etag.is_some()
+            && etag == self.response.headers().get(ETAG)
             && range.is_some_and(|it| it.as_bytes().starts_with(start.as_bytes()));
         if can_resume {
             self.response = response;

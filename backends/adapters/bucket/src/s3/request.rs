@@ -23,7 +23,7 @@ use tokio::time::timeout;
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a signature is valid. The store checks it when a request starts.
 const SIGNATURE_LIFETIME: Duration = Duration::from_secs(900);
-/// A list page has up to 1,000 keys, which take less than 2 MB.
+/// The size limit of a text response. A list page has up to 1,000 keys, which take less than 2 MB.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
 pub(super) struct S3Request<'a> {
@@ -80,58 +80,58 @@ impl<'a> S3Request<'a> {
     }
 }
 
-fn timeout_error(what: &str) -> ObjectError {
-    ObjectError::Transient(format!("{what}: the request timed out"))
+fn timeout_error(context: &str) -> ObjectError {
+    ObjectError::Transient(format!("{context}: the request timed out"))
 }
 
 /// Returns the next chunk of a response body, or `None` at its end.
-pub(super) async fn next_part(
-    what: &str,
+pub(super) async fn read_chunk(
+    context: &str,
     response: &mut Response,
 ) -> Result<Option<Vec<u8>>, ObjectError> {
-    let part = timeout(STALL_TIMEOUT, response.chunk()).await;
-    let part = part.map_err(|_| timeout_error(what))?;
-    let part = part.map_err(|error| transport_error(what, error))?;
-    Ok(part.map(|bytes| bytes.to_vec()))
+    let chunk = timeout(STALL_TIMEOUT, response.chunk()).await;
+    let chunk = chunk.map_err(|_| timeout_error(context))?;
+    let chunk = chunk.map_err(|error| transport_error(context, error))?;
+    Ok(chunk.map(|bytes| bytes.to_vec()))
 }
 
 /// The error for a response that exceeds `max_bytes`.
-pub(super) fn too_long(what: &str, max_bytes: u64) -> ObjectError {
+pub(super) fn too_long(context: &str, max_bytes: u64) -> ObjectError {
     ObjectError::Refused(format!(
-        "{what}: the response is longer than {} MiB",
+        "{context}: the response is longer than {} MiB",
         max_bytes >> 20
     ))
 }
 
 /// Reads a whole response body of at most `max_bytes`.
 async fn read_body(
-    what: &str,
+    context: &str,
     mut response: Response,
     max_bytes: u64,
 ) -> Result<Vec<u8>, ObjectError> {
-    let mut all = Vec::new();
-    while let Some(part) = next_part(what, &mut response).await? {
-        if (all.len() + part.len()) as u64 > max_bytes {
-            return Err(too_long(what, max_bytes));
+    let mut body = Vec::new();
+    while let Some(chunk) = read_chunk(context, &mut response).await? {
+        if (body.len() + chunk.len()) as u64 > max_bytes {
+            return Err(too_long(context, max_bytes));
         }
-        all.extend(part);
+        body.extend(chunk);
     }
-    Ok(all)
+    Ok(body)
 }
 
 /// Reads the body of an error response or a list page as text.
-pub(super) async fn read_text(what: &str, response: Response) -> Result<String, ObjectError> {
-    let body = read_body(what, response, TEXT_BYTES_MAX).await?;
+pub(super) async fn read_text(context: &str, response: Response) -> Result<String, ObjectError> {
+    let body = read_body(context, response, TEXT_BYTES_MAX).await?;
     Ok(String::from_utf8_lossy(&body).into_owned())
 }
 
 /// The error that an unsuccessful response reports.
-pub(super) async fn error_of(what: &str, response: Response) -> ObjectError {
+pub(super) async fn error_of(context: &str, response: Response) -> ObjectError {
     let status = response.status().as_u16();
     status_error(
-        what,
+        context,
         status,
-        &read_text(what, response).await.unwrap_or_default(),
+        &read_text(context, response).await.unwrap_or_default(),
     )
 }
 
@@ -162,21 +162,21 @@ impl S3Bucket {
             .presign(&method, url, &headers, Timestamp::now(), SIGNATURE_LIFETIME)
             .map_err(no_credentials)?;
         let mut progress = Arc::default();
-        let mut sending = self.client.request(method.clone(), url).headers(headers);
+        let mut builder = self.client.request(method.clone(), url).headers(headers);
         if let Some(body) = body {
-            sending = sending
+            builder = builder
                 .header(CONTENT_LENGTH, body.length)
                 .body(body.content);
             progress = body.progress;
         }
-        let what = format!("{method} {}", key.unwrap_or("(the list of objects)"));
+        let context = format!("{method} {}", key.unwrap_or("(the list of objects)"));
         let response = tokio::select! {
-            response = sending.send() => response,
-            () = stalled(&progress) => return Err(timeout_error(&what)),
+            response = builder.send() => response,
+            () = stalled(&progress) => return Err(timeout_error(&context)),
         };
-        let response = response.map_err(|error| transport_error(&what, error))?;
+        let response = response.map_err(|error| transport_error(&context, error))?;
         tracing::debug!(
-            request = what,
+            request = context,
             status = response.status().as_u16(),
             "object store"
         );

@@ -18,7 +18,7 @@ use std::path::Path;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _, Take};
 
-/// S3 requires at least 5 MiB for a part, and allows 10,000 parts.
+/// The size of a part. S3 requires at least 5 MiB, and allows 10,000 parts.
 pub(super) const PART_BYTES: u64 = 8 << 20;
 
 pub(super) struct BucketUpload<'a> {

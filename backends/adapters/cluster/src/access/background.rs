@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Tasks by name.
 #[derive(Default)]
@@ -49,7 +49,7 @@ impl BackgroundTasks {
             if Instant::now() >= deadline {
                 return Ok(false);
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(true)
     }

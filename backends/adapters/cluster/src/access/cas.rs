@@ -74,13 +74,13 @@ impl ClusterCas {
     ) -> Result<Self, &'static str> {
         let read = |path: &'static str| {
             let pem = contents(path).ok_or(path)?;
-            let checked = match path.rsplit('.').next() {
+            let sanitized = match path.rsplit('.').next() {
                 Some("key") => private_key(&pem),
                 Some("pub") => public_key(&pem),
                 // During a CA rotation, the key belongs to the first certificate.
                 _ => Certificates::parse(&pem).and_then(|all| all.first()),
             };
-            Ok((path, checked.ok_or(path)?))
+            Ok((path, sanitized.ok_or(path)?))
         };
         let all: Result<_, _> = set.files().map(read).collect();
         all.map(Self)
@@ -148,7 +148,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                 .ok_or_else(|| unreadable(machine, CA_FILES[0]))?;
             if newest
                 .as_ref()
-                .is_none_or(|(known_s, _)| *known_s < issued_s)
+                .is_none_or(|(newest_s, _)| *newest_s < issued_s)
             {
                 newest = Some((issued_s, found));
             }
@@ -167,9 +167,9 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<ClusterCas, ApiError> {
         let job = read_job(set);
         let mut output = self.run(machine, addresses, job).await?;
-        let read = ClusterCas::read_files(set, |path| file(&output.stdout, path).ok());
+        let cas = ClusterCas::read_files(set, |path| file(&output.stdout, path).ok());
         output.stdout.zeroize();
-        read.map_err(|path| unreadable(machine, path))
+        cas.map_err(|path| unreadable(machine, path))
     }
 }
 

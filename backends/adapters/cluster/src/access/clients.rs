@@ -18,7 +18,7 @@ use tokio::net::UnixStream;
 /// The API server's URL, with a host name that kubeadm puts in every API server certificate.
 const API_URL: &str = "https://kubernetes:6443/";
 
-/// The only parts of a machine's `admin.conf` that a client uses, because a kubeconfig can also name programs to run.
+/// The parts of `admin.conf` that a client uses. The rest is ignored, because a kubeconfig can name programs to run.
 pub(crate) struct ApiCredentials<'a> {
     pub(crate) ca: &'a Certificates,
     pub(crate) certificate: &'a Certificates,
@@ -27,7 +27,7 @@ pub(crate) struct ApiCredentials<'a> {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// The gateway of etcd at an address that the route's machine can reach.
+    /// Returns a client of etcd's HTTP gateway at `to`, tunneled through the route's control plane node.
     pub(crate) async fn gateway(
         &self,
         route: &ControlPlaneRoute,
@@ -35,20 +35,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         to: SocketAddrV4,
     ) -> Result<EtcdGateway, ApiError> {
         let key = (route.machine.clone(), to);
-        let open = route.gateways.as_deref();
-        let cached = open.and_then(|it| it.lock().ok()?.get(&key).cloned());
+        let cache = route.gateways.as_deref();
+        let cached = cache.and_then(|it| it.lock().ok()?.get(&key).cloned());
         if let Some(gateway) = cached {
             return Ok(gateway);
         }
         let tunnel = self.tunnel(&route.machine, addresses, to).await?;
         let gateway = EtcdGateway::new(tunnel, to, &route.machine, &route.credentials)?;
-        if let Some(mut open) = open.and_then(|it| it.lock().ok()) {
-            open.insert(key, gateway.clone());
+        if let Some(mut cache) = cache.and_then(|it| it.lock().ok()) {
+            cache.insert(key, gateway.clone());
         }
         Ok(gateway)
     }
 
-    /// See [`Self::api`].
+    /// Returns a client of the API server on the route's control plane node.
     pub(super) async fn client(
         &self,
         route: &ControlPlaneRoute,

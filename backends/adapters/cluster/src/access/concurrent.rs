@@ -17,31 +17,31 @@ pub(crate) async fn first_good<'a, T>(
     good: impl Fn(&T) -> bool,
 ) -> Result<T, Vec<T>> {
     let mut running = FuturesUnordered::<BoxedFuture<'a, T>>::new();
-    let mut bad = Vec::new();
+    let mut rejected = Vec::new();
     let mut groups = groups.into_iter();
     loop {
         let next = groups.next();
-        let last = next.is_none();
+        let is_last = next.is_none();
         let head_start = match next {
             Some((branches, head_start)) => {
                 running.extend(branches);
                 head_start
             }
-            None if running.is_empty() => return Err(bad),
+            None if running.is_empty() => return Err(rejected),
             None => Duration::MAX,
         };
-        let waited = tokio::time::timeout(head_start, async {
+        let wait = tokio::time::timeout(head_start, async {
             while let Some(response) = running.next().await {
                 if good(&response) {
                     return Some(response);
                 }
-                bad.push(response);
+                rejected.push(response);
             }
             None
         });
-        match waited.await {
+        match wait.await {
             Ok(Some(response)) => return Ok(response),
-            Ok(None) if last => return Err(bad),
+            Ok(None) if is_last => return Err(rejected),
             Ok(None) | Err(_) => {}
         }
     }

@@ -12,7 +12,7 @@ use std::fmt;
 use std::time::Duration;
 use zeroize::{Zeroize as _, Zeroizing};
 
-/// Prints files that exist only on control plane nodes.
+/// Prints the credentials as lines of `NAME BASE64`. Their files exist only on control plane nodes.
 const READ_SCRIPT: &str = include_str!("../../scripts/credentials.sh");
 
 /// Longer than any certificate or key, in base64.
@@ -41,20 +41,20 @@ impl fmt::Debug for ClusterCredentials {
 }
 
 /// The job that reads the credentials.
-pub(super) fn read_credentials(limit: Duration) -> MachineJob<'static> {
+pub(super) fn read_credentials(timeout: Duration) -> MachineJob<'static> {
     MachineJob::reading(
         "read the administrator's credentials",
         &[READ_SCRIPT],
-        limit,
+        timeout,
     )
 }
 
 impl ClusterCredentials {
     /// Parses the credentials from the job's output.
     pub(super) fn from_output(mut output: JobOutput) -> Result<Self, ApiError> {
-        let read = Self::parse(&output.stdout);
+        let parsed = Self::parse(&output.stdout);
         output.stdout.zeroize();
-        read.map_err(unreadable)
+        parsed.map_err(unreadable)
     }
 
     fn parse(text: &str) -> Result<Self, &'static str> {
@@ -112,14 +112,14 @@ impl ClientCredentials {
 }
 
 /// The certificate authorities of a new cluster.
-pub(super) fn initial_ca(found: &InitialCas) -> Result<ClusterCa, ApiError> {
+pub(super) fn initial_ca(cas: &InitialCas) -> Result<ClusterCa, ApiError> {
     let hash = |pem: &str, name| {
         let all = Certificates::parse(pem.as_bytes());
         all.map(|it| it.hash()).ok_or_else(|| unreadable(name))
     };
     Ok(ClusterCa {
-        kubernetes: hash(&found.kubernetes, "ca")?,
-        etcd: hash(&found.etcd, "etcd-ca")?,
+        kubernetes: hash(&cas.kubernetes, "ca")?,
+        etcd: hash(&cas.etcd, "etcd-ca")?,
     })
 }
 
@@ -131,7 +131,7 @@ fn ca(text: &str, kubernetes: &'static str, etcd: &'static str) -> Result<Cluste
     })
 }
 
-/// Names only the part that is missing or invalid, because the rest is secret.
+/// The error for a missing or invalid credential. It has only the credential's name, because the content is secret.
 fn unreadable(name: &'static str) -> ApiError {
     let why = format!("cannot read the credentials: {name}");
     ApiError::new(ErrorClass::Retryable, why)
@@ -148,11 +148,11 @@ fn key(text: &str, name: &'static str) -> Result<Zeroizing<String>, &'static str
 /// Decodes the PEM in the line that starts with `name`.
 pub(super) fn file(text: &str, name: &'static str) -> Result<Zeroizing<Vec<u8>>, &'static str> {
     let mut lines = text.lines().filter_map(|line| line.split_once(' '));
-    let (_, coded) = lines.find(|(first, _)| *first == name).ok_or(name)?;
-    if coded.len() > MAX_BYTES {
+    let (_, encoded) = lines.find(|(first, _)| *first == name).ok_or(name)?;
+    if encoded.len() > MAX_BYTES {
         return Err(name);
     }
-    let bytes = STANDARD.decode(coded.trim_end()).map_err(|_| name)?;
+    let bytes = STANDARD.decode(encoded.trim_end()).map_err(|_| name)?;
     Ok(Zeroizing::new(bytes))
 }
 

@@ -56,16 +56,16 @@ impl<R: JobRunner> ClusterAccess<R> {
                      instead of {}): it was reinstalled, or another machine responds at its \
                      address. If you have replaced the CAs yourself, `quorate state forget-ca \
                      --state DIR` accepts the new ones",
-                    short(presented),
-                    short(current)
+                    abbreviate(presented),
+                    abbreviate(current)
                 )
             }
         };
         Err(ApiError::new(ErrorClass::Auth, why))
     }
 
-    /// Records the CAs in `credentials` to verify later responses, unless CAs are already known, and records their
-    /// successors. A control plane node that presents only the new CAs proves that all other nodes use them too: see
+    /// Records the CAs in `credentials` unless CAs are already known, and records the next CAs of a rotation. A control
+    /// plane node that presents only the next CAs proves that all other nodes use them too: see
     /// `quorate_reconcile::plan`.
     pub(super) fn record_ca(&self, credentials: &ClusterCredentials) {
         let presented = credentials.cluster_ca();
@@ -79,8 +79,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     /// Records the CAs of a cluster that was just initialised.
-    pub(crate) fn set_initial_ca(&self, found: &InitialCas) -> Result<(), ApiError> {
-        *self.lock_ca() = KnownCa::new(credentials::initial_ca(found)?);
+    pub(crate) fn set_initial_ca(&self, cas: &InitialCas) -> Result<(), ApiError> {
+        *self.lock_ca() = KnownCa::new(credentials::initial_ca(cas)?);
         Ok(())
     }
 
@@ -119,7 +119,7 @@ impl KnownCa {
 }
 
 /// Abbreviates both hashes for a message.
-fn short(ca: ClusterCa) -> String {
+fn abbreviate(ca: ClusterCa) -> String {
     format!(
         "{:.12}/{:.12}",
         ca.kubernetes.to_string(),

@@ -21,14 +21,14 @@ const EXEC_API: &str = "client.authentication.k8s.io/v1";
 pub(crate) struct LocalApi {
     /// Contains no secret, so the administrator's key is never written to disk.
     pub(crate) kubeconfig: String,
-    /// The value for [`Self::VARIABLE`].
+    /// The value for [`Self::ENV_VAR`].
     pub(crate) credential: Zeroizing<String>,
     _forwarding: JoinSet<()>,
 }
 
 impl LocalApi {
     /// The environment variable from which the kubeconfig takes the credentials.
-    pub(crate) const VARIABLE: &str = "QUORATE_EXEC_CREDENTIAL";
+    pub(crate) const ENV_VAR: &str = "QUORATE_EXEC_CREDENTIAL";
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -58,7 +58,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }}],
             "users": [{"name": "quorate", "user": {"exec": {
                 "apiVersion": EXEC_API, "interactiveMode": "Never",
-                "command": "printenv", "args": [LocalApi::VARIABLE],
+                "command": "printenv", "args": [LocalApi::ENV_VAR],
             }}}],
         });
         let credential = json!({"apiVersion": EXEC_API, "kind": "ExecCredential", "status": {

@@ -51,7 +51,7 @@ impl Certificates {
 
     /// Retains the certificates whose SHA-256 is in `known`. Returns whether any remain.
     pub(super) fn retain_known(&mut self, known: &[CertificateHash]) -> bool {
-        // Before plans rotated CAs, the recorded hash covered a CA and its successor together.
+        // Before CA rotation was part of plans, the state recorded one hash over the whole bundle of old and new CA.
         if !known.contains(&hash(self.der())) {
             self.0
                 .retain(|der| known.contains(&hash(std::iter::once(&**der))));
@@ -91,13 +91,13 @@ pub(super) fn public_key(pem: &[u8]) -> Option<Zeroizing<String>> {
 
 /// DER as PEM, with 64 characters a line (RFC 7468).
 fn encode(kind: &str, der: &[u8]) -> Zeroizing<String> {
-    let coded = Zeroizing::new(STANDARD.encode(der));
+    let encoded = Zeroizing::new(STANDARD.encode(der));
     // Reserve the full size, because a reallocation would leave a copy of the key in memory.
-    let mut text = Zeroizing::new(String::with_capacity(coded.len() / 64 * 65 + 200));
+    let mut text = Zeroizing::new(String::with_capacity(encoded.len() / 64 * 65 + 200));
     text.push_str("-----BEGIN ");
     text.push_str(kind);
     text.push_str("-----\n");
-    let mut rest = coded.as_str();
+    let mut rest = encoded.as_str();
     while !rest.is_empty() {
         let (line, more) = rest.split_at(rest.len().min(64));
         text.push_str(line);

@@ -35,7 +35,7 @@ pub(crate) struct ControlPlaneRoute {
     pub(crate) credentials: Arc<ClusterCredentials>,
     /// Whether the machine's API server responds.
     pub(super) api_responds: bool,
-    /// Set only for repeated reads. If a reused connection breaks, it is unknown whether a change was sent.
+    /// Caches connections for repeated reads only: if a reused one breaks, it is unknown whether a change was sent.
     pub(crate) gateways: Option<OpenGateways>,
 }
 
@@ -47,8 +47,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
         excluded: Option<&ResourceId>,
     ) -> Result<ControlPlaneRoute, ApiError> {
-        if let Some((route, seen)) = &self.lock_cache().route
-            && seen.elapsed() < ROUTE_LIFETIME
+        if let Some((route, checked)) = &self.lock_cache().route
+            && checked.elapsed() < ROUTE_LIFETIME
             && Some(&route.machine) != excluded
         {
             return Ok(route.clone());
@@ -108,9 +108,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         candidates.sort_by_key(|id| (rank(id), *id));
         candidates.dedup();
-        let starts = [LAST_HEAD_START, MANIFEST_HEAD_START, Duration::MAX];
-        let group = |(number, start)| {
-            let members = candidates.iter().filter(|id| rank(id) == number);
+        let head_starts = [LAST_HEAD_START, MANIFEST_HEAD_START, Duration::MAX];
+        let group = |(index, start)| {
+            let members = candidates.iter().filter(|id| rank(id) == index);
             let attempt = |id: &&'a ResourceId| {
                 let id = *id;
                 Box::pin(self.try_machine(id, addresses))
@@ -118,7 +118,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             };
             (members.map(attempt).collect::<Vec<_>>(), start)
         };
-        let groups = starts.into_iter().enumerate().map(group);
+        let groups = head_starts.into_iter().enumerate().map(group);
         groups
             .filter(|(attempts, _)| !attempts.is_empty())
             .collect()
@@ -194,12 +194,12 @@ pub(super) fn no_control_plane(errors: &[ApiError]) -> ApiError {
     } else {
         ErrorClass::Retryable
     };
-    let mut why: Vec<_> = errors.iter().map(|error| error.detail.as_str()).collect();
-    why.sort_unstable();
-    why.dedup();
-    let more = why.len().saturating_sub(3);
-    why.truncate(3);
-    let mut text = format!("no control plane node responds: {}", why.join("; "));
+    let mut reasons: Vec<_> = errors.iter().map(|error| error.detail.as_str()).collect();
+    reasons.sort_unstable();
+    reasons.dedup();
+    let more = reasons.len().saturating_sub(3);
+    reasons.truncate(3);
+    let mut text = format!("no control plane node responds: {}", reasons.join("; "));
     if more > 0 {
         text.push_str(&format!("; and {more} more"));
     }

@@ -13,7 +13,7 @@ pub(crate) struct VolumeMemory(Mutex<VolumeRecords>);
 pub(crate) struct VolumeRecords {
     /// The last measurement of each volume group, with its time.
     pub(crate) usage: BTreeMap<ResourceId, (Instant, Option<VolumeUsage>)>,
-    /// For each volume group, the errors of the failed attempts that had stopped its pods.
+    /// For each volume group, the errors of the move attempts that failed after they had stopped the group's pods.
     pub(crate) failures: BTreeMap<ResourceId, Vec<String>>,
 }
 

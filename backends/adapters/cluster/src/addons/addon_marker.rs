@@ -89,10 +89,10 @@ impl AddonMarker {
     }
 
     /// Forgets the leftover objects that are known to be deleted.
-    pub(super) async fn forget_deleted(&mut self, objects: &mut ObjectClient, deadline: Instant) {
+    pub(super) async fn forget_deleted(&mut self, api: &mut ObjectClient, deadline: Instant) {
         for id in std::mem::take(&mut self.left) {
             if Instant::now() >= deadline
-                || !matches!(timeout_at(deadline, objects.get(&id)).await, Ok(Ok(None)))
+                || !matches!(timeout_at(deadline, api.get(&id)).await, Ok(Ok(None)))
             {
                 self.left.push(id);
             }

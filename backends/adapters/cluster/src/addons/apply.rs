@@ -142,9 +142,9 @@ async fn apply_patch(
 /// Whether the API server rejected a change to an immutable field. Matches the messages of `ValidateStorageClassUpdate`
 /// (kubernetes/kubernetes, pkg/apis/storage/validation), which differ from those of an admission webhook.
 fn is_immutable_field(error: &ApiError) -> bool {
-    let says = |words| error.detail.contains(words);
+    let mentions = |words| error.detail.contains(words);
     error.class == ErrorClass::Invalid
-        && (says(": Forbidden: updates to ") || says(": field is immutable"))
+        && (mentions(": Forbidden: updates to ") || mentions(": field is immutable"))
 }
 
 /// Deletes and recreates a StorageClass, which does not affect existing volumes. A dry run first verifies that the API
@@ -157,11 +157,11 @@ async fn replace(
 ) -> Result<(), ApiError> {
     let new: DynamicObject = serde_json::from_value(object.clone())
         .map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
-    let trial = PostParams {
+    let validate = PostParams {
         dry_run: true,
         field_manager: None,
     };
-    match with_timeout(REQUEST_TIMEOUT, false, api.create(&trial, &new)).await {
+    match with_timeout(REQUEST_TIMEOUT, false, api.create(&validate, &new)).await {
         // The API server checks the name last, so this error means that it accepts the object.
         Err(error) if error.class != ErrorClass::Exists => return Err(error),
         _ => {}
@@ -175,7 +175,7 @@ async fn replace(
     apply_patch(api, name, params, object).await
 }
 
-/// Looks up a kind in the API server.
+/// Returns the plural name of a kind and whether it is namespaced, from the cache `kinds` or from API discovery.
 async fn api_kind(
     client: &Client,
     kinds: &mut ApiKinds,
@@ -190,16 +190,16 @@ async fn api_kind(
         let message = format!("the API server does not know {kind} of {version} yet");
         ApiError::new(ErrorClass::Busy, message)
     };
-    let listed = async {
+    let discovery = async {
         if version.contains('/') {
             client.list_api_group_resources(version).await
         } else {
             client.list_core_api_resources(version).await
         }
     };
-    let listed = with_timeout(REQUEST_TIMEOUT, false, listed).await;
-    let listed = unless_missing(listed)?.ok_or_else(unknown)?;
-    for resource in listed
+    let discovery = with_timeout(REQUEST_TIMEOUT, false, discovery).await;
+    let discovery = unless_missing(discovery)?.ok_or_else(unknown)?;
+    for resource in discovery
         .resources
         .iter()
         .filter(|resource| !resource.name.contains('/'))

@@ -15,7 +15,7 @@ use quorate_model::call::ApiError;
 use quorate_model::graph::builtin::{BuiltinConfig, project, release_file, version};
 use serde_json::Value;
 
-/// The manifest field that can name another release.
+/// The manifest field that names the user's own file for an add-on, instead of the default release.
 fn release_field(builtin: Builtin) -> &'static str {
     match builtin {
         Builtin::NetworkPolicy => "spec.kubernetes.networkPolicy.manifest",

@@ -21,12 +21,12 @@ use rendered::objects_of;
 use serde_json::Value;
 
 impl HelmRelease {
-    /// Creates a new revision, and returns its objects and those that it no longer contains. Waits only for the chart's
-    /// hooks. `deletes` may be pruned; `leftovers` remain in the cluster from earlier revisions.
+    /// Creates a new revision, and returns its objects and the objects that it no longer contains. Waits only for the
+    /// chart's hooks. Only objects in `prunable` may be pruned; `leftovers` remain from earlier revisions.
     pub(super) async fn install(
         &self,
         client: &Client,
-        deletes: &[String],
+        prunable: &[String],
         leftovers: &[ObjectId],
     ) -> Result<(Vec<Value>, ChartRemovals), ApiError> {
         let (addon, mut api) = (&self.addon, ObjectClient::new(client));
@@ -57,9 +57,9 @@ impl HelmRelease {
         if let Some(refusal) = hooks.refusal() {
             return Err(invalid(refusal));
         }
-        let is_named = |name: &String| deletes.contains(name);
+        let may_delete = |name: &String| prunable.contains(name);
         let removals =
-            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, is_named).await?;
+            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, may_delete).await?;
         if history.needs_install {
             retry::update_objects(&mut api, addon, &history, &next).await?;
             history.limit_attempts(client, addon).await?;

@@ -1,4 +1,4 @@
-//! Observes the releases of charts, and what applying a changed chart would do.
+//! Observes the Helm releases of add-ons, and previews the effects of applying a changed chart.
 
 use super::addon_marker::{AddonMarker, observe_addons};
 use super::apply::ObjectClient;
@@ -81,7 +81,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(None);
         }
         match self
-            .find_effects(client, addresses, addon, &marker.left, &mut preview)
+            .fill_preview(client, addresses, addon, &marker.left, &mut preview)
             .await
         {
             // A release that cannot be understood fails in its own step, and does not block the other add-ons.
@@ -90,7 +90,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    async fn find_effects(
+    async fn fill_preview(
         &self,
         client: &Client,
         addresses: &PublicAddresses,
@@ -108,9 +108,9 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(());
         };
         let (mut api, declared) = (ObjectClient::new(client), &self.manifest.spec.addons);
-        let is_in_no_file = |name: &String| declared.iter().all(|it| !it.objects.contains(name));
+        let is_undeclared = |name: &String| declared.iter().all(|it| !it.objects.contains(name));
         let removals =
-            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, is_in_no_file).await?;
+            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, is_undeclared).await?;
         let hooks = RecreatedHooks::find(&mut api, addon, &history, &next).await?;
         let name = |object| ObjectId::of(object, addon.namespace()).to_string();
         preview.objects = next.objects.iter().map(name).collect();

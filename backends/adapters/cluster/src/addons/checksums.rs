@@ -5,7 +5,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use sha2::{Digest, Sha256};
 
 /// The URL path at `raw.githubusercontent.com` and the SHA-256 of each file.
-const KNOWN: [(&str, &str); 18] = [
+const CHECKSUMS: [(&str, &str); 18] = [
     (
         "/cloudnativelabs/kube-router/v2.10.0/daemonset/kubeadm-kuberouter.yaml",
         "847b9b7a47c31d8e10149f5b4d94c78ea214d1c1d70df1640744ae21b0b9121a",
@@ -83,11 +83,11 @@ const KNOWN: [(&str, &str); 18] = [
 /// Returns the known SHA-256 of the file at `url`.
 pub(super) fn checksum(url: &str) -> Option<&'static str> {
     let path = url.strip_prefix("https://raw.githubusercontent.com")?;
-    let found = KNOWN.iter().find(|(known, _)| *known == path);
+    let found = CHECKSUMS.iter().find(|(known, _)| *known == path);
     found.map(|(_, sum)| *sum)
 }
 
-/// Rejects a file that differs from its known checksum. `override_field` is the manifest field that can name another.
+/// Rejects a file that differs from its known checksum. `override_field` is the manifest field for a user's own file.
 pub(super) fn verify(url: &str, bytes: &[u8], override_field: &str) -> Result<(), ApiError> {
     let found = format!("{:x}", Sha256::digest(bytes));
     match checksum(url) {
@@ -126,7 +126,7 @@ mod tests {
         for url in &urls {
             assert!(checksum(url).is_some(), "{url}");
         }
-        for (path, sum) in KNOWN {
+        for (path, sum) in CHECKSUMS {
             assert!(urls.iter().any(|url| url.ends_with(path)), "{path} is used");
             assert_eq!(sum.len(), 64);
         }

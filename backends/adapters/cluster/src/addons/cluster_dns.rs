@@ -29,7 +29,7 @@ const COREDNS: &str = "coredns";
 /// The name of the Service, and the value of its pods' `k8s-app` label.
 const KUBE_DNS: &str = "kube-dns";
 /// Kubernetes' label for cluster components.
-const APP: &str = "k8s-app";
+const APP_LABEL: &str = "k8s-app";
 /// A label that only the DaemonSet's pods have.
 const OWN_LABEL: &str = "quorate.dev/coredns";
 /// Prefers the Service's endpoint on the client's node, and uses others only if that one is not ready
@@ -50,9 +50,9 @@ impl Installed {
     /// Returns `None` if the cluster does not have kubeadm's CoreDNS.
     async fn read(client: &Client) -> Result<Option<Self>, ApiError> {
         let objects = [
-            reference("apps/v1", "Deployment", COREDNS),
-            reference("apps/v1", "DaemonSet", COREDNS),
-            reference("v1", "Service", KUBE_DNS),
+            object_stub("apps/v1", "Deployment", COREDNS),
+            object_stub("apps/v1", "DaemonSet", COREDNS),
+            object_stub("v1", "Service", KUBE_DNS),
         ];
         let (deployment, daemon_set, service) = tokio::join!(
             get_object(client, &objects[0]),
@@ -96,7 +96,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Gives every node a CoreDNS pod that it queries first, if the Kubernetes version supports this.
     ///
     /// # Errors
-    /// `Busy`: the new pods have not started yet. Others as for the API.
+    /// `Busy`: the new pods have not started yet. Errors of the Kubernetes API keep their class.
     pub(crate) async fn install_cluster_dns(
         &self,
         addresses: &PublicAddresses,
@@ -109,15 +109,15 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     async fn spread_cluster_dns(&self, addresses: &PublicAddresses) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        let Some(found) = Installed::read(&client).await? else {
+        let Some(current) = Installed::read(&client).await? else {
             return Ok(());
         };
-        if found.is_on_each_node() {
+        if current.is_on_each_node() {
             return Ok(());
         }
-        let desired = daemon_set(&found.deployment);
+        let desired = daemon_set(&current.deployment);
         self.apply_objects(addresses, &[desired]).await?;
-        let live = await_first_pod(&client, &found.deployment).await?;
+        let live = await_first_pod(&client, &current.deployment).await?;
 
         let deployments =
             ResourceClient::<Deployment>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
@@ -126,14 +126,14 @@ impl<R: JobRunner> ClusterAccess<R> {
             .await?;
         let services = ResourceClient::<Service>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
         let preference = json!({
-            "metadata": {"annotations": {FINGERPRINT: fingerprint(&found.deployment, &live)}},
+            "metadata": {"annotations": {FINGERPRINT: fingerprint(&current.deployment, &live)}},
             "spec": {"trafficDistribution": SAME_NODE},
         });
         services.merge(KUBE_DNS, &preference).await
     }
 }
 
-fn reference(version: &str, kind: &str, name: &str) -> Value {
+fn object_stub(version: &str, kind: &str, name: &str) -> Value {
     json!({
         "apiVersion": version, "kind": kind,
         "metadata": {"name": name, "namespace": NAMESPACE},
@@ -142,7 +142,7 @@ fn reference(version: &str, kind: &str, name: &str) -> Value {
 
 /// Builds the DaemonSet from kubeadm's pod template, without the settings that keep pods off a node.
 fn daemon_set(deployment: &Value) -> Value {
-    let labels = json!({APP: KUBE_DNS, OWN_LABEL: "node"});
+    let labels = json!({APP_LABEL: KUBE_DNS, OWN_LABEL: "node"});
     let mut pod = deployment["spec"]["template"]["spec"].clone();
     if let Some(fields) = pod.as_object_mut() {
         fields.remove("affinity");
@@ -151,11 +151,11 @@ fn daemon_set(deployment: &Value) -> Value {
     pod["nodeSelector"] = json!({"kubernetes.io/os": "linux"});
     pod["tolerations"] = json!([{"operator": "Exists"}]);
     for container in pod["containers"].as_array_mut().into_iter().flatten() {
-        // NodeLocal DNSCache's CPU request. kubeadm's is sized for a pod that serves the whole cluster.
+        // The CPU request of NodeLocal DNSCache. kubeadm's request is sized for a pod that serves the whole cluster.
         container["resources"]["requests"]["cpu"] = json!("25m");
     }
-    let mut desired = reference("apps/v1", "DaemonSet", COREDNS);
-    desired["metadata"]["labels"] = json!({APP: KUBE_DNS});
+    let mut desired = object_stub("apps/v1", "DaemonSet", COREDNS);
+    desired["metadata"]["labels"] = json!({APP_LABEL: KUBE_DNS});
     desired["spec"] = json!({
         "selector": {"matchLabels": labels},
         // A node's old pod keeps serving until its new pod does.
@@ -180,7 +180,7 @@ async fn await_first_pod(client: &Client, deployment: &Value) -> Result<Value, A
         if check > 0 {
             tokio::time::sleep(START_INTERVAL).await;
         }
-        let live = get_object(client, &reference("apps/v1", "DaemonSet", COREDNS)).await?;
+        let live = get_object(client, &object_stub("apps/v1", "DaemonSet", COREDNS)).await?;
         if let Some(live) = live
             && (count(deployment, "readyReplicas") == 0 || count(&live, "numberReady") > 0)
         {
@@ -196,7 +196,7 @@ pub(crate) fn dns_machines(cluster: &str, pods: &[Pod]) -> Vec<ResourceId> {
     let serves = |pod: &&Pod| {
         let labels = pod.metadata.labels.as_ref();
         pod.metadata.namespace.as_deref() == Some(NAMESPACE)
-            && labels.is_some_and(|all| all.get(APP).is_some_and(|app| app == KUBE_DNS))
+            && labels.is_some_and(|all| all.get(APP_LABEL).is_some_and(|app| app == KUBE_DNS))
             && is_ready(pod)
     };
     let specs = pods

@@ -77,9 +77,9 @@ pub(super) fn flannel(
     daemon_set["spec"]["template"]["spec"]["tolerations"] = json!([{"operator": "Exists"}]);
     let arguments = container(daemon_set, "kube-flannel")?["args"].as_array_mut();
     let arguments = arguments.ok_or_else(|| unexpected_manifest("the arguments of flannel"))?;
-    let ours = format!("--iface={INTERFACE}");
+    let iface_flag = format!("--iface={INTERFACE}");
     arguments.retain(|argument| !argument.as_str().is_some_and(|a| a.starts_with("--iface=")));
-    arguments.push(json!(ours));
+    arguments.push(json!(iface_flag));
     Ok(objects)
 }
 
@@ -133,9 +133,9 @@ pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
 
 /// Points host-network pods at their node's API server proxy, unless they already specify another address.
 ///
-/// Cilium's agent cannot use the Service `kubernetes` once it has run on a node. It marks its connections, and its own
-/// rule then prevents kube-proxy from masquerading them. They therefore enter the mesh with the machine's public
-/// address, and are dropped.
+/// Cilium's agent cannot use the Service `kubernetes` once the agent has run on a node. Cilium marks the agent's
+/// connections, and a Cilium rule then prevents kube-proxy from masquerading them. These connections therefore enter
+/// the mesh with the machine's public address, and are dropped.
 pub(super) fn use_api_proxy(object: &mut Value) {
     const HOST: &str = "KUBERNETES_SERVICE_HOST";
     const PORT: &str = "KUBERNETES_SERVICE_PORT";

@@ -30,12 +30,12 @@ pub(super) fn spread(manifest: &Manifest, objects: &mut [Value]) {
         }
         let mut constraints = vec![constraint(manifest, EVENLY, &selector, false)];
         if has_minor(manifest, MIN_DOMAINS_SINCE) && providers_for(manifest, pod) > 1 {
-            let one_elsewhere = Spread {
+            let two_providers = Spread {
                 max_skew: u32::try_from(replicas - 1).unwrap_or(u32::MAX),
                 when_unsatisfiable: WhenUnsatisfiable::DoNotSchedule,
                 ..EVENLY
             };
-            let mut rule = constraint(manifest, one_elsewhere, &selector, false);
+            let mut rule = constraint(manifest, two_providers, &selector, false);
             rule["minDomains"] = json!(2);
             constraints.push(rule);
         }

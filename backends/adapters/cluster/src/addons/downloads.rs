@@ -43,13 +43,13 @@ pub async fn check_chart(addon: &Addon) -> Result<(), ApiError> {
         return Ok(());
     };
     // Helm would prefer a local directory that has the name of the chart.
-    let empty = tempfile::tempdir()
+    let empty_dir = tempfile::tempdir()
         .map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
     // The first argument is the name of the release.
     let arguments = HelmInput::of(addon, chart, &AddonFiles::default()).arguments;
     let mut command = Command::new("helm");
     command
-        .current_dir(empty.path())
+        .current_dir(empty_dir.path())
         .args(["show", "chart"])
         .args(&arguments[1..]);
     helm::output(&mut command).await.map(drop)

@@ -21,6 +21,6 @@ pub(crate) struct DryRuns(pub(super) Mutex<BTreeMap<String, DryRun>>);
 
 pub(super) struct DryRun {
     pub(super) revision: u64,
-    /// None if Helm has failed. Its message can quote values, so only the installation reports it.
+    /// `None` if Helm failed. Helm's error can quote secret values, so only the installation reports it.
     pub(super) chart: Option<Arc<RenderedChart>>,
 }

@@ -52,7 +52,7 @@ async fn output_within(limit: Duration, command: &mut Command) -> Result<String,
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    // The warnings before the error can quote values.
+    // Drop the warnings before the error, because they can quote the chart's values.
     let text = format!("\n{}", String::from_utf8_lossy(&output.stderr));
     let Some((_, why)) = text.split_once("\nError: ") else {
         return Err(invalid(format!("Helm ended with {}", output.status)));
@@ -132,7 +132,7 @@ impl HelmRelease {
         helm.current_dir(self.directory.path())
             .env("KUBECONFIG", self.directory.path().join(".kubeconfig"))
             .env("KUBECACHEDIR", self.directory.path().join(".cache"))
-            .env(LocalApi::VARIABLE, self.api.credential.as_str())
+            .env(LocalApi::ENV_VAR, self.api.credential.as_str())
             .env("HELM_DRIVER", "secret")
             .env_remove("HELM_DEBUG")
             .args(command)

@@ -56,7 +56,7 @@ impl Revision {
         !self.is_pending() && !deleted.is_empty() && !deleted.starts_with("0001-")
     }
 
-    fn is_own(&self) -> bool {
+    fn is_by_quorate(&self) -> bool {
         self.status() != "uninstalling"
             && self.secret.labels().get(REVISION_LABEL) == Some(&self.number.to_string())
     }
@@ -66,8 +66,8 @@ impl Revision {
         self.secret.labels().contains_key(REVISION_LABEL)
     }
 
-    /// Helm refuses to upgrade a release whose last operation has not finished. If Quorate started that operation, it
-    /// was interrupted, so this records it as failed. No object of the release changes.
+    /// Marks a pending revision of Quorate's as failed, because it was interrupted and Helm refuses to upgrade a
+    /// release whose last operation has not finished. No object of the release changes.
     pub(super) async fn close_interrupted(
         &self,
         client: &Client,
@@ -76,7 +76,7 @@ impl Revision {
         if !self.is_pending() {
             return Ok(());
         }
-        if !self.is_own() {
+        if !self.is_by_quorate() {
             let message = format!(
                 "another program has not finished its change of this release; see `helm history {} --namespace {}`",
                 addon.name,
@@ -142,7 +142,7 @@ impl ReleaseHistory {
         let secrets =
             ResourceClient::<Secret>::namespaced(client, addon.namespace(), REQUEST_TIMEOUT);
         for revision in self.live.iter().rev().skip(HISTORY_MAX - 1) {
-            if revision.is_own() && revision.status() == "failed" {
+            if revision.is_by_quorate() && revision.status() == "failed" {
                 secrets.delete(&revision.secret.name_any()).await?;
             }
         }

@@ -1,6 +1,6 @@
 //! Handles the call for an add-on: applies the add-on once, and then waits until it is ready.
 //!
-//! Each call is short. The marker records the progress, so the next call can continue, even in another process.
+//! Each call is short. The add-on's marker (a ConfigMap) records the progress, so that any process can continue.
 
 use super::addon_marker::{AddonMarker, AwaitedObject};
 use super::apply::{FIELD_MANAGER, ObjectClient};
@@ -92,9 +92,9 @@ impl<R: JobRunner> ClusterAccess<R> {
             .find(|it| it.name == call.name);
         let content = match (declared, Builtin::named(call.name)) {
             (Some(addon), _) => self.content_of(addon, call.addresses).await?,
-            (None, Some(which)) => {
-                let mut objects = builtin::objects(&self.manifest, which).await?;
-                builtin::respect_existing(client, which, &mut objects).await?;
+            (None, Some(kind)) => {
+                let mut objects = builtin::objects(&self.manifest, kind).await?;
+                builtin::respect_existing(client, kind, &mut objects).await?;
                 let manager = FIELD_MANAGER.to_owned();
                 RolloutContent::Objects { objects, manager }
             }
@@ -104,7 +104,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             name: call.name.to_owned(),
             namespace: declared.map_or("kube-system", Addon::namespace).to_owned(),
             fingerprint: call.fingerprint,
-            deletes: call.deletes.to_vec(),
+            prunable: call.deletes.to_vec(),
             content,
         })
     }

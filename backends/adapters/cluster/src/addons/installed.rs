@@ -11,7 +11,7 @@ use quorate_manifest::manifest::StorageEngine;
 use quorate_model::call::ApiError;
 use serde_json::{Value, json};
 
-/// Returns the running release, such as `v1.11.2`. If none is running, returns the release in the marker.
+/// Returns the running release, such as `v1.11.2`, or else the release that the storage's marker ConfigMap records.
 pub(super) async fn installed_release(
     client: &Client,
     engine: StorageEngine,

@@ -12,7 +12,7 @@ use quorate_model::storage::longhorn_class;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-const PATH: &str = "/var/lib/longhorn";
+const DATA_PATH: &str = "/var/lib/longhorn";
 /// The settings that do not depend on the manifest.
 const FIXED_SETTINGS: [(&str, &str); 4] = [
     ("default-data-locality", "best-effort"),
@@ -29,8 +29,8 @@ pub(super) fn release_urls(version: &str) -> Vec<String> {
     vec![format!("{project}/{version}/deploy/longhorn.yaml")]
 }
 
-/// Adds settings to those in a release's objects. Longhorn watches both ConfigMaps, and creates the default
-/// StorageClass from the second one.
+/// Adds Quorate's settings to a release's ConfigMaps for the settings and for the default StorageClass. Longhorn
+/// watches both. With `keeps_pods`, Longhorn does not delete the pods on a lost node.
 pub(super) fn settings(
     mut release: Vec<Value>,
     replicas: u32,
@@ -47,7 +47,7 @@ pub(super) fn settings(
     };
     let mut own = vec![
         ("node-down-pod-deletion-policy", on_lost_node.to_owned()),
-        ("default-data-path", PATH.to_owned()),
+        ("default-data-path", DATA_PATH.to_owned()),
         ("default-replica-count", replicas.to_string()),
         (
             "replica-zone-soft-anti-affinity",

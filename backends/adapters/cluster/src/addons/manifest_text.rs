@@ -27,11 +27,11 @@ pub(super) async fn read_file(path: &str) -> Result<String, ApiError> {
 /// another source.
 pub(super) async fn fetch(url: &str, override_field: &str) -> Result<String, ApiError> {
     let mut no_copy = String::new();
-    let directory = std::env::var_os(release_files::VARIABLE).filter(|it| !it.is_empty());
+    let directory = std::env::var_os(release_files::ENV_VAR).filter(|it| !it.is_empty());
     if let Some((directory, checksum)) = directory.zip(checksums::checksum(url)) {
         no_copy = format!(
             ", and no file in {}={} has its SHA-256, {checksum}",
-            release_files::VARIABLE,
+            release_files::ENV_VAR,
             directory.to_string_lossy()
         );
         let search = move || release_files::find(directory.as_ref(), checksum);
@@ -93,7 +93,7 @@ pub(super) fn parse_documents(what: &str, text: &str) -> Result<Vec<Value>, ApiE
     }
     let documents = parsed.documents.iter().map(yaml::decode);
     let documents = documents.collect::<Result<_, _>>();
-    documents.map_err(|found| invalid(found.span.line, &found.finding.message))
+    documents.map_err(|error| invalid(error.span.line, &error.finding.message))
 }
 
 /// The objects of a manifest, with lists split into their items.

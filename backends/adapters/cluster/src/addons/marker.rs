@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 pub(crate) const STORAGE_MARKER: &str = "quorate-storage";
 /// The annotation with the fingerprint of what is installed.
 pub(super) const FINGERPRINT: &str = "quorate.dev/fingerprint";
-/// The annotation with the release, written as the project's image: `longhorn-manager:v1.11.2`.
+/// The annotation with the release, in the form of its image name and tag: `longhorn-manager:v1.11.2`.
 pub(super) const RELEASE_ANNOTATION: &str = "quorate.dev/release";
 /// The annotation with the [`revision`].
 const REVISION_ANNOTATION: &str = "quorate.dev/revision";

@@ -20,7 +20,7 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// This many additional nodes are enough to cover all zones over which a pool is spread.
+/// With this many additional nodes, a pool has a node in each of the zones over which it is spread.
 const MAX_ZONES: u32 = 6;
 
 /// Pairs of region and zone label values.
@@ -37,18 +37,23 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(apply_storage_labels(&self.manifest, metadata, &renamed))
     }
 
-    /// Returns the zones that Rook would reject. A zone with OSDs keeps the name that it has in Ceph's CRUSH map, with
-    /// or without the region prefix. The exception is a name with OSDs in two regions: it forms a single CRUSH bucket,
-    /// which serves neither region.
+    /// Returns the zones that get their region as a prefix, because Rook would reject their names. A zone with OSDs
+    /// keeps its name in Ceph's CRUSH map, with or without the prefix. The exception is a name with OSDs in two
+    /// regions: it forms a single CRUSH bucket, which serves neither region.
     async fn zones_to_rename(&self, addresses: &PublicAddresses) -> Result<Zones, ApiError> {
         let engine = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         if engine != Some(StorageEngine::RookCeph) {
             return Ok(Zones::new());
         }
-        let used = osd_zones(&self.api(addresses).await?).await?;
+        let with_osds = osd_zones(&self.api(addresses).await?).await?;
         let mut renamed = ambiguous_zones(&self.manifest);
-        renamed.retain(|zone_key| !used.iter().filter(|it| it.1 == zone_key.1).eq([zone_key]));
-        renamed.extend(used.iter().filter_map(|(region, zone)| {
+        renamed.retain(|zone_key| {
+            !with_osds
+                .iter()
+                .filter(|it| it.1 == zone_key.1)
+                .eq([zone_key])
+        });
+        renamed.extend(with_osds.iter().filter_map(|(region, zone)| {
             let plain = zone.strip_prefix(region)?.strip_prefix('-')?;
             Some((region.clone(), plain.to_owned()))
         }));
@@ -96,12 +101,12 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Whether the manifest puts a node's pool in a different location than the node's labels, so that it will be replaced.
+/// Whether a node's labels show another location than the manifest gives its pool, so the node will be replaced.
 fn has_moved(node: &Node, real: &NodeMetadata, desired: &[(String, String)]) -> bool {
-    let known = || real.labels.iter().chain(desired).map(|(_, value)| value);
+    let expected = || real.labels.iter().chain(desired).map(|(_, value)| value);
     let current = [PROVIDER, REGION, ZONE].map(|key| node.labels().get(key));
     let mut current = current.into_iter().flatten();
-    current.any(|value| !known().any(|known| known == value))
+    current.any(|value| !expected().any(|expected| expected == value))
 }
 
 /// Returns the real location of each desired node, as labels.

@@ -1,4 +1,4 @@
-//! Decides whether an object of an add-on is ready, and says why it is not.
+//! Decides whether an object of an add-on is ready, and gives the reason if it is not.
 
 use super::apply::REQUEST_TIMEOUT;
 use crate::api::{Pages, ResourceClient, node_ready};
@@ -15,7 +15,7 @@ pub(super) enum Readiness {
     /// The object has no `Ready` condition. Many kinds never get one, so kstatus does not wait for it either.
     Unreported,
     Waiting(String),
-    /// Waiting does not help.
+    /// The object has failed permanently.
     Failed(String),
 }
 
@@ -36,7 +36,7 @@ pub(super) fn is_custom(id: &ObjectId) -> bool {
     id.group().contains('.') && !id.group().ends_with(".k8s.io")
 }
 
-/// The readiness of an object as the API server has returned it.
+/// Returns the readiness of a live object. For a workload that is not ready, also inspects its pods.
 pub(super) async fn readiness(
     client: &Client,
     id: &ObjectId,
@@ -161,7 +161,7 @@ pub(super) fn status_readiness(id: &ObjectId, object: &Value) -> Readiness {
         ("apps", _) if has_condition(object, "ReplicaFailure") => {
             Readiness::Waiting(format!("cannot create pods{}", reason("ReplicaFailure")))
         }
-        ("apps", kind) => rollout(kind, object),
+        ("apps", kind) => rollout_state(kind, object),
         ("batch", "Job") if has_condition(object, "Failed") => {
             Readiness::Failed(format!("has failed{}", reason("Failed")))
         }
@@ -180,7 +180,7 @@ pub(super) fn status_readiness(id: &ObjectId, object: &Value) -> Readiness {
     }
 }
 
-fn rollout(kind: &str, object: &Value) -> Readiness {
+fn rollout_state(kind: &str, object: &Value) -> Readiness {
     let count = |field: &str| object["status"][field].as_i64().unwrap_or(0);
     let replicas = object["spec"]["replicas"].as_i64().unwrap_or(1);
     let (desired, updated, ready) = match kind {
@@ -197,14 +197,14 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
         ),
     };
     let strategy = &object["spec"]["updateStrategy"];
-    let may_be_old = if strategy["type"] == "OnDelete" {
+    let max_outdated = if strategy["type"] == "OnDelete" {
         desired
     } else {
         strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0)
     };
     if ready < desired {
         Readiness::Waiting(format!("has {ready} of {desired} pods ready"))
-    } else if count("replicas").max(desired) - updated > may_be_old {
+    } else if count("replicas").max(desired) - updated > max_outdated {
         Readiness::Waiting("still has pods of an earlier version".to_owned())
     } else {
         Readiness::Ready
@@ -226,7 +226,7 @@ fn joined_after_metrics_server(daemon_set: &Value, node: &Node) -> bool {
             .is_some_and(|created| created < text(&joined))
 }
 
-/// Whether only the pods of exempt nodes keep a DaemonSet from being ready.
+/// Whether a DaemonSet is ready except for its pods on the nodes in `exempt`.
 fn runs_on_other_nodes(daemon_set: &Value, pods: &[Value], exempt: &[String]) -> bool {
     let generation =
         &daemon_set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];

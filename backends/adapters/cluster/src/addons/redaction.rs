@@ -1,4 +1,4 @@
-//! Prepares the errors of add-ons for the journal, which must not contain their values.
+//! Redacts the errors of add-ons for the journal, which must not contain an add-on's values or secrets.
 
 use quorate_kubernetes::addon_secrets;
 use quorate_manifest::manifest::Addon;

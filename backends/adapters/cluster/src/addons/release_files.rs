@@ -4,8 +4,8 @@ use quorate_manifest::yaml::MAX_BYTES;
 use sha2::{Digest, Sha256};
 use std::path::Path;
 
-/// The environment variable that names their directory.
-pub(super) const VARIABLE: &str = "QUORATE_RELEASE_FILES";
+/// The environment variable that names the directory of the local copies.
+pub(super) const ENV_VAR: &str = "QUORATE_RELEASE_FILES";
 
 /// Searches `directory` recursively, and returns the text of the file with this SHA-256. Links to directories are not
 /// followed, because they can form a loop.
@@ -15,8 +15,8 @@ pub(super) fn find(directory: &Path, checksum: &str) -> Option<String> {
         if entry.file_type().ok()?.is_dir() {
             return find(&path, checksum);
         }
-        let file = path.metadata().ok()?;
-        if !file.is_file() || file.len() > MAX_BYTES as u64 {
+        let metadata = path.metadata().ok()?;
+        if !metadata.is_file() || metadata.len() > MAX_BYTES as u64 {
             return None;
         }
         let text = std::fs::read_to_string(path).ok()?;

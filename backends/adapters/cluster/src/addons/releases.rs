@@ -53,7 +53,7 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
     }
 }
 
-/// The installed release according to the marker.
+/// Returns the installed release according to the storage's marker ConfigMap.
 pub(super) fn marked_release(engine: StorageEngine, marker: &ConfigMap) -> Option<String> {
     let annotations = marker.metadata.annotations.as_ref();
     let Some(release) = annotations.and_then(|all| all.get(RELEASE_ANNOTATION)) else {
@@ -134,7 +134,7 @@ pub async fn preflight(
     installs_network: bool,
     pool: Option<&ResourceSpec>,
 ) -> Vec<(&'static str, ApiError)> {
-    let mut found = Vec::new();
+    let mut errors = Vec::new();
     let settings = manifest.spec.kubernetes.as_ref().map(|k| &k.cni);
     let needs_no_download =
         settings.is_some_and(|it| it.manifest.is_some() || cni::release_url(it.name).is_none());
@@ -142,7 +142,7 @@ pub async fn preflight(
         && installs_network
         && let Err(error) = network(manifest).await
     {
-        found.push(("spec.kubernetes.cni.manifest", error));
+        errors.push(("spec.kubernetes.cni.manifest", error));
     }
     if let Some(pool) = pool
         && matches!(
@@ -154,9 +154,9 @@ pub async fn preflight(
         )
         && let Err(error) = storage(manifest, pool, None).await
     {
-        found.push(("spec.storage.manifest", error));
+        errors.push(("spec.storage.manifest", error));
     }
-    found
+    errors
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A custom resource without a `Ready` condition is not awaited, so its controller gets this long to add one.
+/// A custom resource without a `Ready` condition is not awaited, so its controller gets this long to add the condition.
 const FIRST_STATUS_DELAY: Duration = Duration::from_secs(5);
 
 pub(super) enum RolloutContent {
@@ -29,7 +29,7 @@ pub(super) struct Rollout {
     pub(super) namespace: String,
     pub(super) fingerprint: u64,
     /// The objects that may be pruned.
-    pub(super) deletes: Vec<String>,
+    pub(super) prunable: Vec<String>,
     pub(super) content: RolloutContent,
 }
 
@@ -57,7 +57,7 @@ impl Rollout {
             }
             RolloutContent::Chart(release) => {
                 let (objects, removals) = release
-                    .install(&client, &self.deletes, &marker.left)
+                    .install(&client, &self.prunable, &marker.left)
                     .await?;
                 marker.left.extend(removals.kept);
                 marker.deleted = removals.deleted;

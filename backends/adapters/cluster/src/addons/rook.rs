@@ -59,13 +59,13 @@ pub(super) fn cluster(
     version: &str,
 ) -> Vec<Value> {
     let label = storage_key(StorageEngine::RookCeph, spread);
-    let spread_out = |app: &str| {
+    let placement = |app: &str| {
         json!({"topologySpreadConstraints": [{
             "maxSkew": 1, "topologyKey": label, "whenUnsatisfiable": "ScheduleAnyway",
             "labelSelector": {"matchLabels": {"app": app}},
         }]})
     };
-    let mut monitors = spread_out("rook-ceph-mon");
+    let mut monitors = placement("rook-ceph-mon");
     monitors["nodeAffinity"] = json!({"requiredDuringSchedulingIgnoredDuringExecution": {
         "nodeSelectorTerms": [{"matchExpressions": [{"key": EVACUATING, "operator": "DoesNotExist"}]}],
     }});
@@ -79,7 +79,7 @@ pub(super) fn cluster(
             "mgr": {"count": 2},
             "dashboard": {"enabled": false},
             "storage": {"useAllNodes": true, "useAllDevices": true},
-            "placement": {"mon": monitors, "mgr": spread_out("rook-ceph-mgr")},
+            "placement": {"mon": monitors, "mgr": placement("rook-ceph-mgr")},
             "disruptionManagement": {"managePodBudgets": true},
         },
     });
@@ -88,12 +88,12 @@ pub(super) fn cluster(
     objects.extend(manager_pool(replicas, spread, version));
     for LocalVolumes {
         provider,
-        replicas: copies,
+        replicas: size,
         ..
     } in local.iter().filter(|it| it.replicas > 1)
     {
         let name = format!("{POOL}-{provider}");
-        objects.push(pool(&name, "host", *copies, Some(provider)));
+        objects.push(pool(&name, "host", *size, Some(provider)));
         objects.push(class(&class_of(provider), &name, false));
     }
     objects
@@ -155,7 +155,7 @@ pub(super) fn prevent_downgrade(object: &mut Value, live: &Value) {
     }
 }
 
-fn class(name: &str, pool: &str, default: bool) -> Value {
+fn class(name: &str, pool: &str, is_default: bool) -> Value {
     let mut parameters = json!({
         "clusterID": NAMESPACE, "pool": pool, "imageFormat": "2", "imageFeatures": "layering",
         "csi.storage.k8s.io/fstype": "ext4",
@@ -178,7 +178,7 @@ fn class(name: &str, pool: &str, default: bool) -> Value {
         "reclaimPolicy": "Delete",
         "parameters": parameters,
     });
-    if default {
+    if is_default {
         let annotation = "storageclass.kubernetes.io/is-default-class";
         class["metadata"]["annotations"] = json!({annotation: "true"});
     }

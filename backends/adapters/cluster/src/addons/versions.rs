@@ -3,7 +3,7 @@
 use quorate_manifest::manifest::StorageEngine;
 use serde_json::Value;
 
-/// The name of the project's main image, without the version.
+/// The name of the project's main image, up to and including the colon before the version.
 pub(super) fn image(engine: StorageEngine) -> &'static str {
     match engine {
         StorageEngine::Longhorn => "longhorn-manager:",

@@ -22,8 +22,8 @@ pub(super) fn controller(pod: &Pod) -> Option<&str> {
 }
 
 /// Selects the pods that may be evicted now: at most one per add-on, and none while another pod of that add-on is
-/// starting. `all` are the pods in [`NAMESPACE`].
-pub(super) fn one_per_addon<'a>(pods: Vec<&'a Pod>, all: &[Pod]) -> Vec<&'a Pod> {
+/// starting. `system_pods` are all pods in [`NAMESPACE`].
+pub(super) fn one_per_addon<'a>(pods: Vec<&'a Pod>, system_pods: &[Pod]) -> Vec<&'a Pod> {
     let mut evicting = BTreeSet::new();
     let mut chosen = Vec::new();
     for pod in pods {
@@ -31,7 +31,7 @@ pub(super) fn one_per_addon<'a>(pods: Vec<&'a Pod>, all: &[Pod]) -> Vec<&'a Pod>
             let other = |other: &&Pod| {
                 other.metadata.name != pod.metadata.name && controller(other) == Some(addon)
             };
-            if all.iter().filter(other).any(is_starting) || !evicting.insert(addon) {
+            if system_pods.iter().filter(other).any(is_starting) || !evicting.insert(addon) {
                 continue;
             }
         }

@@ -44,7 +44,7 @@ pub(super) async fn budgets(client: &Client) -> Result<Vec<ListedBudget>, ApiErr
 /// A namespace and an optional label.
 type BudgetKey<'a> = (Option<&'a str>, Option<(&'a String, &'a String)>);
 
-/// Budgets by their namespace and by one label that their pods must have, so that a pod is compared with few of them.
+/// Budgets by namespace and by one label that their pods must have, so that each pod is compared with few budgets.
 pub(super) struct BudgetIndex<'a>(BTreeMap<BudgetKey<'a>, Vec<&'a ListedBudget>>);
 
 impl<'a> BudgetIndex<'a> {
@@ -78,9 +78,9 @@ impl<'a> BudgetIndex<'a> {
 /// Returns the budgets that would currently block the eviction of one of `pods`, sorted.
 pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<BlockingBudget> {
     let runs = |pod: &&&Pod| phase(pod) == "Running" && !is_terminating(pod);
-    let guarded = |pod: &&&Pod| runs(pod) && is_evictable(pod);
+    let is_protected = |pod: &&&Pod| runs(pod) && is_evictable(pod);
     let mut blocking = BTreeSet::new();
-    for pod in pods.iter().filter(guarded) {
+    for pod in pods.iter().filter(is_protected) {
         let matching = budgets.budgets_for(pod);
         let health = if is_ready(pod) {
             PodHealth::Ready
@@ -96,7 +96,7 @@ pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<
 }
 
 impl ListedBudget {
-    /// Returns `None` for a budget without a selector, which has no pods, and for that of an [`INSTANCE_MANAGER`].
+    /// Returns `None` for a budget without a selector, which has no pods, and for an [`INSTANCE_MANAGER`]'s budget.
     pub(super) fn parse(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
         if selects(&object, INSTANCE_MANAGER) {

@@ -1,4 +1,4 @@
-//! Deletes a node from the Kubernetes API, and from kubeadm's own list.
+//! Deletes a node from the Kubernetes API, and from kubeadm's list of API endpoints.
 
 use super::error::unless_missing;
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
@@ -27,7 +27,7 @@ async fn delete_node(client: &Client, name: &str) -> CallResult {
     Ok(Reply::Done)
 }
 
-/// Removes a node from the `ClusterStatus` of kubeadm before 1.22. A join contacts every API server that it lists.
+/// Removes a node from kubeadm's `ClusterStatus` (before 1.22), because a join contacts every API server in that list.
 async fn remove_from_cluster_status(client: &Client, node: &str) -> Result<(), ApiError> {
     let maps = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
     let Some(map) = maps.find("kubeadm-config").await? else {
@@ -48,17 +48,17 @@ async fn remove_from_cluster_status(client: &Client, node: &str) -> Result<(), A
 /// not in the text.
 fn without_endpoint(status: &str, node: &str) -> Option<String> {
     let head = format!("  {node}:");
-    let mut inside = false;
+    let mut in_entry = false;
     let mut found = false;
     let mut remaining = String::with_capacity(status.len());
     for line in status.lines() {
         let depth = line.len() - line.trim_start().len();
-        inside = if inside {
+        in_entry = if in_entry {
             depth > 2
         } else {
             line.trim_end() == head
         };
-        if inside {
+        if in_entry {
             found = true;
         } else {
             remaining.push_str(line);

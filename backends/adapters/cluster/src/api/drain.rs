@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 
 /// How many evictions run at the same time.
 const PARALLEL_EVICTIONS: usize = 20;
-/// How many budgets an error names.
+/// The maximum number of PodDisruptionBudgets that an error message lists.
 const NAMED_BUDGETS: usize = 3;
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -98,8 +98,8 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
 /// The API version of evictions that the server accepts: `policy/v1` since 1.22
 /// (<https://kubernetes.io/docs/concepts/scheduling-eviction/api-eviction/>).
 pub(super) async fn eviction_version(client: &Client) -> Result<String, ApiError> {
-    let known = with_timeout(REQUEST_TIMEOUT, false, client.list_core_api_resources("v1")).await?;
-    let mut resources = known.resources.into_iter();
+    let core = with_timeout(REQUEST_TIMEOUT, false, client.list_core_api_resources("v1")).await?;
+    let mut resources = core.resources.into_iter();
     let eviction = resources.find(|resource| resource.name == "pods/eviction");
     let version = eviction.and_then(|resource| resource.version);
     Ok(format!(

@@ -21,7 +21,7 @@ pub(crate) struct ExecTarget {
 /// Runs a program without a shell, and returns its standard output. The caller must set a timeout.
 ///
 /// # Errors
-/// `Invalid` if it fails, with its last line on standard error. Others as for the API.
+/// `Invalid` if the program fails, with the last line of its standard error. API errors keep their class.
 pub(crate) async fn exec(
     client: &Client,
     container: &ExecTarget,

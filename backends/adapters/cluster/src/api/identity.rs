@@ -14,7 +14,7 @@ use quorate_node::node_name;
 use serde_json::{Value, json};
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// See [`quorate_node::ClusterStep::Identify`].
+    /// Sets a Node's missing provider ID and instance type. See [`quorate_node::ClusterStep::Identify`].
     pub(crate) async fn identify(
         &self,
         addresses: &PublicAddresses,

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 /// The kubelet also updates its Node, so after a conflict the Node is read again.
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
-const OWNED: &str = "quorate.dev/labels";
+const OWNED_KEY: &str = "quorate.dev/labels";
 /// With this label kubeadm keeps control planes out of Services' load balancers.
 const EXCLUDE_FROM_LB: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 /// Labels that every kubelet sets. They are never removed, even if Quorate has also set them, because DaemonSets that
@@ -99,7 +99,7 @@ fn accepts_any_pod(metadata: &NodeMetadata) -> bool {
     taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule)
 }
 
-/// Returns the patch for a node, or `None` if nothing has to change.
+/// Returns the patch for a node, or `None` if nothing has to change. `tags` is the annotation with Longhorn's tags.
 fn label_patch(
     node: &Node,
     metadata: &NodeMetadata,
@@ -108,7 +108,7 @@ fn label_patch(
 ) -> Option<Value> {
     let meta = &node.metadata;
     let current_annotations = meta.annotations.clone().unwrap_or_default();
-    let previous = current_annotations.get(OWNED);
+    let previous = current_annotations.get(OWNED_KEY);
     let previous: OwnedLabels = previous
         .and_then(|text| serde_json::from_str(text).ok())
         .unwrap_or_default();
@@ -159,7 +159,7 @@ fn label_patch(
         return None;
     }
     let owned = serde_json::to_string(&owned).expect("plain data");
-    annotations.insert(OWNED.to_owned(), json!(owned));
+    annotations.insert(OWNED_KEY.to_owned(), json!(owned));
     let mut patch = json!({
         "metadata": {
             "resourceVersion": meta.resource_version,
@@ -177,8 +177,8 @@ fn label_patch(
     Some(patch)
 }
 
-/// Restores kubeadm's labels on a control plane node that its kubelet has registered again, for example after a restore
-/// from a snapshot without that node. A kubelet may not set them. Quorate does not own or remove them.
+/// Restores kubeadm's labels on a control plane node that its kubelet has registered again, as after a restore from a
+/// snapshot without that node. A kubelet may not set these labels. Quorate does not own or remove them.
 fn as_control_plane(node: &Node, patch: Option<Value>) -> Option<Value> {
     if is_control_plane(node) {
         return patch;
@@ -230,9 +230,9 @@ fn taints_of(node: &Node) -> Vec<Value> {
 /// Returns the new taints: first those set by others, including Kubernetes' taints for node conditions, then Quorate's
 /// own.
 fn taints(live: &[Value], metadata: &NodeMetadata, previous: &OwnedLabels) -> Vec<Value> {
-    let is =
+    let matches =
         |taint: &Value, key: &str, effect: &str| taint["key"] == key && taint["effect"] == effect;
-    let is_reserved = metadata
+    let is_dedicated = metadata
         .taints
         .iter()
         .any(|taint| taint.key == CONTROL_PLANE);
@@ -243,15 +243,15 @@ fn taints(live: &[Value], metadata: &NodeMetadata, previous: &OwnedLabels) -> Ve
         let was_ours = previous
             .taints
             .iter()
-            .any(|(key, effect)| is(taint, key, effect));
-        let kubeadm = taint["key"] == MASTER || taint["key"] == CONTROL_PLANE;
+            .any(|(key, effect)| matches(taint, key, effect));
+        let is_kubeadm = taint["key"] == MASTER || taint["key"] == CONTROL_PLANE;
         let desired = metadata
             .taints
             .iter()
-            .any(|t| is(taint, &t.key, effect(t.effect)));
+            .any(|t| matches(taint, &t.key, effect(t.effect)));
         !desired
-            && if kubeadm {
-                is_reserved && taint["key"] == MASTER
+            && if is_kubeadm {
+                is_dedicated && taint["key"] == MASTER
             } else {
                 !was_ours
             }
@@ -263,7 +263,7 @@ fn taints(live: &[Value], metadata: &NodeMetadata, previous: &OwnedLabels) -> Ve
         }
         let current = live
             .iter()
-            .find(|live| is(live, &taint.key, effect(taint.effect)));
+            .find(|live| matches(live, &taint.key, effect(taint.effect)));
         let current =
             current.filter(|live| live["value"].as_str().unwrap_or_default() == taint.value);
         taints.push(current.cloned().unwrap_or_else(|| {

@@ -1,4 +1,4 @@
-//! Reads a cluster's network settings from its own objects, which are their only record for an adopted cluster.
+//! Reads a cluster's network settings from its ConfigMaps. For an adopted cluster, there is no other record of them.
 
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
@@ -27,13 +27,13 @@ impl<R: JobRunner> ClusterAccess<R> {
 
 async fn read_network(client: &Client) -> Result<ClusterNetwork, ApiError> {
     let plugin = |index: usize| config_map(client, PLUGINS[index].1, PLUGINS[index].2);
-    let (settings, first, second, third) = tokio::join!(
+    let (settings, cilium, calico, flannel) = tokio::join!(
         config_map(client, "kube-system", "kubeadm-config"),
         plugin(0),
         plugin(1),
         plugin(2),
     );
-    let installed = PLUGINS.iter().zip([first?, second?, third?]);
+    let installed = PLUGINS.iter().zip([cilium?, calico?, flannel?]);
     let plugins: Vec<CniName> = installed
         .filter_map(|((plugin, ..), map)| map.map(|_| *plugin))
         .collect();
@@ -66,7 +66,7 @@ fn network(configuration: &str, plugins: &[CniName]) -> ClusterNetwork {
     let settings: Value = document
         .and_then(|document| yaml::decode(document).ok())
         .unwrap_or_default();
-    // With IPv6 there are two ranges.
+    // A dual-stack cluster has two comma-separated ranges.
     let first = |ranges: &Value| ranges.as_str()?.split(',').next()?.trim().parse().ok();
     let networking = &settings["networking"];
     let bridged = has_argument(

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Node;
 /// kubeadm's label and taint keys for control plane nodes. `MASTER` was used until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 pub(super) const MASTER: &str = "node-role.kubernetes.io/master";
-/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were abandoned on the node.
+/// Annotates a node that Quorate has cordoned. The value may list the database replicas being removed from the node.
 pub(crate) const DRAINED: &str = "quorate.dev/drained";
 
 /// Whether a node is ready, or `None` if its kubelet has stopped reporting.

@@ -29,7 +29,7 @@ use std::net::Ipv4Addr;
 /// How much an observation reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// Everything that the engine needs.
+    /// Everything that the engine needs, including the state of volumes and databases.
     WithData,
     /// Also everything that the autoscaler needs.
     WithPods,
@@ -47,6 +47,7 @@ pub(crate) struct KubernetesView {
     pub(crate) mesh_addresses: BTreeMap<Ipv4Addr, ResourceId>,
     pub(crate) pending_pods: u32,
     pub(crate) pods: Option<PodsView>,
+    /// The fingerprint of the installed replicated storage, if there is any.
     pub(crate) storage: Option<u64>,
     pub(crate) addons: AddonsView,
     pub(crate) data: DataView,

@@ -53,17 +53,16 @@ impl<'a> Pages<'a> {
         Self { client, path, next }
     }
 
-    /// Whether there is another page.
     pub(crate) fn has_more(&self) -> bool {
         self.next.is_some()
     }
 
-    /// The objects of the next page. Fails if nothing arrives for `limit`.
+    /// The objects of the next page. Fails if nothing arrives for `timeout`.
     pub(crate) async fn objects<T: DeserializeOwned>(
         &mut self,
-        limit: Duration,
+        timeout: Duration,
     ) -> Result<Vec<T>, ApiError> {
-        let json = self.fetch(limit).await?;
+        let json = self.fetch(timeout).await?;
         self.parse_page(&json)
     }
 
@@ -101,7 +100,7 @@ impl<'a> Pages<'a> {
             .await
     }
 
-    async fn fetch(&self, limit: Duration) -> Result<Vec<u8>, ApiError> {
+    async fn fetch(&self, timeout: Duration) -> Result<Vec<u8>, ApiError> {
         let params = self
             .next
             .as_ref()
@@ -110,8 +109,8 @@ impl<'a> Pages<'a> {
         let mut request = request.map_err(|error| self.unexpected(error))?;
         let gzip = HeaderValue::from_static("gzip");
         request.headers_mut().insert(ACCEPT_ENCODING, gzip);
-        let stream = with_timeout(limit, false, self.client.request_stream(request)).await?;
-        let body = read_body(stream, limit).await?;
+        let stream = with_timeout(timeout, false, self.client.request_stream(request)).await?;
+        let body = read_body(stream, timeout).await?;
         // The API server compresses only large responses.
         if !body.starts_with(&GZIP) {
             return Ok(body);
@@ -144,8 +143,8 @@ impl<'a> Pages<'a> {
     }
 }
 
-/// Reads a response for as long as its bytes keep arriving, with pauses of at most `limit`.
-async fn read_body(stream: impl AsyncRead, limit: Duration) -> Result<Vec<u8>, ApiError> {
+/// Reads a response for as long as its bytes keep arriving, with pauses of at most `timeout`.
+async fn read_body(stream: impl AsyncRead, timeout: Duration) -> Result<Vec<u8>, ApiError> {
     let mut stream = Box::pin(stream.take(PAGE_BYTES));
     let (mut body, mut chunk) = (Vec::new(), vec![0; 64 << 10]);
     loop {
@@ -155,7 +154,7 @@ async fn read_body(stream: impl AsyncRead, limit: Duration) -> Result<Vec<u8>, A
                 .await
                 .map_err(kube::Error::ReadEvents)
         };
-        match with_timeout(limit, false, read).await? {
+        match with_timeout(timeout, false, read).await? {
             0 => return Ok(body),
             length => body.extend_from_slice(&chunk[..length]),
         }

@@ -22,12 +22,12 @@ const TRANSIENT_PATHS: [&str; 8] = [
     "/sys",
 ];
 
-/// The losses on each machine, each with its pod as `namespace/name`.
+/// Returns the losses that evictions would cause on each machine, each with its pod as `namespace/name`.
 pub(super) fn by_machine(
     cluster: &str,
     pods: &[Pod],
 ) -> BTreeMap<ResourceId, BTreeSet<(PodLoss, String)>> {
-    let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut result = BTreeMap::<_, BTreeSet<_>>::new();
     for pod in pods {
         let Some(spec) = &pod.spec else { continue };
         let Some(machine) = spec
@@ -39,11 +39,11 @@ pub(super) fn by_machine(
         };
         for loss in losses(pod, spec) {
             let name = format!("{}/{}", pod.namespace().unwrap_or_default(), pod.name_any());
-            let of_machine = found.entry(machine.clone()).or_default();
+            let of_machine = result.entry(machine.clone()).or_default();
             of_machine.insert((loss, name));
         }
     }
-    found
+    result
 }
 
 fn losses(pod: &Pod, spec: &PodSpec) -> Vec<PodLoss> {
@@ -56,13 +56,13 @@ fn losses(pod: &Pod, spec: &PodSpec) -> Vec<PodLoss> {
         return Vec::new();
     }
     let mut owners = pod.owner_references().iter();
-    let work = match owners.find(|owner| owner.controller == Some(true)) {
+    let work_loss = match owners.find(|owner| owner.controller == Some(true)) {
         Some(owner) => (owner.kind == "Job").then_some(PodLoss::Job),
         None => Some(PodLoss::Pod),
     };
     let volumes = spec.volumes.iter().flatten();
     let data = volumes.filter_map(|volume| volume_loss(pod, spec, volume));
-    data.chain(work).collect()
+    data.chain(work_loss).collect()
 }
 
 fn volume_loss(pod: &Pod, spec: &PodSpec, volume: &Volume) -> Option<PodLoss> {

@@ -43,9 +43,9 @@ pub(super) fn is_unschedulable(pod: &Pod) -> bool {
         .status
         .iter()
         .flat_map(|status| status.conditions.iter().flatten());
-    let mut placed = conditions.filter(|condition| condition.type_ == "PodScheduled");
+    let mut scheduled = conditions.filter(|condition| condition.type_ == "PodScheduled");
     phase(pod) == "Pending"
-        && placed.any(|condition| {
+        && scheduled.any(|condition| {
             condition.status == "False" && condition.reason.as_deref() == Some("Unschedulable")
         })
 }
@@ -55,12 +55,10 @@ pub(crate) fn node_of(pod: &Pod) -> Option<&str> {
     pod.spec.as_ref()?.node_name.as_deref()
 }
 
-/// Whether a pod is being deleted.
 pub(crate) fn is_terminating(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_some()
 }
 
-/// Whether a pod is ready to serve requests.
 pub(crate) fn is_ready(pod: &Pod) -> bool {
     let status = pod.status.iter();
     let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());

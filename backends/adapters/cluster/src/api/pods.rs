@@ -18,7 +18,7 @@ use std::sync::Arc;
 const SCALE_DOWN_DISABLED: &str = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
 
 /// Reads the objects that the scheduler uses besides nodes and pods. If a list cannot be read, the pods that depend on
-/// it get an unknown scheduling rule.
+/// that list are marked as having a scheduling rule that Quorate cannot evaluate.
 pub(super) async fn related_objects(client: &Client) -> Objects {
     let list = async |kind: Kind| {
         let (path, mut all) = (kind.path(), Vec::new());
@@ -64,21 +64,21 @@ pub(super) fn pods_view(
         if node.is_none() && !(is_unschedulable(pod) && is_evictable(pod)) {
             continue;
         }
-        let single = group_of(pod, &objects, &mut templates)?;
+        let this_pod = group_of(pod, &objects, &mut templates)?;
         let groups = on_node.entry(node).or_default();
         let is_alike = |it: &&mut PodGroup| {
             PodGroup {
                 count: 1,
                 ..PodGroup::clone(it)
-            } == single
+            } == this_pod
         };
         match groups
             .iter_mut()
-            .filter(|it| it.template == single.template)
+            .filter(|it| it.template == this_pod.template)
             .find(is_alike)
         {
             Some(group) => group.count += 1,
-            None => groups.push(single),
+            None => groups.push(this_pod),
         }
     }
     let mut view = PodsView {
@@ -110,12 +110,12 @@ pub(super) fn pods_view(
 #[derive(Default)]
 struct Templates {
     list: Vec<Arc<PodTemplate>>,
-    numbers: BTreeMap<Arc<PodTemplate>, usize>,
+    indices: BTreeMap<Arc<PodTemplate>, usize>,
 }
 
 impl Templates {
     fn number(&mut self, template: PodTemplate) -> usize {
-        let entry = self.numbers.entry(Arc::new(template));
+        let entry = self.indices.entry(Arc::new(template));
         *entry.or_insert_with_key(|template| {
             self.list.push(Arc::clone(template));
             self.list.len() - 1
@@ -124,11 +124,11 @@ impl Templates {
 }
 
 fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<PodGroup, ApiError> {
-    let read = pod_from_json(&to_json(pod)).map_err(unreadable)?;
-    let mut spec = objects.resolve(&read.spec);
+    let parsed = pod_from_json(&to_json(pod)).map_err(unreadable)?;
+    let mut spec = objects.resolve(&parsed.spec);
     spec.template.is_daemon = !is_evictable(pod);
     let hash = spec.template.labels.get("pod-template-hash");
-    let name = match &read.owner {
+    let name = match &parsed.owner {
         Some(owner) if owner.kind == OwnerKind::ReplicaSet => {
             let deployment = hash.and_then(|it| owner.name.strip_suffix(it)?.strip_suffix('-'));
             deployment.unwrap_or(&owner.name)
@@ -141,7 +141,7 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
         has_claims: !spec.claims.is_empty() || !spec.ephemeral_classes.is_empty(),
         stays: PodFacts {
             template: &spec.template,
-            has_controller: read.owner.is_some(),
+            has_controller: parsed.owner.is_some(),
             annotations: pod.annotations(),
             node_volumes: &node_volumes(pod),
         }
@@ -149,7 +149,7 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
         unknown_rule: spec.unknown_rules.into_iter().next(),
         template: templates.number(spec.template),
         count: 1,
-        terminating: read.is_terminating,
+        terminating: parsed.is_terminating,
     })
 }
 

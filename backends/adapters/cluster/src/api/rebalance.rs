@@ -23,8 +23,8 @@ pub(super) async fn spread_again(
     if workloads.is_empty() {
         return Ok(());
     }
-    let named = ListParams::default().labels(&format!("{NAME} in ({})", workloads.join(",")));
-    let pods = Pages::pods(client, named).await?;
+    let params = ListParams::default().labels(&format!("{NAME} in ({})", workloads.join(",")));
+    let pods = Pages::pods(client, params).await?;
     let nodes = Pages::nodes(client).await?;
     let version = eviction_version(client).await?;
     for pod in pods_to_move(&pods, &providers(&nodes), node) {
@@ -56,7 +56,7 @@ fn pods_to_move<'a>(pods: &'a [Pod], providers: &BTreeMap<&str, &str>, node: &st
         }
     }
     let provider = |pod: &Pod| providers.get(node_of(pod)?).copied();
-    let one_of = |pods: Vec<&'a Pod>| {
+    let pick = |pods: Vec<&'a Pod>| {
         let first = *pods.first()?;
         let pods_provider = provider(first)?;
         let together = pods.iter().all(|pod| provider(pod) == Some(pods_provider));
@@ -65,7 +65,7 @@ fn pods_to_move<'a>(pods: &'a [Pod], providers: &BTreeMap<&str, &str>, node: &st
             .is_some_and(|here| *here != pods_provider);
         (together && elsewhere && pods.len() > max_skew(first)?).then_some(first)
     };
-    workloads.into_values().filter_map(one_of).collect()
+    workloads.into_values().filter_map(pick).collect()
 }
 
 /// The `maxSkew` of a pod's strict spread constraint on providers, or `None` if it has no such constraint.

@@ -45,7 +45,7 @@ pub(super) fn lost_redundancy(nodes: &[Node], pods: &[Pod]) -> BTreeMap<String, 
     lost
 }
 
-/// The name of a ReplicaSet is that of its Deployment, followed by the hash of the pod template.
+/// Returns a pod's Deployment as `namespace/name`: its ReplicaSet's name without the hash of the pod template.
 fn deployment_of(pod: &Pod) -> Option<String> {
     let owner = pod
         .owner_references()
@@ -56,8 +56,8 @@ fn deployment_of(pod: &Pod) -> Option<String> {
     Some(format!("{}/{name}", pod.namespace()?))
 }
 
-/// Pods without spread constraints are reported only if all of them are at one provider. Pods that follow a volume,
-/// other pods or preferred nodes are colocated on purpose.
+/// Whether pods that run at `providers` providers are expected to spread. Without spread constraints, only if all are
+/// at one provider. Pods that follow a volume, other pods or preferred nodes are colocated on purpose.
 fn should_spread(pod: &Pod, providers: usize) -> bool {
     let Some(spec) = &pod.spec else { return false };
     let affinity = spec.affinity.clone().unwrap_or_default();
@@ -89,10 +89,10 @@ fn available_nodes(nodes: &[Node]) -> Cluster {
 
 /// The providers with a node that the selectors and tolerations of the pod allow.
 fn usable_providers(cluster: &mut Cluster, pod: &Pod) -> Option<BTreeSet<String>> {
-    let read = pod_from_json(&to_json(pod))
+    let parsed = pod_from_json(&to_json(pod))
         .inspect_err(|error| tracing::warn!("the pod {} cannot be read: {error}", pod.name_any()))
         .ok()?;
-    let template = cluster.add_template(Objects::default().resolve(&read.spec).template);
+    let template = cluster.add_template(Objects::default().resolve(&parsed.spec).template);
     let eligible = cluster
         .nodes()
         .filter(|it| cluster.is_eligible(template, *it));

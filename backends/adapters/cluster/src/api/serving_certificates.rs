@@ -25,11 +25,11 @@ use std::net::Ipv4Addr;
 
 const REQUESTS: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 const KUBELET_SIGNER: &str = "spec.signerName=kubernetes.io/kubelet-serving";
-const NODES: &str = "system:nodes";
+const NODES_GROUP: &str = "system:nodes";
 const USAGES: [&str; 3] = ["digital signature", "key encipherment", "server auth"];
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// See [`quorate_node::ClusterStep::ApproveKubelet`]. A kubelet waits only for its newest request.
+    /// Approves the newest request, the only one a kubelet waits for: [`quorate_node::ClusterStep::ApproveKubelet`].
     pub(crate) async fn approve_kubelet(
         &self,
         addresses: &PublicAddresses,
@@ -104,8 +104,13 @@ fn is_issued(request: &CertificateSigningRequest) -> bool {
 
 /// Describes how a request differs from that of the kubelet with this name and address.
 fn mismatch(spec: &CertificateSigningRequestSpec, node: &str, address: Ipv4Addr) -> Option<String> {
-    if !spec.groups.iter().flatten().any(|group| group == NODES) {
-        return Some(format!("its user is not in the group {NODES}"));
+    if !spec
+        .groups
+        .iter()
+        .flatten()
+        .any(|group| group == NODES_GROUP)
+    {
+        return Some(format!("its user is not in the group {NODES_GROUP}"));
     }
     let mut usages = spec.usages.iter().flatten();
     if let Some(usage) = usages.find(|it| !USAGES.contains(&it.as_str())) {
@@ -115,7 +120,7 @@ fn mismatch(spec: &CertificateSigningRequestSpec, node: &str, address: Ipv4Addr)
         format!("CN=system:node:{node}"),
         format!("DNS:{node}"),
         format!("IP:{address}"),
-        format!("O={NODES}"),
+        format!("O={NODES_GROUP}"),
     ];
     match requested_names(&spec.request.0) {
         Some(names) if names == expected => None,

@@ -25,8 +25,8 @@ pub(super) fn evicting_taints_of(node: &Node) -> Vec<Taint> {
 
 /// Whether these taints evict a pod, at once or later. A pod that cannot be read counts as evicted.
 pub(super) fn is_evicted_by(pod: &Pod, taints: &[Taint]) -> bool {
-    let read = pod_from_json(&to_json(pod));
-    read.map_or(true, |read| read.spec.template.is_evicted_by(taints))
+    let parsed = pod_from_json(&to_json(pod));
+    parsed.map_or(true, |parsed| parsed.spec.template.is_evicted_by(taints))
 }
 
 /// Checks that the new NoExecute taints in `metadata` would evict no pod from the node. The plan has drained the node,

@@ -23,11 +23,11 @@ const STARTUP_TAINTS: [&str; 3] = [
 ];
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Waits until the scheduler can put pods on a machine's node. Does not wait in a new cluster
-    /// whose network plugin is not installed yet, because that may be a later step.
+    /// Waits until the scheduler can put pods on a machine's node. Does not wait in a new cluster whose network plugin
+    /// is not installed yet, because a later step may install the plugin.
     ///
     /// # Errors
-    /// `Busy`: the node still accepts no pods after `timeout`. Others as for the API.
+    /// `Busy`: the node still accepts no pods after `timeout`. Errors of the Kubernetes API keep their class.
     pub(crate) async fn await_schedulable(
         &self,
         addresses: &PublicAddresses,

@@ -14,11 +14,11 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const DELETE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Deletes a token, with which others could join for the rest of its 30-minute lifetime. Because the token expires
-    /// anyway, a failure here does not fail the join.
+    /// Deletes a token, with which other machines could join for the rest of its 30-minute lifetime. Because the token
+    /// expires anyway, a failure here does not fail the join.
     pub(crate) async fn delete_token(&self, addresses: &PublicAddresses, token: &str) {
-        let deleted = self.try_delete_token(addresses, token);
-        match tokio::time::timeout(DELETE_TIMEOUT, deleted).await {
+        let deletion = self.try_delete_token(addresses, token);
+        match tokio::time::timeout(DELETE_TIMEOUT, deletion).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::debug!(%error, "cannot delete the bootstrap token"),
             Err(_) => tracing::debug!("timed out deleting the bootstrap token"),

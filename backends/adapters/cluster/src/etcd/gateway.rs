@@ -34,7 +34,7 @@ const MAX_RESPONSE_BYTES: usize = 16 << 20;
 pub(crate) struct EtcdGateway {
     client: reqwest::Client,
     /// The member's address, which is listed in its certificate.
-    to: SocketAddrV4,
+    addr: SocketAddrV4,
     pub(super) via: ResourceId,
     /// Keeps the tunnel open for the lifetime of the gateway.
     _tunnel: Arc<SshTunnel>,
@@ -43,7 +43,7 @@ pub(crate) struct EtcdGateway {
 impl EtcdGateway {
     pub(crate) fn new(
         tunnel: Arc<SshTunnel>,
-        to: SocketAddrV4,
+        addr: SocketAddrV4,
         via: &ResourceId,
         credentials: &ClusterCredentials,
     ) -> Result<Self, ApiError> {
@@ -67,7 +67,7 @@ impl EtcdGateway {
             .map_err(unreadable)?;
         Ok(Self {
             client,
-            to,
+            addr,
             via: via.clone(),
             _tunnel: tunnel,
         })
@@ -75,14 +75,14 @@ impl EtcdGateway {
 
     /// All members. etcd 3.5 and newer confirm the list with a quorum; older ones ignore that
     /// option.
-    pub(crate) async fn members(&self, limit: Duration) -> Result<Vec<ListedMember>, EtcdError> {
+    pub(crate) async fn members(&self, timeout: Duration) -> Result<Vec<ListedMember>, EtcdError> {
         let request = json!({"linearizable": true});
-        let response: MemberList = self.post("cluster/member/list", &request, limit).await?;
+        let response: MemberList = self.post("cluster/member/list", &request, timeout).await?;
         Ok(response.members)
     }
 
-    pub(crate) async fn status(&self, limit: Duration) -> Result<MemberStatus, EtcdError> {
-        self.post("maintenance/status", &json!({}), limit).await
+    pub(crate) async fn status(&self, timeout: Duration) -> Result<MemberStatus, EtcdError> {
+        self.post("maintenance/status", &json!({}), timeout).await
     }
 
     pub(crate) async fn promote(&self, member: u64) -> Result<(), EtcdError> {
@@ -95,7 +95,7 @@ impl EtcdGateway {
             .await
     }
 
-    /// Transfers leadership. Only the leader accepts this.
+    /// Transfers leadership to the member `to`. Only the leader accepts this request.
     pub(crate) async fn transfer(&self, to: u64) -> Result<(), EtcdError> {
         let body = json!({"targetID": to.to_string()});
         self.change("maintenance/transfer-leadership", body).await
@@ -108,10 +108,10 @@ impl EtcdGateway {
     }
 
     /// Reads a path that responds with plain text.
-    pub(crate) async fn text(&self, path: &str, limit: Duration) -> Result<String, EtcdError> {
-        let url = format!("https://{}/{path}", self.to);
+    pub(crate) async fn text(&self, path: &str, timeout: Duration) -> Result<String, EtcdError> {
+        let url = format!("https://{}/{path}", self.addr);
         let started = Instant::now();
-        let response = self.client.get(url).timeout(limit).send().await;
+        let response = self.client.get(url).timeout(timeout).send().await;
         let response = response.map_err(|error| self.transport_error(&error));
         self.log(path, started, response.as_ref().err());
         let bytes = self.read(response?).await?;
@@ -128,7 +128,7 @@ impl EtcdGateway {
                 return Ok(bytes);
             };
             if bytes.len() + chunk.len() > MAX_RESPONSE_BYTES {
-                let text = format!("{}: its response is too long", self.to);
+                let text = format!("{}: its response is too long", self.addr);
                 return Err(EtcdError::NoResponse(text));
             }
             bytes.extend_from_slice(&chunk);
@@ -139,21 +139,21 @@ impl EtcdGateway {
     fn log(&self, request: &str, started: Instant, error: Option<&EtcdError>) {
         let answer = error.map_or("ok".to_owned(), ToString::to_string);
         let ms = started.elapsed().as_millis() as u64;
-        tracing::debug!(member = %self.to, via = %self.via, request, answer, ms, "etcd");
+        tracing::debug!(member = %self.addr, via = %self.via, request, answer, ms, "etcd");
     }
 
     async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
         body: &Value,
-        limit: Duration,
+        timeout: Duration,
     ) -> Result<T, EtcdError> {
-        let response = self.open(path, body, Some(limit)).await?;
+        let response = self.open(path, body, Some(timeout)).await?;
         let bytes = self.read(response).await?;
         let text = String::from_utf8_lossy(&bytes);
-        tracing::trace!(member = %self.to, request = path, %text, "etcd's response");
+        tracing::trace!(member = %self.addr, request = path, %text, "etcd's response");
         serde_json::from_slice(&bytes)
-            .map_err(|error| EtcdError::NoResponse(format!("{}: {error}", self.to)))
+            .map_err(|error| EtcdError::NoResponse(format!("{}: {error}", self.addr)))
     }
 
     /// Sends a request and returns the response if it is successful. The body is not read yet.
@@ -161,10 +161,10 @@ impl EtcdGateway {
         &self,
         path: &str,
         body: &Value,
-        limit: Option<Duration>,
+        timeout: Option<Duration>,
     ) -> Result<reqwest::Response, EtcdError> {
         let started = Instant::now();
-        let response = self.send(path, body, limit).await;
+        let response = self.send(path, body, timeout).await;
         self.log(path, started, response.as_ref().err());
         response
     }
@@ -173,19 +173,19 @@ impl EtcdGateway {
         &self,
         path: &str,
         body: &Value,
-        limit: Option<Duration>,
+        timeout: Option<Duration>,
     ) -> Result<reqwest::Response, EtcdError> {
-        let url = format!("https://{}/v3/{path}", self.to);
+        let url = format!("https://{}/v3/{path}", self.addr);
         let mut request = self.client.post(url).json(body);
-        if let Some(limit) = limit {
-            request = request.timeout(limit);
+        if let Some(timeout) = timeout {
+            request = request.timeout(timeout);
         }
         let response = request
             .send()
             .await
             .map_err(|error| self.transport_error(&error))?;
-        let http = response.status();
-        if http.is_success() {
+        let status = response.status();
+        if status.is_success() {
             return Ok(response);
         }
         let text = self.read(response).await?;
@@ -193,19 +193,19 @@ impl EtcdGateway {
         let refusal = refusal.unwrap_or(GatewayError {
             code: 2,
             message: String::new(),
-            error: format!("{}: HTTP {http}", self.to),
+            error: format!("{}: HTTP {status}", self.addr),
         });
         let messages = [refusal.message, refusal.error];
         let message = messages.into_iter().find(|text| !text.is_empty());
         Err(EtcdError::Refused {
             code: refusal.code,
-            message: message.unwrap_or_else(|| format!("{}: HTTP {http}", self.to)),
+            message: message.unwrap_or_else(|| format!("{}: HTTP {status}", self.addr)),
         })
     }
 
     pub(super) fn transport_error(&self, error: &reqwest::Error) -> EtcdError {
         let why = root_cause(error);
-        let text = format!("{} through {}: {why}", self.to, self.via);
+        let text = format!("{} through {}: {why}", self.addr, self.via);
         if error.is_connect() {
             EtcdError::NotSent(text)
         } else {

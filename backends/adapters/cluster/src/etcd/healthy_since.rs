@@ -2,8 +2,8 @@
 //! continuously for 5 s (`HealthInterval`, `server/etcdserver/server.go`).
 //!
 //! The first observation has no history, so a member counts immediately if the queried member has an active stream to
-//! it (`etcd_network_active_peers`). For a member that has never responded, the time with such a stream counts, as it
-//! does for etcd. A member that does not respond is never healthy.
+//! it (`etcd_network_active_peers`). For a member that has never responded, the 5 s start when such a stream is first
+//! seen, as they do for etcd. A member that does not respond is never healthy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -34,24 +34,24 @@ impl HealthySince {
         responding: &BTreeSet<u64>,
         connected: &BTreeSet<u64>,
     ) -> BTreeSet<u64> {
-        let first = !std::mem::replace(&mut self.has_observed, true);
+        let is_first = !std::mem::replace(&mut self.has_observed, true);
         self.has_responded.extend(responding);
         let present = responding | &(connected - &self.has_responded);
         self.since.retain(|id, _| present.contains(id));
         for id in &present {
-            let settled = first && connected.contains(id) && responding.contains(id);
-            let since = if settled {
+            let healthy = is_first && connected.contains(id) && responding.contains(id);
+            let since = if healthy {
                 now.checked_sub(HEALTH_INTERVAL).unwrap_or(now)
             } else {
                 now
             };
             self.since.entry(*id).or_insert(since);
         }
-        let settled = |(id, since): (&u64, &Instant)| {
+        let healthy = |(id, since): (&u64, &Instant)| {
             (responding.contains(id) && now.duration_since(*since) >= HEALTH_INTERVAL)
                 .then_some(*id)
         };
-        self.since.iter().filter_map(settled).collect()
+        self.since.iter().filter_map(healthy).collect()
     }
 }
 

@@ -15,7 +15,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Promotes a learner to a voter.
     ///
     /// # Errors
-    /// `NotFound`: it is not a member. `Busy`: it has not caught up yet. `Refused`: etcd refuses.
+    /// `NotFound`: the machine has no member. `Busy`: the learner has not caught up yet. `Refused`: etcd refuses.
     pub(crate) async fn promote(&self, call: &Call, machine: &ResourceId) -> CallResult {
         self.forget_route_on_error(self.promote_member(&call.addresses, machine).await)
     }
@@ -39,7 +39,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .await?;
         match gateway.promote(member.id).await {
             Ok(()) => Ok(Reply::Done),
-            Err(refusal) if is_voter(&refusal) => Ok(Reply::Done),
+            Err(refusal) if was_voter(&refusal) => Ok(Reply::Done),
             Err(refusal) => Err(refusal.api_error(true)),
         }
     }
@@ -48,7 +48,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// log.
     ///
     /// # Errors
-    /// `NotFound`: it is not a member. `Refused`: no other voter can become the leader.
+    /// `NotFound`: the machine has no member. `Refused`: no other voter can become the leader.
     pub(crate) async fn move_leader(&self, call: &Call, machine: &ResourceId) -> CallResult {
         self.forget_route_on_error(self.transfer_leadership(&call.addresses, machine).await)
     }
@@ -113,9 +113,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(Reply::Done)
     }
 
-    /// Removes a machine's non-voting member, which an interrupted join leaves behind. A member that never started
-    /// prevents etcd from accepting another one. A member that has started would be reused by kubeadm, but cannot start
-    /// without its former data.
+    /// Removes a machine's non-voting member, which an interrupted join leaves behind. If that member never started, it
+    /// prevents etcd from accepting another. If it has started, kubeadm would reuse it, but it cannot start without its
+    /// former data.
     pub(crate) async fn remove_non_voter(
         &self,
         addresses: &PublicAddresses,
@@ -226,7 +226,7 @@ fn no_member(machine: &ResourceId) -> ApiError {
 }
 
 /// Whether etcd refuses a promotion because the member is a voter already.
-fn is_voter(refusal: &EtcdError) -> bool {
+fn was_voter(refusal: &EtcdError) -> bool {
     let EtcdError::Refused { message, .. } = refusal else {
         return false;
     };

@@ -1,4 +1,4 @@
-//! Finds the names of the encryption-at-rest keys that the values in a snapshot need. Does not know the keys.
+//! Finds the names of the encryption-at-rest keys that the values in a snapshot need. Does not read key material.
 //!
 //! A snapshot is a bbolt file, whose pages form B+ trees. The bucket `key` has a `KeyValue` message for each revision,
 //! oldest first. Old revisions and free pages may name keys that no value needs any more, so searching the file for key
@@ -27,20 +27,20 @@ const LEVELS_MAX: u32 = 32;
 pub(crate) fn needed_keys(snapshot: &Path) -> io::Result<BTreeSet<String>> {
     let file = File::open(snapshot)?;
     // In a snapshot, the first page always describes the database.
-    let mut first = [0; 40];
-    file.read_exact_at(&mut first, 0)?;
-    let page_bytes = number(&first, 24, 4)?;
-    if number(&first, 16, 4)? != MAGIC || page_bytes < 512 {
+    let mut meta = [0; 40];
+    file.read_exact_at(&mut meta, 0)?;
+    let page_bytes = number(&meta, 24, 4)?;
+    if number(&meta, 16, 4)? != MAGIC || page_bytes < 512 {
         return Err(damaged());
     }
-    let unread = file.metadata()?.len() / page_bytes;
+    let pages_left = file.metadata()?.len() / page_bytes;
     let mut database = Database {
         file,
         page_bytes,
-        unread,
+        pages_left,
     };
     let mut bucket = None;
-    let root = database.page(number(&first, 32, 8)?)?;
+    let root = database.page(number(&meta, 32, 8)?)?;
     database.walk(&root, LEVELS_MAX, &mut |name, value| {
         if name == b"key" {
             bucket = Some(value.to_vec());
@@ -74,7 +74,7 @@ struct Database {
     file: File,
     page_bytes: u64,
     /// The number of pages that may still be read. This stops cycles in a corrupt file.
-    unread: u64,
+    pages_left: u64,
 }
 
 /// A callback for the key and value of an entry.
@@ -82,12 +82,12 @@ type EntryReader<'a> = dyn FnMut(&[u8], &[u8]) -> io::Result<()> + 'a;
 
 impl Database {
     /// Reads a page and its overflow pages.
-    fn page(&mut self, at: u64) -> io::Result<Vec<u8>> {
-        let start = at.checked_mul(self.page_bytes).ok_or_else(damaged)?;
+    fn page(&mut self, page_id: u64) -> io::Result<Vec<u8>> {
+        let start = page_id.checked_mul(self.page_bytes).ok_or_else(damaged)?;
         let mut head = [0; HEADER_BYTES];
         self.file.read_exact_at(&mut head, start)?;
         let pages = number(&head, 12, 4)? + 1;
-        self.unread = self.unread.checked_sub(pages).ok_or_else(damaged)?;
+        self.pages_left = self.pages_left.checked_sub(pages).ok_or_else(damaged)?;
         let mut page = vec![0; (pages * self.page_bytes) as usize];
         self.file.read_exact_at(&mut page, start)?;
         Ok(page)
@@ -105,9 +105,12 @@ impl Database {
                 }
                 LEAF => {
                     let start = element + number(page, element + 4, 4)? as usize;
-                    let key = number(page, element + 8, 4)? as usize;
-                    let value = number(page, element + 12, 4)? as usize;
-                    visit(bytes(page, start, key)?, bytes(page, start + key, value)?)?;
+                    let key_len = number(page, element + 8, 4)? as usize;
+                    let value_len = number(page, element + 12, 4)? as usize;
+                    visit(
+                        bytes(page, start, key_len)?,
+                        bytes(page, start + key_len, value_len)?,
+                    )?;
                 }
                 _ => return Err(damaged()),
             }

@@ -69,7 +69,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             Err(error) if used_cached_route && error.class == ErrorClass::Retryable => {
                 self.forget_route_on_error(Box::pin(self.observe_once(call, scope)).await)
             }
-            seen => seen,
+            result => result,
         }
     }
 
@@ -119,9 +119,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    /// Records which members respond or are connected. A new member replicates the log immediately. But if its own
-    /// announcement reached it in a snapshot, it may not serve clients until etcd's request timeout has passed.
-    pub(crate) async fn note_members(
+    /// Records which members respond or are connected. Connections count because a new member replicates the log at
+    /// once, but may not serve clients until etcd's request timeout passes if its own announcement came in a snapshot.
+    pub(crate) async fn track_members(
         &self,
         addresses: &PublicAddresses,
         gateways: &OpenGateways,

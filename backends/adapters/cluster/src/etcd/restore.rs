@@ -14,8 +14,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Executes one step of the restore `id`. `mesh` is the machine's mesh address, at which etcd's peers reach it.
     ///
     /// # Errors
-    /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Others as for
-    /// machines.
+    /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Errors of jobs on the machine keep their
+    /// class.
     pub async fn restore(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],

@@ -46,16 +46,16 @@ impl RestoreProgress {
 
     /// The file of a restore in progress, in the state directory.
     #[must_use]
-    pub fn file(state: &Path) -> PathBuf {
-        state.join("restore.json")
+    pub fn file(state_dir: &Path) -> PathBuf {
+        state_dir.join("restore.json")
     }
 
     /// Loads the restore in progress, if there is one.
     ///
     /// # Errors
     /// If the file cannot be read, or is invalid.
-    pub fn in_progress(state: &Path) -> io::Result<Option<Self>> {
-        match fs::read(Self::file(state)) {
+    pub fn in_progress(state_dir: &Path) -> io::Result<Option<Self>> {
+        match fs::read(Self::file(state_dir)) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
@@ -66,8 +66,8 @@ impl RestoreProgress {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn save(&self, state: &Path) -> io::Result<()> {
-        let path = Self::file(state);
+    pub fn save(&self, state_dir: &Path) -> io::Result<()> {
+        let path = Self::file(state_dir);
         let temporary = path.with_extension("json.new");
         let mut file = OpenOptions::new()
             .write(true)
@@ -78,7 +78,7 @@ impl RestoreProgress {
         file.write_all(&serde_json::to_vec_pretty(self)?)?;
         file.sync_all()?;
         fs::rename(&temporary, &path)?;
-        fs::File::open(state)?.sync_all()
+        fs::File::open(state_dir)?.sync_all()
     }
 
     /// Records that one more step is done.
@@ -88,10 +88,10 @@ impl RestoreProgress {
     ///
     /// # Panics
     /// If all steps were done already.
-    pub fn advance(&mut self, state: &Path) -> io::Result<()> {
+    pub fn advance(&mut self, state_dir: &Path) -> io::Result<()> {
         assert!(self.done < self.steps().len(), "not all steps were done");
         self.done += 1;
-        self.save(state)
+        self.save(state_dir)
     }
 
     /// Finishes the restore: renames the file and returns its new path.
@@ -101,11 +101,11 @@ impl RestoreProgress {
     ///
     /// # Panics
     /// If not all steps are done.
-    pub fn close(&self, state: &Path) -> io::Result<PathBuf> {
+    pub fn close(&self, state_dir: &Path) -> io::Result<PathBuf> {
         assert_eq!(self.done, self.steps().len(), "all steps are done");
-        let archived = state.join(format!("restored-{}.json", self.id));
-        fs::rename(Self::file(state), &archived)?;
-        fs::File::open(state)?.sync_all()?;
+        let archived = state_dir.join(format!("restored-{}.json", self.id));
+        fs::rename(Self::file(state_dir), &archived)?;
+        fs::File::open(state_dir)?.sync_all()?;
         Ok(archived)
     }
 }
@@ -118,8 +118,8 @@ mod tests {
     #[test]
     fn restore_progress_survives_a_crash() {
         let dir = tempfile::tempdir().unwrap();
-        let state = dir.path();
-        assert_eq!(RestoreProgress::in_progress(state).unwrap(), None);
+        let state_dir = dir.path();
+        assert_eq!(RestoreProgress::in_progress(state_dir).unwrap(), None);
         let address = |n| Ipv4Addr::new(10, 88, 0, n);
         let mut recovery = RestoreProgress {
             id: "00000000000000ab".to_owned(),
@@ -133,19 +133,19 @@ mod tests {
             gone: Vec::new(),
             done: 0,
         };
-        recovery.save(state).unwrap();
+        recovery.save(state_dir).unwrap();
         let steps = recovery.steps();
         for done in 1..=steps.len() {
-            recovery.advance(state).unwrap();
-            let found = RestoreProgress::in_progress(state).unwrap().unwrap();
+            recovery.advance(state_dir).unwrap();
+            let found = RestoreProgress::in_progress(state_dir).unwrap().unwrap();
             assert_eq!((found.done, found.steps()), (done, steps.clone()));
         }
-        let kept = recovery.close(state).unwrap();
+        let kept = recovery.close(state_dir).unwrap();
         assert!(kept.exists());
-        assert_eq!(RestoreProgress::in_progress(state).unwrap(), None);
-        fs::write(RestoreProgress::file(state), "{").unwrap();
+        assert_eq!(RestoreProgress::in_progress(state_dir).unwrap(), None);
+        fs::write(RestoreProgress::file(state_dir), "{").unwrap();
         assert!(
-            RestoreProgress::in_progress(state).is_err(),
+            RestoreProgress::in_progress(state_dir).is_err(),
             "an incomplete file is an error"
         );
     }

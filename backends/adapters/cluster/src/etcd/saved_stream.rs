@@ -35,7 +35,7 @@ pub(super) struct SavedStream {
     run: NodeJobs,
     id: String,
     offset: usize,
-    length: usize,
+    chunk_len: usize,
     retry_timeout: Duration,
 }
 
@@ -47,7 +47,7 @@ impl SavedStream {
             run,
             id: format!("{}-{}", now.as_nanos(), std::process::id()),
             offset: 0,
-            length: FIRST_CHUNK,
+            chunk_len: FIRST_CHUNK,
             retry_timeout: RETRY_TIMEOUT,
         };
         let output = stream.job("save an etcd snapshot", "save").await.ok()?;
@@ -73,7 +73,7 @@ impl SavedStream {
                     ),
                 },
                 Err(error) if error.class == ErrorClass::Retryable => {
-                    self.length = (self.length / 8).max(MIN_CHUNK);
+                    self.chunk_len = (self.chunk_len / 8).max(MIN_CHUNK);
                     error
                 }
                 Err(error) => return Err(error),
@@ -92,10 +92,10 @@ impl SavedStream {
 
     fn advance(&mut self, bytes: usize, took: Duration) {
         self.offset += bytes;
-        self.length = match took.as_secs() {
-            0..3 if bytes == self.length => (self.length * 2).min(MAX_CHUNK),
-            0..8 => self.length,
-            8.. => (self.length / 2).max(MIN_CHUNK),
+        self.chunk_len = match took.as_secs() {
+            0..3 if bytes == self.chunk_len => (self.chunk_len * 2).min(MAX_CHUNK),
+            0..8 => self.chunk_len,
+            8.. => (self.chunk_len / 2).max(MIN_CHUNK),
         };
     }
 
@@ -104,7 +104,7 @@ impl SavedStream {
             .with("Q_DO", action.to_owned())
             .with("Q_ID", self.id.clone())
             .with("Q_OFFSET", self.offset.to_string())
-            .with("Q_LENGTH", self.length.to_string());
+            .with("Q_LENGTH", self.chunk_len.to_string());
         (self.run)(job)
     }
 }

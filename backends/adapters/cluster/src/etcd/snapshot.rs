@@ -40,7 +40,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 /// A join, or a retried membership change, reuses an existing snapshot up to this age.
 const MAX_REUSE_AGE: SignedDuration = SignedDuration::from_hours(1);
-/// A file that was written this long after its snapshot started is assumed to be a copy, not a slow download.
+/// If a file was written this long after the time in its name, it is assumed to be a copy, not a slow download.
 const LONGEST_DOWNLOAD: SignedDuration = SignedDuration::from_hours(12);
 /// Twice etcd's largest recommended database size, so that a machine cannot fill the local disk.
 const MAX_SNAPSHOT_BYTES: u64 = 16 << 30;
@@ -73,12 +73,12 @@ impl<R: JobRunner> ClusterAccess<R> {
     pub async fn snapshot(
         &self,
         addresses: &PublicAddresses,
-        to: &SnapshotDir,
+        dir: &SnapshotDir,
     ) -> Result<TakenSnapshot, ApiError> {
         let route = self.route(addresses, None).await?;
         let gateway = self.local_etcd(&route, addresses).await?;
         let node = self.jobs_on(&gateway.via, addresses);
-        take_snapshot(&gateway, Some(node), self.cluster(), to, |_| ()).await
+        take_snapshot(&gateway, Some(node), self.cluster(), dir, |_| ()).await
     }
 
     /// Takes the snapshot before a membership change, if a snapshot directory is set. Only the first attempt needs a
@@ -90,29 +90,29 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
         attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
-        let Some(to) = &self.snapshots else {
+        let Some(dir) = &self.snapshots else {
             return Ok(());
         };
-        if attempt == ChangeAttempt::Retry && self.has_recent(to) {
+        if attempt == ChangeAttempt::Retry && self.has_recent(dir) {
             self.background.cancel(SNAPSHOT_TASK);
             self.snapshot_progress.store(0, Ordering::Relaxed);
             return Ok(());
         }
         if !self.background.is_running(SNAPSHOT_TASK)? {
-            let (gateway, cluster, to) = (gateway.clone(), self.cluster().to_owned(), to.clone());
+            let (gateway, cluster, dir) = (gateway.clone(), self.cluster().to_owned(), dir.clone());
             let progress = Arc::clone(&self.snapshot_progress);
             let node = self.jobs_on(&gateway.via, addresses);
             let download = async move {
                 let report = |bytes| {
                     progress.fetch_max(bytes, Ordering::Relaxed);
                 };
-                take_snapshot(&gateway, Some(node), &cluster, &to, report).await?;
+                take_snapshot(&gateway, Some(node), &cluster, &dir, report).await?;
                 progress.store(0, Ordering::Relaxed);
                 Ok(())
             };
             self.background.start(SNAPSHOT_TASK, Box::pin(download));
         }
-        let before = self.snapshot_progress.load(Ordering::Relaxed);
+        let previous = self.snapshot_progress.load(Ordering::Relaxed);
         let deadline = Instant::now() + CHANGE_WAIT;
         if self.background.finishes_by(SNAPSHOT_TASK, deadline).await? {
             return Ok(());
@@ -124,7 +124,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             bytes / 1_000_000
         );
         Err(ApiError {
-            made_progress: bytes > before,
+            made_progress: bytes > previous,
             ..ApiError::new(ErrorClass::Busy, message)
         })
     }
@@ -142,7 +142,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// The age of a snapshot counts from the end of its download, which can itself take more than [`MAX_REUSE_AGE`].
+    /// Whether the newest snapshot can be reused. Its age counts from the end of its download, which can be very slow.
     fn has_recent(&self, dir: &SnapshotDir) -> bool {
         let completed = || {
             let started = dir.newest(self.cluster()).ok()??;
@@ -161,26 +161,26 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
         joining: &ResourceId,
     ) {
-        let Some(to) = &self.snapshots else { return };
-        if self.has_recent(to) {
+        let Some(dir) = &self.snapshots else { return };
+        if self.has_recent(dir) {
             return;
         }
         let taken = async {
             let route = self.route(addresses, Some(joining)).await?;
             let gateway = self.local_etcd(&route, addresses).await?;
             // There is no time to resume this download.
-            take_snapshot(&gateway, None, self.cluster(), to, |_| ()).await
+            take_snapshot(&gateway, None, self.cluster(), dir, |_| ()).await
         };
         drop(tokio::time::timeout(JOIN_SNAPSHOT_TIMEOUT, Box::pin(taken)).await);
     }
 }
 
-/// Takes a snapshot, which `node` saves first if it can. `report` is called with the number of bytes so far.
+/// Takes a snapshot, which `node` first saves on its disk if it can. `report` gets the number of bytes so far.
 pub(super) async fn take_snapshot(
     gateway: &EtcdGateway,
     node: Option<NodeJobs>,
     cluster: &str,
-    to: &SnapshotDir,
+    dir: &SnapshotDir,
     report: impl Fn(u64),
 ) -> Result<TakenSnapshot, ApiError> {
     let status = gateway
@@ -191,9 +191,9 @@ pub(super) async fn take_snapshot(
     let created = fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
-        .create(&to.dir);
-    created.map_err(|error| write_error(&to.dir, &error))?;
-    let path = to
+        .create(&dir.dir);
+    created.map_err(|error| write_error(&dir.dir, &error))?;
+    let path = dir
         .dir
         .join(snapshot_name(cluster, Timestamp::now(), revision));
     let saved = match node {
@@ -210,8 +210,8 @@ pub(super) async fn take_snapshot(
         Some(bytes) => bytes,
         None => download_directly(gateway, &path, &report).await?,
     };
-    to.prune(cluster)
-        .map_err(|error| write_error(&to.dir, &error))?;
+    dir.prune(cluster)
+        .map_err(|error| write_error(&dir.dir, &error))?;
     Ok(TakenSnapshot {
         path,
         revision,
@@ -377,7 +377,7 @@ impl SnapshotStream {
             self.line.extend_from_slice(part);
             if part.ends_with(b"\n") {
                 let line = std::mem::take(&mut self.line);
-                bytes.extend(self.piece(&line)?);
+                bytes.extend(self.decode_line(&line)?);
             } else if self.line.len() > MAX_LINE_BYTES {
                 return Err(damaged("a line is too long"));
             }
@@ -385,7 +385,7 @@ impl SnapshotStream {
         Ok(bytes)
     }
 
-    fn piece(&mut self, line: &[u8]) -> Result<Vec<u8>, EtcdError> {
+    fn decode_line(&mut self, line: &[u8]) -> Result<Vec<u8>, EtcdError> {
         if line.iter().all(u8::is_ascii_whitespace) {
             return Ok(Vec::new());
         }

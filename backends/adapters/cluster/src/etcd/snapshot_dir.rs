@@ -180,9 +180,9 @@ pub fn verify_snapshot(path: &Path) -> Result<u64, SnapshotDamage> {
     let mut sum = Sha256::new();
     let mut body = (&mut file).take(length - CHECKSUM_BYTES as u64);
     io::copy(&mut body, &mut sum)?;
-    let mut end = [0; CHECKSUM_BYTES];
-    file.read_exact(&mut end)?;
-    if sum.finalize().as_slice() == end {
+    let mut expected = [0; CHECKSUM_BYTES];
+    file.read_exact(&mut expected)?;
+    if sum.finalize().as_slice() == expected {
         Ok(length)
     } else {
         Err(SnapshotDamage::Checksum)

@@ -66,19 +66,19 @@ impl<R: JobRunner> ClusterAccess<R> {
             EtcdPaths::of("look"),
         );
         let stopped = Box::pin(quorate_node::survey(node, &paths)).await?.value;
-        let mut found = SurvivingMember {
+        let mut member = SurvivingMember {
             running: stopped.is_none(),
             leader: false,
             revision: stopped.and_then(|it| it.revision),
         };
-        if found.running {
+        if member.running {
             // If a running member does not respond, its revision is unknown.
             if let Ok((leader, revision)) = self.leader_and_revision(addresses, machine).await {
-                found.leader = leader;
-                found.revision = Some(revision);
+                member.leader = leader;
+                member.revision = Some(revision);
             }
         }
-        Ok(found)
+        Ok(member)
     }
 
     /// Returns whether the member has a leader, and its revision. A member reports both even without a quorum.

@@ -41,11 +41,11 @@ pub(super) fn api_endpoint(
         .collect();
     let name = api_name(manifest);
     // The DNS record points to one of the load balancers, so use that load balancer's port.
-    let named = spec.dns.iter().find_map(|dns| {
+    let with_dns = spec.dns.iter().find_map(|dns| {
         let mut api_balancers = api_balancers.iter();
         api_balancers.find(|(balancer, _)| balancer.name == dns.load_balancer)
     });
-    if let Some((_, port)) = named {
+    if let Some((_, port)) = with_dns {
         return Some(ApiEndpoint {
             host: name,
             port: *port,

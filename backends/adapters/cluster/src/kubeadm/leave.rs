@@ -10,8 +10,8 @@ use quorate_model::call::{Call, CallResult};
 const MACHINE_TIMEOUT: Span = Span::from_secs(8);
 
 impl<R: JobRunner> ClusterAdapter<R> {
-    /// Removes a machine's member. If the machine does not respond, its kubelet stops the API server after about 80 s,
-    /// when the liveness probe has failed.
+    /// Removes a machine's etcd member, and stops its API server. If the machine does not respond, its kubelet stops
+    /// the API server after about 80 s, when the liveness probe has failed.
     pub(crate) async fn leave(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         let removed = self.access.remove_member(call, &machine).await?;

@@ -83,12 +83,12 @@ pub struct RestoredKeys {
 
 impl<R: JobRunner> ClusterAdapter<R> {
     /// Returns the keys for the Secrets in a snapshot that was taken before this call. An API server writes with a key
-    /// only after all control plane nodes have it, and they keep it for a long time. Returns `None` if the cluster has
-    /// no keys, or uses the user's own.
+    /// only after all control plane nodes have it, and the nodes keep old keys for a long time. Returns `None` if the
+    /// cluster has no keys, or uses the user's own key file.
     ///
     /// # Errors
     /// `Retryable`: no control plane node responds. `Invalid`: the snapshot is so old that no control plane node has
-    /// its keys any more. Others as for machines.
+    /// its keys any more. Errors of jobs on a machine keep their class.
     pub async fn keys_of_snapshot(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -120,15 +120,15 @@ impl<R: JobRunner> ClusterAdapter<R> {
             );
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
-        let ours = found.source != KeySource::User;
-        Ok(found.file.filter(|_| ours).map(EncryptionKeys))
+        let is_ours = found.source != KeySource::User;
+        Ok(found.file.filter(|_| is_ours).map(EncryptionKeys))
     }
 
     /// Finds the keys for a snapshot that will be restored on the node `onto`. Searches that node, `given` and
     /// `others`. Returns `None` if `onto` needs no keys. Changes nothing.
     ///
     /// # Errors
-    /// `Invalid`: the Secrets in the snapshot could not be read. Others as for machines.
+    /// `Invalid`: the Secrets in the snapshot could not be read. Errors of jobs on a machine keep their class.
     pub async fn find_restored_keys(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -163,7 +163,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Installs keys on the control plane node that receives the snapshot. Idempotent.
     ///
     /// # Errors
-    /// As for machines.
+    /// The job on the machine fails.
     pub async fn put_restored_keys(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -233,7 +233,7 @@ pub enum UnreadableSecrets {
 /// Checks that a new cluster with this manifest and these keys can read the Secrets in a snapshot.
 ///
 /// # Errors
-/// Why it cannot, and what to do.
+/// Why the Secrets would be unreadable, with the remedy.
 pub fn check_keys(
     manifest: &Manifest,
     snapshot: &Path,
@@ -274,7 +274,7 @@ async fn read_needed(snapshot: &Path) -> BTreeSet<String> {
     read.await.expect("reading does not panic")
 }
 
-/// Returns the keys that a snapshot needs, or none if it cannot be parsed here. etcd's own tool then validates it.
+/// Returns the keys that a snapshot needs. If it cannot be parsed here, returns none and leaves validation to etcd.
 fn needed_or_none(snapshot: &Path) -> BTreeSet<String> {
     needed_keys(snapshot).unwrap_or_else(|error| {
         let file = snapshot.display();

@@ -46,10 +46,10 @@ impl UserCertificate {
     /// If a name is invalid or reserved by Kubernetes, or the lifetime is too short or too long.
     pub fn new(name: &str, groups: &[String], lifetime: Duration) -> Result<Self, InvalidUser> {
         for word in std::iter::once(name).chain(groups.iter().map(String::as_str)) {
-            let simple = |c: char| c.is_alphanumeric() || "@.:_-+/ ".contains(c);
+            let is_allowed = |c: char| c.is_alphanumeric() || "@.:_-+/ ".contains(c);
             if word.trim().is_empty()
                 || word.chars().count() > LONGEST_NAME
-                || !word.chars().all(simple)
+                || !word.chars().all(is_allowed)
             {
                 return Err(InvalidUser::Name(word.to_owned()));
             }

@@ -33,7 +33,7 @@ pub(super) async fn resolve(user: &mut AuthInfo) -> Result<(), ListingError> {
         user.token = Some(token.trim().to_owned().into());
     }
     if let Some(plugin) = user.exec.take().filter(|_| user.token.is_none()) {
-        let status = run(&plugin).await?;
+        let status = run_plugin(&plugin).await?;
         user.token = status.token.filter(|it| !it.is_empty()).map(Into::into);
         if let Some((certificate, key)) = status.client_certificate_data.zip(status.client_key_data)
             && !key.is_empty()
@@ -45,10 +45,10 @@ pub(super) async fn resolve(user: &mut AuthInfo) -> Result<(), ListingError> {
     Ok(())
 }
 
-async fn run(plugin: &ExecConfig) -> Result<ExecCredentialStatus, ListingError> {
+async fn run_plugin(plugin: &ExecConfig) -> Result<ExecCredentialStatus, ListingError> {
     let name = plugin.command.as_deref().unwrap_or_default();
     let failed =
-        |what: String| ListingError::Failed(format!("the credential plugin `{name}` {what}"));
+        |problem: String| ListingError::Failed(format!("the credential plugin `{name}` {problem}"));
     let output = async { command(name, plugin).spawn()?.wait_with_output().await };
     let output = output.await.map_err(|error| {
         failed(match (error.kind(), &plugin.install_hint) {

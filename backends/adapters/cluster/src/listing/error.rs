@@ -5,10 +5,10 @@ use crate::root_cause::root_cause;
 /// Why a cluster cannot be listed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ListingError {
-    /// The user may not read this list.
+    /// The user is not allowed to list this kind of resource (403).
     #[error("{0}")]
     Denied(String),
-    /// The server does not have this list.
+    /// The server does not have this kind of resource (404).
     #[error("{0}")]
     NotFound(String),
     /// Anything else.

@@ -22,11 +22,11 @@ pub(super) struct FoundCluster {
 }
 
 impl KubeconfigSearch {
-    /// `flag` is a file, or a list of files as in `KUBECONFIG`.
+    /// `flag` is the value of `--kubeconfig`: a file, or a list of files as in `KUBECONFIG`.
     #[must_use]
     pub fn new(flag: Option<&Path>) -> Self {
-        let variable = env::var_os("KUBECONFIG").filter(|it| !it.is_empty());
-        let mut files: Vec<PathBuf> = match (flag, variable) {
+        let from_env = env::var_os("KUBECONFIG").filter(|it| !it.is_empty());
+        let mut files: Vec<PathBuf> = match (flag, from_env) {
             (Some(file), _) if file.exists() => vec![file.to_owned()],
             (Some(list), _) => env::split_paths(list).collect(),
             (None, Some(list)) => env::split_paths(&list).collect(),
@@ -49,7 +49,7 @@ impl KubeconfigSearch {
             .filter(|it| self.is_explicit || it.exists())
     }
 
-    fn may_use_pod(&self) -> bool {
+    fn may_be_in_cluster(&self) -> bool {
         !self.is_explicit && env::var_os("KUBERNETES_SERVICE_HOST").is_some_and(|it| !it.is_empty())
     }
 
@@ -59,7 +59,7 @@ impl KubeconfigSearch {
             .map(str::to_owned)
             .or_else(|| merged.current_context.clone());
         let why = match context {
-            None if self.may_use_pod() => return in_cluster(),
+            None if self.may_be_in_cluster() => return in_cluster(),
             _ if self.files_to_read().next().is_none() => {
                 "there is no kubeconfig; set KUBECONFIG or use `--kubeconfig`"
             }
@@ -69,27 +69,29 @@ impl KubeconfigSearch {
         Err(ListingError::Failed(why.to_owned()))
     }
 
-    /// The first file that sets a value wins.
+    /// Merges the kubeconfig files. The first file that sets a value wins.
     fn merged(&self) -> Result<Kubeconfig, ListingError> {
         self.files_to_read()
             .try_fold(Kubeconfig::default(), |merged, file| {
                 let mut next =
                     Kubeconfig::read_from(file).map_err(|error| match self.files.len() {
-                        1 => unusable(error),
-                        _ => {
-                            ListingError::Failed(format!("{}: {}", file.display(), unusable(error)))
-                        }
+                        1 => load_error(error),
+                        _ => ListingError::Failed(format!(
+                            "{}: {}",
+                            file.display(),
+                            load_error(error)
+                        )),
                     })?;
                 // kubectl writes an empty string if no context is current.
                 next.current_context = next.current_context.filter(|it| !it.is_empty());
-                merged.merge(next).map_err(unusable)
+                merged.merge(next).map_err(load_error)
             })
     }
 }
 
 impl fmt::Display for KubeconfigSearch {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.may_use_pod() && self.files_to_read().next().is_none() {
+        if self.may_be_in_cluster() && self.files_to_read().next().is_none() {
             return formatter.write_str("the service account of this pod");
         }
         let names: Vec<_> = self.files.iter().map(|it| it.to_string_lossy()).collect();
@@ -111,12 +113,15 @@ fn in_cluster() -> Result<FoundCluster, ListingError> {
 }
 
 fn in_context(mut kubeconfig: Kubeconfig, context: String) -> Result<FoundCluster, ListingError> {
-    let named = kubeconfig.contexts.iter().find(|it| it.name == context);
-    let name = named.and_then(|it| Some(&it.context.as_ref()?.cluster));
-    let cluster = kubeconfig.clusters.iter().find(|it| Some(&it.name) == name);
+    let entry = kubeconfig.contexts.iter().find(|it| it.name == context);
+    let cluster_name = entry.and_then(|it| Some(&it.context.as_ref()?.cluster));
+    let cluster = kubeconfig
+        .clusters
+        .iter()
+        .find(|it| Some(&it.name) == cluster_name);
     let proxy_url = cluster.and_then(|it| it.cluster.as_ref()?.proxy_url.clone());
     kubeconfig.current_context = Some(context.clone());
-    let config = Config::try_from(kubeconfig).map_err(unusable)?;
+    let config = Config::try_from(kubeconfig).map_err(load_error)?;
     Ok(FoundCluster {
         context,
         config,
@@ -124,7 +129,7 @@ fn in_context(mut kubeconfig: Kubeconfig, context: String) -> Result<FoundCluste
     })
 }
 
-fn unusable(error: KubeconfigError) -> ListingError {
+fn load_error(error: KubeconfigError) -> ListingError {
     ListingError::Failed(match error {
         // The parser's message would quote lines, which may contain keys.
         KubeconfigError::Parse(_) => "it is not a kubeconfig".to_owned(),

@@ -1,6 +1,6 @@
 //! Chooses the proxy for an API server as kubectl does, and connects through it.
 //!
-//! The client library's own support compares `NO_PROXY` with the proxy instead of the server.
+//! The client library's proxy support is not used: it matches `NO_PROXY` against the proxy instead of the server.
 
 use super::error::{ListingError, listing_error};
 use http::Uri;
@@ -23,14 +23,14 @@ pub(super) fn choose(
         let values = [environment(name), environment(&name.to_lowercase())];
         values.into_iter().flatten().find(|it| !it.is_empty())
     };
-    let inherited = variable(if is_https(server) {
+    let env_proxy = variable(if is_https(server) {
         "HTTPS_PROXY"
     } else {
         "HTTP_PROXY"
     });
-    let inherited =
-        inherited.filter(|_| !is_exempt(server, &variable("NO_PROXY").unwrap_or_default()));
-    let Some(url) = proxy_url.filter(|it| !it.is_empty()).or(inherited) else {
+    let env_proxy =
+        env_proxy.filter(|_| !is_exempt(server, &variable("NO_PROXY").unwrap_or_default()));
+    let Some(url) = proxy_url.filter(|it| !it.is_empty()).or(env_proxy) else {
         return Ok(None);
     };
     match Matcher::builder().all(&url).build().intercept(server) {
@@ -46,8 +46,8 @@ fn is_https(server: &Uri) -> bool {
     server.scheme_str() == Some("https")
 }
 
-/// Whether `NO_PROXY` exempts the server. `Matcher` supports domains, addresses and ranges. Go also supports ports and
-/// wildcards, and in Go `.example.com` does not match `example.com`.
+/// Whether `NO_PROXY` exempts the server. `Matcher` supports domains, addresses and ranges. This adds the rules of
+/// kubectl (Go): ports and wildcards are allowed, and `.example.com` does not match `example.com`.
 fn is_exempt(server: &Uri, no_proxy: &str) -> bool {
     let port = server
         .port_u16()

@@ -1,7 +1,7 @@
 //! Serves a procedure's reads of the Kubernetes API through a tunnel, which saves an SSH session and a kubectl start.
 //!
 //! Like kubectl, each request opens a new connection to the node's own port, with the credentials in the node's
-//! `admin.conf`. Only a success is used. Otherwise kubectl repeats the request, as procedures rely on its messages.
+//! `admin.conf`. A failed request is repeated with kubectl, because procedures rely on kubectl's error messages.
 
 use super::script::{api_port, object_path};
 use crate::ClusterAccess;
@@ -18,10 +18,10 @@ use std::time::Duration;
 
 /// After this timeout, this request and all later ones of the procedure fall back to kubectl.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// More than etcd stores for one object.
+/// The size limit of a response. It is more than etcd stores for one object.
 const MAX_BYTES: u64 = 4 << 20;
 
-/// The reads of one procedure.
+/// The state for the API reads of one procedure.
 #[derive(Default)]
 pub(super) struct ApiReads {
     /// Contains `admin.conf` as long as its current content is known.
@@ -47,7 +47,7 @@ impl ApiReads {
         }
     }
 
-    /// The output of a step, or none if the step has to run on the node.
+    /// Performs the step through the tunnel and returns its output, or `None` if the step has to run on the node.
     pub(super) async fn output<R: JobRunner>(
         &mut self,
         access: &ClusterAccess<R>,

@@ -17,24 +17,24 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(45);
 /// How long a step waits for the lock. After that, the call is retried.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a failsafe, which has only one attempt, waits for the lock.
-const FAILSAFE_TIMEOUT: Duration = Duration::from_secs(3_600);
+const FAILSAFE_LOCK_WAIT: Duration = Duration::from_secs(3_600);
 /// The longest time that a script needs to exit after its own timeout.
 const MARGIN: Duration = Duration::from_secs(15);
 
-/// The end of the output of a step that runs no command.
+/// The shell line that reports success for a step that has no command of its own to report on.
 const SUCCESS: &str = "answer true\n";
 
 /// Builds the jobs of one procedure.
 pub(crate) struct StepScript {
     /// The Kubernetes version in the manifest.
     release: String,
-    /// See [`paths::RUN`].
-    run: String,
+    /// The directory for files that a reboot may delete: [`paths::RUN`].
+    run_dir: String,
     /// The directory whose lock each step holds.
-    lock: Option<String>,
+    lock_dir: Option<String>,
 }
 
-/// One line of shell.
+/// Formats a command and its quoted arguments as one line of shell.
 fn line<'a>(command: &str, arguments: impl IntoIterator<Item = &'a str>) -> String {
     let words = arguments
         .into_iter()
@@ -46,22 +46,22 @@ fn words(all: &[String]) -> impl Iterator<Item = &str> {
     all.iter().map(String::as_str)
 }
 
-fn hold(dir: &str, timeout: Duration) -> String {
+fn lock_line(dir: &str, timeout: Duration) -> String {
     line("hold", [dir, &timeout.as_secs().max(1).to_string()])
 }
 
 impl StepScript {
-    pub(crate) fn new(release: &str, run: &str) -> Self {
+    pub(crate) fn new(release: &str, run_dir: &str) -> Self {
         Self {
             release: release.to_owned(),
-            run: run.to_owned(),
-            lock: None,
+            run_dir: run_dir.to_owned(),
+            lock_dir: None,
         }
     }
 
     /// Makes all later steps hold the lock in `dir`.
-    pub(crate) fn hold(&mut self, dir: &str) {
-        self.lock = Some(dir.to_owned());
+    pub(crate) fn hold_lock(&mut self, dir: &str) {
+        self.lock_dir = Some(dir.to_owned());
     }
 
     /// Builds the job of a step. `remaining` is the time that the procedure has left.
@@ -73,9 +73,9 @@ impl StepScript {
     ) -> MachineJob<'a> {
         let mut text = "check_owner\n".to_owned();
         text.extend(
-            self.lock
+            self.lock_dir
                 .iter()
-                .map(|it| hold(it, remaining.min(LOCK_TIMEOUT))),
+                .map(|it| lock_line(it, remaining.min(LOCK_TIMEOUT))),
         );
         let (mut release, mut limit) = (&self.release, remaining + MARGIN);
         match step {
@@ -93,7 +93,7 @@ impl StepScript {
             NodeStep::Etcd(_)
             | NodeStep::Change(_)
             | NodeStep::Api(_, ClusterRequest::RewriteSecrets) => {}
-            _ if self.lock.is_some() => limit = limit.min(STEP_TIMEOUT + LOCK_TIMEOUT),
+            _ if self.lock_dir.is_some() => limit = limit.min(STEP_TIMEOUT + LOCK_TIMEOUT),
             _ => limit = limit.min(STEP_TIMEOUT),
         }
         MachineJob {
@@ -107,18 +107,18 @@ impl StepScript {
     fn with_steps(&self, release: &str, calls: String) -> MachineJob<'static> {
         MachineJob::changing("", &[STEPS], STEP_TIMEOUT)
             .with("Q_RELEASE", release.trim_start_matches('v').to_owned())
-            .with("Q_RUN", self.run.clone())
+            .with("Q_RUN", self.run_dir.clone())
             .with("Q_STEP", calls)
     }
 
     fn calls(&self, step: &NodeStep) -> String {
-        let proxy = |orders: &[String]| {
+        let proxy = |commands: &[String]| {
             line(
                 "answer ask_proxy",
-                [paths::PROXY_SOCKET].into_iter().chain(words(orders)),
+                [paths::PROXY_SOCKET].into_iter().chain(words(commands)),
             )
         };
-        // Load balancers and other nodes read the state in the proxy's backend `own`.
+        // Also sets the state in HAProxy's backend `own`, which load balancers and other nodes check.
         let set = |server: &str, state: &str| {
             ["api", "own"].map(|it| format!("set server {it}/{server} state {state}"))
         };
@@ -126,11 +126,11 @@ impl StepScript {
             NodeStep::Read { texts, names, .. } => {
                 line("texts", words(texts)) + &line("names", words(names)) + SUCCESS
             }
-            NodeStep::Change(all) => changes(all) + SUCCESS,
+            NodeStep::Change(all) => change_lines(all) + SUCCESS,
             NodeStep::Pause(pause) => line("answer sleep", [&*pause.as_secs().max(1).to_string()]),
             NodeStep::Kubeadm(run) => kubeadm(run),
             NodeStep::Api(route, request) => api(*route, request),
-            NodeStep::Probe(component) => probe(health_of(*component)),
+            NodeStep::Probe(component) => probe(health_endpoint(*component)),
             NodeStep::ProbeKubelet => probe(("http://127.0.0.1:10248", "/healthz")),
             NodeStep::Log(Some(component)) => line("answer pod_log", [component.name()]),
             NodeStep::Log(None) => {
@@ -154,11 +154,12 @@ impl StepScript {
                 condition,
                 steps,
             } => {
-                let mut later = hold(&self.run, FAILSAFE_TIMEOUT) + &line("is_due", [&**condition]);
+                let mut deferred =
+                    lock_line(&self.run_dir, FAILSAFE_LOCK_WAIT) + &line("is_due", [&**condition]);
                 // The machine's journal gets only the failsafe's errors.
-                later += "exec >/dev/null\n";
-                later.extend(steps.iter().map(|it| self.calls(it)));
-                let script = self.with_steps(&self.release, later).text();
+                deferred += "exec >/dev/null\n";
+                deferred.extend(steps.iter().map(|it| self.calls(it)));
+                let script = self.with_steps(&self.release, deferred).text();
                 line("failsafe", [name, &*after.as_secs().to_string(), &script]) + SUCCESS
             }
             NodeStep::FindProgram(name) => line("answer has", [*name]),
@@ -178,7 +179,7 @@ fn is_read_only(step: &NodeStep) -> bool {
     )
 }
 
-fn changes(all: &[FileChange]) -> String {
+fn change_lines(all: &[FileChange]) -> String {
     let change = |change: &FileChange| match change {
         FileChange::Write {
             path,
@@ -207,10 +208,10 @@ fn kubeadm(run: &KubeadmRun) -> String {
     }
     line("answer logged run_kubeadm", arguments)
         + "[ \"$code\" = 0 ] || exit 0\n"
-        + &changes(&run.on_success)
+        + &change_lines(&run.on_success)
 }
 
-/// The loopback port at which the administrator reaches the API. None for the kubelet, whose key stays on the node.
+/// The loopback port of the API for requests as the administrator. `None` for the kubelet, whose key stays on the node.
 pub(super) fn api_port(route: ApiRoute) -> Option<u16> {
     match route {
         ApiRoute::Local => Some(6443),
@@ -225,20 +226,23 @@ fn api(route: ApiRoute, request: &ClusterRequest) -> String {
         Some(server) => (paths::ADMIN_CONF, server.as_str(), "20s"),
         None => (paths::KUBELET_CONF, "", "10s"),
     };
-    // The words of `fixed` have no spaces.
-    let kubectl = |fixed: &str, more: &[&str]| {
-        let before = [kubeconfig, server, "--request-timeout", timeout];
-        let arguments = before.into_iter().chain(fixed.split(' '));
-        line("answer api", arguments.chain(more.iter().copied()))
+    // `fixed` is split at spaces; each item of `extra` is one argument.
+    let kubectl = |fixed: &str, extra: &[&str]| {
+        let common = [kubeconfig, server, "--request-timeout", timeout];
+        let arguments = common.into_iter().chain(fixed.split(' '));
+        line("answer api", arguments.chain(extra.iter().copied()))
     };
-    let each = |fields: &str| format!("jsonpath={{range .items[*]}}{fields}{{\"\\n\"}}{{end}}");
-    let list_with_ca_marker = |kinds: &str, kind: &str, pod: &str, more: &str| {
-        let marker = format!("{{{pod}.metadata.annotations.quorate\\.dev/authorities}}");
-        let form = each(&format!(
-            "{{{kind}}} {{.metadata.namespace}} {{.metadata.name}} {marker}{more}"
+    let per_item = |fields: &str| format!("jsonpath={{range .items[*]}}{fields}{{\"\\n\"}}{{end}}");
+    let list_with_ca_marker = |kinds: &str, kind_path: &str, pod_path: &str, extra: &str| {
+        let marker = format!("{{{pod_path}.metadata.annotations.quorate\\.dev/authorities}}");
+        let template = per_item(&format!(
+            "{{{kind_path}}} {{.metadata.namespace}} {{.metadata.name}} {marker}{extra}"
         ));
-        let others = "app notin (rook-ceph-osd,rook-ceph-mon)";
-        kubectl("get --all-namespaces", &[kinds, "-l", others, "-o", &form])
+        let selector = "app notin (rook-ceph-osd,rook-ceph-mon)";
+        kubectl(
+            "get --all-namespaces",
+            &[kinds, "-l", selector, "-o", &template],
+        )
     };
     match request {
         ClusterRequest::IsReady => kubectl("get --raw /readyz", &[]),
@@ -257,8 +261,8 @@ fn api(route: ApiRoute, request: &ClusterRequest) -> String {
             kubectl("-n kube-system rollout restart daemonset kube-proxy", &[])
         }
         ClusterRequest::ListEtcdImages => {
-            let form = each("{.spec.containers[0].image}");
-            kubectl("-n kube-system get pods -l component=etcd -o", &[&form])
+            let template = per_item("{.spec.containers[0].image}");
+            kubectl("-n kube-system get pods -l component=etcd -o", &[&template])
         }
         ClusterRequest::ListWorkloads => list_with_ca_marker(
             "deployments,daemonsets,statefulsets",
@@ -280,7 +284,7 @@ fn api(route: ApiRoute, request: &ClusterRequest) -> String {
     }
 }
 
-/// The path of an object of the core group.
+/// The API path of an object in the core group.
 pub(super) fn object_path(object: &ClusterObject) -> String {
     let namespace = object.namespace.as_ref();
     let namespace = namespace.map_or_else(String::new, |it| format!("/namespaces/{it}"));
@@ -288,7 +292,7 @@ pub(super) fn object_path(object: &ClusterObject) -> String {
 }
 
 /// The server and path of a static pod's health endpoint.
-fn health_of(component: Component) -> (&'static str, &'static str) {
+fn health_endpoint(component: Component) -> (&'static str, &'static str) {
     match component {
         Component::Etcd => ("http://127.0.0.1:2381", "/readyz"),
         Component::ApiServer => ("https://127.0.0.1:6443", "/readyz"),
@@ -297,7 +301,7 @@ fn health_of(component: Component) -> (&'static str, &'static str) {
     }
 }
 
-/// Like the kubelet, accepts any certificate, because the controller manager and the scheduler sign their own.
+/// Like the kubelet, accepts any certificate, because those of the controller manager and scheduler are self-signed.
 fn probe((server, path): (&str, &str)) -> String {
     let options = [
         "--insecure-skip-tls-verify",

@@ -60,7 +60,7 @@ impl LocalShell {
             lock: Some(dir), ..
         } = step
         {
-            self.script.hold(dir);
+            self.script.hold_lock(dir);
         }
         if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
             fs::copy(file, to).unwrap();

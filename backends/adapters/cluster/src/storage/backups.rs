@@ -1,4 +1,4 @@
-//! Backups of local volumes: what the nodes report about them, and how a claim is restored.
+//! Backups of local volumes: reads the nodes' reports about them, and restores claims.
 //!
 //! The nodes make the backups by themselves, with the scripts of [`quorate_hosts::volume_backups`].
 
@@ -48,11 +48,11 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         let objects = self.objects().await?;
         let mut reports = Vec::new();
         // Control plane nodes run first, because they give the other nodes access to the volumes' objects.
-        for is_first in [true, false] {
+        for control_plane in [true, false] {
             let nodes = objects
                 .nodes
                 .iter()
-                .filter(|it| is_control_plane(it) == is_first);
+                .filter(|it| is_control_plane(it) == control_plane);
             let names = nodes
                 .map(|it| it.name_any())
                 .filter(|it| self.is_usable(&objects, it));
@@ -89,7 +89,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         self.request(ClusterObjects::read).await
     }
 
-    /// Sends idempotent requests, with retries. A restore outlasts connections, so each attempt gets its own client.
+    /// Sends idempotent requests, with retries. Connections may break during a restore, so each attempt gets a client.
     async fn request<T>(
         &self,
         send: impl AsyncFn(&ApiRequests) -> Result<T, ApiError>,
@@ -109,7 +109,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         Ok(with_retries(run).await?.stdout)
     }
 
-    /// The machine of a node, if the state has it. A restored etcd also has the Nodes of lost machines.
+    /// The machine of a node, or `None` if the state has no such machine, as for a lost machine in a restored etcd.
     fn machine(&self, node: &str) -> Option<ResourceId> {
         let machine = crate::names::machine_of_node(self.access.cluster(), node);
         machine.filter(|machine| self.addresses.iter().any(|it| it.0 == *machine))

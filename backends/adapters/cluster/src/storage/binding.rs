@@ -20,7 +20,7 @@ const VOLUMES: &str = "/api/v1/persistentvolumes";
 const FENCE: &str = "quorate.dev/volume-fence";
 /// The annotation that names the node on which local-path-provisioner deletes the directory.
 const PROVISIONER_NODE: &str = "local.path.provisioner/selected-node";
-/// A change of this annotation makes Kubernetes check a Lost claim now, and not at its next resync.
+/// Changing this annotation makes Kubernetes check a Lost claim at once, instead of at its next resync.
 const REBOUND: &str = "quorate.dev/rebound";
 
 /// Returns a volume without the fields that the API server adds.
@@ -176,7 +176,7 @@ pub(super) async fn replace(
             let message = format!("the PersistentVolume {name} now belongs to another claim");
             return Err(ApiError::new(ErrorClass::Refused, message));
         }
-        // The policy comes first, so that no provisioner deletes the directory with the object.
+        // Set the reclaim policy first, so that no provisioner deletes the directory together with the object.
         let retain = json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}});
         requests.merge(VOLUMES, &name, retain).await?;
         requests.delete(VOLUMES, &name).await?;

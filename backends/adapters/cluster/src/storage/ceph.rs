@@ -54,13 +54,13 @@ impl<R: JobRunner> ClusterAccess<R> {
     pub(super) async fn maintain_ceph(&self, call: &Call) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
-        let work = async {
-            let (nodes, all) = tokio::try_join!(
+        let maintenance = async {
+            let (nodes, clusters) = tokio::try_join!(
                 requests.list::<Node>("/api/v1/nodes", ""),
                 Box::pin(Ceph::read(&requests)),
             )?;
             let lookup = NodeLookup::new(self.cluster(), &nodes);
-            for ceph in &all {
+            for ceph in &clusters {
                 if call.target.is_monitor() {
                     let node = node_name(&call.target.machine());
                     ceph.move_monitor(&requests, &lookup, &node).await?;
@@ -70,7 +70,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
             Ok(Reply::Done)
         };
-        self.forget_route_on_error(Box::pin(work).await)
+        self.forget_route_on_error(Box::pin(maintenance).await)
     }
 }
 
@@ -81,17 +81,17 @@ impl Ceph {
         self.state.as_ref().map_err(busy)
     }
 
-    /// The clusters that Rook runs on these nodes.
+    /// Reads the Ceph clusters that Rook runs in this Kubernetes cluster.
     ///
     /// # Errors
     /// If Rook's objects cannot be listed. It is not an error if Ceph does not respond.
     pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
-        let mut all = Vec::new();
+        let mut clusters = Vec::new();
         for rook in Rook::read(requests).await? {
             let state = Box::pin(read_state(requests, &rook)).await;
-            all.push(Self { rook, state });
+            clusters.push(Self { rook, state });
         }
-        Ok(all)
+        Ok(clusters)
     }
 
     pub(super) fn change<'a>(
@@ -136,20 +136,20 @@ async fn read_state(requests: &ApiRequests, rook: &Rook) -> Result<CephState, Ap
     let (responses, verdicts) = responses.split_at(responses.len() - evacuated.len());
     let map: OsdMap = responses[0].parse()?;
     let (tree, quorum) = (responses[1].parse()?, responses[2].parse()?);
-    let listed: Option<PgList> = match responses.get(3) {
+    let pg_list: Option<PgList> = match responses.get(3) {
         Some(response) => Some(response.parse()?),
         None if map.osds.iter().all(|osd| osd.up_from == 0) => None,
         None => Some(ceph.query_all(&[CephQuery::placement_groups()]).await?[0].parse()?),
     };
     let verdicts = evacuated.iter().zip(verdicts);
     let in_use = verdicts.filter_map(|((node, _), it)| Some(((*node).clone(), it.refusal()?)));
-    if listed.as_ref().is_some_and(|listed| !listed.pg_ready) {
+    if pg_list.as_ref().is_some_and(|pg_list| !pg_list.pg_ready) {
         let message = "Ceph's manager does not know all placement groups yet";
         return Err(ApiError::new(ErrorClass::Busy, message));
     }
     Ok(CephState {
         osd_nodes: rook.osd_nodes(&map, &tree),
-        groups: listed.map(|listed| listed.pg_stats).unwrap_or_default(),
+        groups: pg_list.map(|pg_list| pg_list.pg_stats).unwrap_or_default(),
         map,
         tree,
         quorum,

@@ -1,6 +1,6 @@
 //! Databases whose replicas are on local volumes: CloudNativePG Clusters, and StatefulSets that are annotated as such.
 //!
-//! Anything else is not treated as a replica. Its volumes remain plain local volumes, which block their machine.
+//! No other pod counts as a replica. Its volumes remain plain local volumes, which block the removal of their machine.
 
 mod cnpg;
 mod disk_space;
@@ -43,7 +43,9 @@ enum DatabaseObject {
 /// A database as its controller describes it.
 struct DatabaseDescription {
     desired: u32,
+    /// The number of replicas that writes need.
     needed: u32,
+    /// Why the database is not in a steady state, such as a switchover or a rollout.
     unsettled: Option<String>,
     /// The replica that is the primary, healthy or not.
     primary: Option<String>,
@@ -127,20 +129,23 @@ impl DatabaseObject {
     /// The database's claims, by the name of the replica's pod.
     fn claims<'a>(
         &self,
-        all: &'a [PersistentVolumeClaim],
+        claims: &'a [PersistentVolumeClaim],
     ) -> BTreeMap<String, Vec<&'a PersistentVolumeClaim>> {
-        let mut found = BTreeMap::<_, Vec<_>>::new();
+        let mut by_replica = BTreeMap::<_, Vec<_>>::new();
         let namespace = &self.metadata().namespace;
-        for claim in all.iter().filter(|it| it.metadata.namespace == *namespace) {
+        for claim in claims
+            .iter()
+            .filter(|it| it.metadata.namespace == *namespace)
+        {
             let replica = match self {
                 Self::Cnpg(cluster) => cluster.replica_of(claim),
                 Self::StatefulSet(set) => stateful_set::replica_of(set, claim),
             };
             if let Some(replica) = replica {
-                found.entry(replica).or_default().push(claim);
+                by_replica.entry(replica).or_default().push(claim);
             }
         }
-        found
+        by_replica
     }
 
     /// `pods` are the pods that this object controls.

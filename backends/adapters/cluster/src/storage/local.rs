@@ -17,16 +17,18 @@ type ClaimNodes<'a> = BTreeMap<String, BTreeSet<&'a str>>;
 /// Returns one entry per volume and node, because a local volume's directories on two nodes are not replicas.
 pub(super) fn volumes(
     lookup: &NodeLookup,
-    all: &[PersistentVolume],
+    volumes: &[PersistentVolume],
     pods: &[Pod],
 ) -> Vec<VolumeView> {
-    let users = claim_nodes(pods);
-    let mut found = Vec::new();
-    for volume in all.iter().filter(|volume| was_claimed(volume)) {
-        let (nodes, state) = nodes_of(volume, lookup, &users);
+    let pod_nodes = claim_nodes(pods);
+    let mut views = Vec::new();
+    for volume in volumes.iter().filter(|volume| was_claimed(volume)) {
+        let (nodes, state) = nodes_of(volume, lookup, &pod_nodes);
         let capacity = volume.spec.as_ref().and_then(|spec| spec.capacity.as_ref());
-        let size = capacity.and_then(|all| all.get("storage")).map_or(0, milli);
-        found.extend(nodes.into_iter().map(|node| VolumeView {
+        let size = capacity
+            .and_then(|volumes| volumes.get("storage"))
+            .map_or(0, milli);
+        views.extend(nodes.into_iter().map(|node| VolumeView {
             system: VolumeSystem::Local,
             name: volume.name_any(),
             claims: Vec::from_iter(claim(volume)),
@@ -37,14 +39,14 @@ pub(super) fn volumes(
             replicas: lookup.replicas([(node, state)]),
         }));
     }
-    found
+    views
 }
 
-/// Returns the local volumes that are older than their Node and whose pods are all Pending. The successor of a lost
-/// machine has the same name, so nothing else in the API shows that their data is missing.
+/// Returns the local volumes that are older than their Node and whose pods are all Pending. The replacement of a lost
+/// machine has the same name, so nothing else in the API shows that the volumes' data is missing.
 pub(super) fn stranded(
     lookup: &NodeLookup,
-    all: &[PersistentVolume],
+    volumes: &[PersistentVolume],
     pods: &[Pod],
 ) -> BTreeSet<String> {
     let mut are_pending = BTreeMap::new();
@@ -64,7 +66,8 @@ pub(super) fn stranded(
             state == VolumeReplicaState::Good && nodes.iter().all(is_newer)
         }
     };
-    all.iter()
+    volumes
+        .iter()
         .filter(is_stranded)
         .map(|it| it.name_any())
         .collect()
@@ -72,10 +75,14 @@ pub(super) fn stranded(
 
 /// Whether a volume may be on the disk of one node, based only on the PersistentVolume.
 pub(super) fn may_be_local(volume: &PersistentVolume) -> bool {
-    let is_of_node = |rule: &NodeSelectorRequirement| {
+    let is_node_rule = |rule: &NodeSelectorRequirement| {
         !rule.key.ends_with("zone") && !rule.key.ends_with("region")
     };
-    is_path(volume) || terms(volume).iter().flat_map(requirements).any(is_of_node)
+    is_host_directory(volume)
+        || terms(volume)
+            .iter()
+            .flat_map(requirements)
+            .any(is_node_rule)
 }
 
 /// Whether the node affinity of a volume allows this node.
@@ -84,7 +91,7 @@ pub(super) fn can_access(node: &Node, volume: &PersistentVolume) -> bool {
     terms.is_empty() || terms.iter().any(|term| selects(term, node))
 }
 
-fn is_path(volume: &PersistentVolume) -> bool {
+fn is_host_directory(volume: &PersistentVolume) -> bool {
     let spec = volume.spec.as_ref();
     spec.is_some_and(|spec| spec.local.is_some() || spec.host_path.is_some())
 }
@@ -102,7 +109,7 @@ pub(super) fn terms(volume: &PersistentVolume) -> &[NodeSelectorTerm] {
 fn nodes_of<'a>(
     volume: &'a PersistentVolume,
     lookup: &NodeLookup<'a>,
-    users: &ClaimNodes<'a>,
+    pod_nodes: &ClaimNodes<'a>,
 ) -> (BTreeSet<&'a str>, VolumeReplicaState) {
     let replicated =
         [longhorn::DRIVER, ceph::DRIVER_SUFFIX].map(|driver| csi_source(volume, driver));
@@ -110,12 +117,12 @@ fn nodes_of<'a>(
         return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
     let terms = terms(volume);
-    let mut possible = named_nodes(terms, lookup);
+    let mut candidates = named_nodes(terms, lookup);
     // If a driver lists several nodes, the volume is accessed over the network.
-    if !is_path(volume) && possible.len() != 1 {
+    if !is_host_directory(volume) && candidates.len() != 1 {
         return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
-    if possible.is_empty() {
+    if candidates.is_empty() {
         let nodes: Vec<&Node> = match terms {
             [] => lookup.worker_nodes().collect(),
             _ => {
@@ -123,12 +130,12 @@ fn nodes_of<'a>(
                 lookup.nodes.iter().filter(fits).collect()
             }
         };
-        possible.extend(nodes.iter().filter_map(|it| it.metadata.name.as_deref()));
+        candidates.extend(nodes.iter().filter_map(|it| it.metadata.name.as_deref()));
     }
-    match claim(volume).and_then(|claim| users.get(&claim)) {
-        _ if possible.len() == 1 && !terms.is_empty() => (possible, VolumeReplicaState::Good),
+    match claim(volume).and_then(|claim| pod_nodes.get(&claim)) {
+        _ if candidates.len() == 1 && !terms.is_empty() => (candidates, VolumeReplicaState::Good),
         Some(nodes) => (nodes.clone(), VolumeReplicaState::Good),
-        None => (possible, VolumeReplicaState::Unknown),
+        None => (candidates, VolumeReplicaState::Unknown),
     }
 }
 
@@ -156,10 +163,10 @@ pub(super) fn requirements(
 fn selects(term: &NodeSelectorTerm, node: &Node) -> bool {
     requirements(term).all(|rule| {
         let value = node.labels().get(&rule.key);
-        let listed = rule.values.iter().flatten().any(|it| Some(it) == value);
+        let is_listed = rule.values.iter().flatten().any(|it| Some(it) == value);
         match rule.operator.as_str() {
-            "In" => listed,
-            "NotIn" => !listed,
+            "In" => is_listed,
+            "NotIn" => !is_listed,
             "Exists" => value.is_some(),
             "DoesNotExist" => value.is_none(),
             _ => true,
@@ -168,15 +175,15 @@ fn selects(term: &NodeSelectorTerm, node: &Node) -> bool {
 }
 
 fn claim_nodes(pods: &[Pod]) -> ClaimNodes<'_> {
-    let mut users = ClaimNodes::new();
+    let mut pod_nodes = ClaimNodes::new();
     for pod in pods {
         let Some(spec) = &pod.spec else { continue };
         let Some(node) = &spec.node_name else {
             continue;
         };
         for claim in claims_of(pod) {
-            users.entry(claim).or_default().insert(node);
+            pod_nodes.entry(claim).or_default().insert(node);
         }
     }
-    users
+    pod_nodes
 }

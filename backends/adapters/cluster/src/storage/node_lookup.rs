@@ -73,10 +73,10 @@ impl<'a> NodeLookup<'a> {
             } else {
                 VolumeReplicaState::Unknown
             };
-            let foreign = || ResourceId::new(format!("{}/node-{name}/0", self.cluster));
-            let machine = self.machine(name).unwrap_or_else(foreign);
-            let known = best.entry(machine).or_insert(state);
-            *known = state.min(*known);
+            let placeholder = || ResourceId::new(format!("{}/node-{name}/0", self.cluster));
+            let machine = self.machine(name).unwrap_or_else(placeholder);
+            let best_state = best.entry(machine).or_insert(state);
+            *best_state = state.min(*best_state);
         }
         let replica = |(machine, state)| VolumeReplicaView { machine, state };
         best.into_iter().map(replica).collect()

@@ -18,10 +18,10 @@ pub(super) struct ApiRequests {
 }
 
 impl ApiRequests {
-    pub(super) fn new(client: &Client, limit: Duration) -> Self {
+    pub(super) fn new(client: &Client, timeout: Duration) -> Self {
         Self {
             client: client.clone(),
-            deadline: Mutex::new(Instant::now() + limit),
+            deadline: Mutex::new(Instant::now() + timeout),
         }
     }
 
@@ -45,12 +45,12 @@ impl ApiRequests {
             labels => ListParams::default().labels(labels),
         };
         let mut pages = Pages::new(&self.client, collection, params);
-        let first = async { Ok(pages.objects(self.time_left()).await) };
-        let mut all = with_timeout(self.time_left(), false, first).await??;
+        let first_page = async { Ok(pages.objects(self.time_left()).await) };
+        let mut all = with_timeout(self.time_left(), false, first_page).await??;
         while pages.has_more() {
             let started = Instant::now();
             all.append(&mut pages.objects(PAGE_TIMEOUT).await?);
-            // The deadline guards against a server that hangs, so a long list extends it.
+            // The deadline only guards against a server that hangs, so the time for further pages does not count.
             *self.lock_deadline() += started.elapsed();
         }
         Ok(all)
@@ -150,7 +150,7 @@ impl ApiRequests {
             request.map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
         let response = with_timeout(self.time_left(), mutates, self.client.request_text(request));
         response.await.map_err(|error| {
-            // Longhorn's webhook refuses with various codes what its controllers have not prepared yet.
+            // Longhorn's webhook rejects changes, with various status codes, until its controllers are ready for them.
             if error.detail.contains("admission webhook") {
                 ApiError::new(ErrorClass::Busy, error.detail)
             } else {

@@ -36,6 +36,7 @@ impl PlacementResponses {
 /// The cluster as the scheduler sees it.
 pub(super) struct Scheduler<'a> {
     cluster: Cluster,
+    /// The StorageClasses and Namespaces, against which pod specs are resolved.
     objects: Objects,
     pub(super) classes: &'a [StorageClass],
     nodes: BTreeMap<String, (NodeId, &'a Node)>,
@@ -101,10 +102,10 @@ impl<'a> Scheduler<'a> {
             spec.ephemeral_classes
                 .extend(classes.iter().cloned().map(Some));
         })?;
-        let (own, candidates) = (self.binding_of(pod), self.candidates(source));
+        let (binding, candidates) = (self.binding_of(pod), self.candidates(source));
         let fitting: Vec<&Node> = self.cluster.trial(|cluster| {
-            if let Some((own, node)) = own {
-                cluster.unbind(own, node);
+            if let Some((binding, node)) = binding {
+                cluster.unbind(binding, node);
             }
             let template = cluster.add_template(template);
             let fitting = candidates
@@ -133,20 +134,20 @@ impl<'a> Scheduler<'a> {
         self.bound.get(&(pod.namespace(), pod.name_any())).copied()
     }
 
-    /// Returns a pod's scheduling constraints after `change_volumes`. Errors refer to the pod as `subject`.
+    /// Returns a pod's scheduling constraints after `change_volumes`. Errors refer to the pod as `pod_label`.
     fn template_of(
         &self,
         pod: &Pod,
-        subject: &str,
+        pod_label: &str,
         change_volumes: impl FnOnce(&mut PodSpec),
     ) -> Result<PodTemplate, String> {
-        let read = pod_from_json(&to_json(pod)).map_err(|error| error.to_string())?;
-        let mut spec = PodSpec::clone(&read.spec);
+        let parsed = pod_from_json(&to_json(pod)).map_err(|error| error.to_string())?;
+        let mut spec = PodSpec::clone(&parsed.spec);
         change_volumes(&mut spec);
         let spec = self.objects.resolve(&spec);
         match spec.unknown_rules.first() {
             Some(rule) => Err(format!(
-                "Quorate cannot determine where {subject} can be scheduled: {rule}"
+                "Quorate cannot determine where {pod_label} can be scheduled: {rule}"
             )),
             None => Ok(spec.template),
         }

@@ -1,10 +1,10 @@
 //! Finds the pods whose volumes can follow them to another node, and removes them from a powered-off machine.
 //!
-//! Does not check that the machine is off: the engine has queried its provider. The `out-of-service` taint would do the
-//! same, but only once the node is NotReady, and it would also evict the storage system's pods if the machine restarts.
+//! Does not check that the machine is off: the engine has queried its provider. The `out-of-service` taint also removes
+//! pods, but only once the node is NotReady, and would also evict the storage system's pods if the machine restarts.
 //!
-//! Fencing evicts the pods, queries the provider again, and only then detaches their volumes. A machine that restarts
-//! at any point therefore finds its pods deleted.
+//! To fence a machine, the engine evicts its pods, queries the provider again, and only then detaches their volumes. A
+//! machine that restarts at any point therefore finds its pods deleted.
 
 use super::node_lookup::NodeLookup;
 use super::requests::ApiRequests;
@@ -45,7 +45,7 @@ fn movable_pods<'a>(
     })
 }
 
-pub(super) fn by_machine(
+pub(super) fn claims_by_machine(
     lookup: &NodeLookup,
     pods: &[Pod],
     local: &[VolumeView],
@@ -64,37 +64,37 @@ pub(super) async fn change(
     requests: &ApiRequests,
     cluster: &str,
     verb: Verb,
-    name: &str,
+    target: &str,
 ) -> Result<(), ApiError> {
     let (nodes, all_volumes) =
         tokio::try_join!(requests.list::<Node>(NODES, ""), volumes::list(requests))?;
     let lookup = NodeLookup::new(cluster, &nodes);
     let detaches = verb == Verb::Detach;
-    let is_ready = lookup.node(name).and_then(node_ready) == Some(true);
+    let is_ready = lookup.node(target).and_then(node_ready) == Some(true);
     match (detaches, is_ready) {
         // The kubelet is back and terminates the pods itself.
         (true, true) => return Ok(()),
-        // Otherwise the controller waits six minutes for this status. It detaches no volume whose pod still exists.
+        // Clear `volumesInUse`, or the attach/detach controller waits six minutes. It skips volumes whose pod exists.
         (true, false) => {
             requests
-                .patch_node_status(name, json!({"volumesInUse": null}))
+                .patch_node_status(target, json!({"volumesInUse": null}))
                 .await?
         }
-        // This keeps new pods off the node until its kubelet reports again. A cordon would outlast the reboot, and keep
-        // the storage system from its volume replicas.
+        // A NotReady status keeps new pods off the node until its kubelet reports again. A cordon would outlast the
+        // reboot, and keep the storage system from using its volume replicas on the node.
         (false, true) => {
             let off = json!({"type": "Ready", "status": "Unknown", "reason": "QuorateMachineOff",
                              "message": "Its provider shows the machine as off."});
             requests
-                .patch_node_status(name, json!({"conditions": [off]}))
+                .patch_node_status(target, json!({"conditions": [off]}))
                 .await?;
         }
         (false, false) => {}
     }
-    let pods = pods_on(&requests.client, name).await?;
+    let pods = pods_on(&requests.client, target).await?;
     let local = local::volumes(&lookup, &all_volumes, &pods);
     for (pod, node, _) in movable_pods(&pods, &local) {
-        if node == name && is_terminating(pod) == detaches {
+        if node == target && is_terminating(pod) == detaches {
             // A pod with a grace period of 0 would vanish before the provider confirms that the machine is off.
             let pod_grace = pod
                 .spec

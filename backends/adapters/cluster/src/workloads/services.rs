@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 #[must_use]
 pub fn services(manifest: &Manifest) -> Vec<Value> {
     let all = &manifest.spec.workloads;
-    let is_called = |it: &Workload| all.iter().any(|other| other.needs.contains(&it.name));
-    let described = all
+    let has_dependents = |it: &Workload| all.iter().any(|other| other.needs.contains(&it.name));
+    let declared = all
         .iter()
         .filter(|it| it.object.is_none() && !it.is_database());
-    let used = described.filter(|it| it.traffic.is_some() || is_called(it));
+    let used = declared.filter(|it| it.traffic.is_some() || has_dependents(it));
     used.map(|it| service(manifest, it)).collect()
 }
 
@@ -33,7 +33,7 @@ fn service(manifest: &Manifest, workload: &Workload) -> Value {
         let target = listener.target_port.unwrap_or(listener.port);
         if listener.service {
             spec["type"] = json!("LoadBalancer");
-            // Only this type tells load balancers in time that a node's last pod is terminating.
+            // Only this policy tells load balancers in time that a node's last pod is terminating.
             spec["externalTrafficPolicy"] = json!("Local");
         } else if (range.first..=range.last).contains(&target) {
             spec["type"] = json!("NodePort");

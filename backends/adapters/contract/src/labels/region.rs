@@ -1,28 +1,28 @@
-//! The resources that a provider instance has once per region: a network, a firewall, and parts of the network that the
-//! engine does not know.
+//! The resources that a provider instance has once per region: a network, a firewall, and auxiliary objects of the
+//! network, which only the adapter knows.
 
 use super::OwnershipLabels;
 use crate::Owner;
 use quorate_model::call::IdempotencyKey;
 use quorate_model::resource::{Kind, ResourceId};
 
-fn id(what: &str, owner: &Owner, region: &str) -> ResourceId {
+fn regional_id(kind: &str, owner: &Owner, region: &str) -> ResourceId {
     let Owner {
         cluster, provider, ..
     } = owner;
-    ResourceId::new(format!("{cluster}/{what}.{provider}/{region}"))
+    ResourceId::new(format!("{cluster}/{kind}.{provider}/{region}"))
 }
 
 /// The id of a region's network.
 #[must_use]
 pub fn network_id(owner: &Owner, region: &str) -> ResourceId {
-    id("network", owner, region)
+    regional_id("network", owner, region)
 }
 
 /// The id of a region's firewall.
 #[must_use]
 pub fn firewall_id(owner: &Owner, region: &str) -> ResourceId {
-    id("firewall", owner, region)
+    regional_id("firewall", owner, region)
 }
 
 /// The region of a network or firewall.

@@ -1,5 +1,5 @@
-//! The records that all name servers of a zone share: the NS records, the servers' own addresses, and the peers whose
-//! health checks count.
+//! The settings that all name servers of a zone share: the NS records, the servers' own addresses, and the peers (the
+//! servers whose health check results are combined).
 
 use hickory_proto::rr::Name;
 use quorate_manifest::manifest::NameServer;
@@ -61,8 +61,8 @@ impl ApexRecords {
             .retain(|record| !is_labeled(record) || desired.contains(&record));
         for record in desired {
             let name = name_in_zone(&record.name, origin);
-            let is_same = |known: &RecordSetConfig| {
-                known.kind == RecordKind::A && name_in_zone(&known.name, origin) == name
+            let is_same = |existing: &RecordSetConfig| {
+                existing.kind == RecordKind::A && name_in_zone(&existing.name, origin) == name
             };
             if !zone.records.iter().any(is_same) {
                 zone.records.push(record.clone());

@@ -24,7 +24,7 @@ const DEFAULT_CHECK_PORT: u16 = 443;
 pub(super) struct RecordEditor {
     pub(super) owner: Owner,
     /// The health check of each host name.
-    pub(super) probes: BTreeMap<String, HealthCheck>,
+    pub(super) checks: BTreeMap<String, HealthCheck>,
     pub(super) apex: ApexRecords,
 }
 
@@ -80,7 +80,7 @@ impl RecordEditor {
         let is_ours = |record: &RecordSetConfig| self.is_owned_as(&desired.zone, record, id);
         match records.iter().position(is_ours) {
             Some(position) => records[position] = record,
-            None if records.iter().any(|there| conflicts_with(there, desired)) => {
+            None if records.iter().any(|other| conflicts_with(other, desired)) => {
                 let text = format!(
                     "{} already exists and belongs to another owner",
                     desired.name
@@ -165,9 +165,9 @@ impl RecordEditor {
         })
     }
 
-    /// Returns the value of the label that makes the name server read the ranks of a name's addresses.
+    /// Returns the port at which the load balancers of `name` publish their rank (DNS preference), as a label value.
     fn rank_port(&self, name: &str) -> Option<String> {
-        let check = self.probes.get(name.trim_end_matches('.'))?;
+        let check = self.checks.get(name.trim_end_matches('.'))?;
         Some(check.rank_port?.to_string())
     }
 
@@ -175,7 +175,7 @@ impl RecordEditor {
         let name = desired.name.to_ascii();
         let check = desired.check.map(|check| {
             let fqdn = name.trim_end_matches('.');
-            let probe = self.probes.get(fqdn).cloned();
+            let probe = self.checks.get(fqdn).cloned();
             HealthCheck {
                 interval: check.interval,
                 timeout: check.timeout,
@@ -235,8 +235,8 @@ fn all_record_sets(file: &DnsConfig) -> impl Iterator<Item = (Name, &RecordSetCo
 /// Returns the index of a zone in a file, adding the zone if it is missing.
 fn zone_index(file: &mut DnsConfig, name: &Name, template: Option<&ZoneConfig>) -> usize {
     let mut zones = file.zones.iter();
-    let known = zones.position(|zone| parse_fqdn(&zone.zone).as_ref() == Some(name));
-    known.unwrap_or_else(|| {
+    let index = zones.position(|zone| parse_fqdn(&zone.zone).as_ref() == Some(name));
+    index.unwrap_or_else(|| {
         file.zones
             .push(template.cloned().unwrap_or_else(|| ZoneConfig {
                 zone: name.to_ascii().trim_end_matches('.').to_owned(),

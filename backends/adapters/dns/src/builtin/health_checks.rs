@@ -19,7 +19,7 @@ const API_SERVER_STATUS: [u16; 3] = [200, 401, 403];
 #[must_use]
 pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
     let spec = &manifest.spec;
-    let mut probes = BTreeMap::new();
+    let mut checks = BTreeMap::new();
     for dns in &spec.dns {
         let Some((_, listener)) = checked_listener(spec, dns) else {
             continue;
@@ -30,17 +30,17 @@ pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
                 rank_port: reads_rank(spec, dns).then_some(RANK_PORT),
                 ..health_check(listener, &name)
             };
-            probes.insert(name, check);
+            checks.insert(name, check);
         }
     }
-    probes
+    checks
 }
 
 /// Returns the health checks of the host names at a provider that does not run checks itself. Each check has the timing
 /// that the manifest specifies.
 #[must_use]
 pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, HealthCheck> {
-    let requests = health_checks(manifest);
+    let templates = health_checks(manifest);
     let mut checks = BTreeMap::new();
     for dns in manifest
         .spec
@@ -53,14 +53,14 @@ pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, Health
         };
         for name in dns.full_names() {
             let name = name.to_ascii_lowercase();
-            if let Some(request) = requests.get(&name) {
+            if let Some(template) = templates.get(&name) {
                 let check = HealthCheck {
                     interval: timing.interval,
                     timeout: timing.timeout,
                     threshold: timing.threshold,
                     // A wildcard matches any name, so use an arbitrary one.
-                    host: request.host.as_ref().map(|host| host.replace('*', "any")),
-                    ..request.clone()
+                    host: template.host.as_ref().map(|host| host.replace('*', "any")),
+                    ..template.clone()
                 };
                 checks.insert(name, check);
             }
@@ -70,16 +70,16 @@ pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, Health
 }
 
 fn health_check(listener: &LbRole, name: &str) -> HealthCheck {
-    let fetch = |protocol, path: &str, status: &[u16]| HealthCheck {
+    let http_check = |protocol, path: &str, status: &[u16]| HealthCheck {
         path: Some(path.to_owned()),
         host: Some(name.to_owned()),
         status: status.to_vec(),
         ..HealthCheck::new(protocol, listener.port)
     };
     match (listener.kind, listener.port) {
-        (LbKind::Api, _) => fetch(CheckProtocol::Https, "/readyz", &API_SERVER_STATUS),
-        (LbKind::Ingress, 80 | 8080) => fetch(CheckProtocol::Http, "/", &WEB_SERVER_STATUS),
-        (LbKind::Ingress, 443 | 8443) => fetch(CheckProtocol::Https, "/", &WEB_SERVER_STATUS),
+        (LbKind::Api, _) => http_check(CheckProtocol::Https, "/readyz", &API_SERVER_STATUS),
+        (LbKind::Ingress, 80 | 8080) => http_check(CheckProtocol::Http, "/", &WEB_SERVER_STATUS),
+        (LbKind::Ingress, 443 | 8443) => http_check(CheckProtocol::Https, "/", &WEB_SERVER_STATUS),
         (LbKind::Ingress, port) => HealthCheck::new(CheckProtocol::Tcp, port),
     }
 }

@@ -62,12 +62,12 @@ impl LocalDirectory {
 
 fn replace_file(directory: &Path, path: &Path, text: &[u8]) -> io::Result<()> {
     let temporary = directory.join(".zones.json.new");
-    let mut new = fs::File::create(&temporary)?;
+    let mut file = fs::File::create(&temporary)?;
     // The name server may run as another user, and a service that writes here may have a strict
     // umask.
-    new.set_permissions(fs::Permissions::from_mode(0o644))?;
-    new.write_all(text)?;
-    new.sync_all()?;
+    file.set_permissions(fs::Permissions::from_mode(0o644))?;
+    file.write_all(text)?;
+    file.sync_all()?;
     fs::rename(&temporary, path)?;
     // The new name is durable only after the directory is synced.
     fs::File::open(directory)?.sync_all()

@@ -22,12 +22,12 @@ const NOT_ALLOWED: i32 = 77;
 const NO_CONNECTION: i32 = 255;
 
 // These scripts are passed to the remote shell in single quotes, so they must contain none. $1 is the directory.
-const READ: &str = "cd \"$1\" || exit 66; [ ! -e zones.json ] || cat zones.json || exit 77";
-const WRITABLE: &str = "cd \"$1\" || exit 66; \
+const READ_SCRIPT: &str = "cd \"$1\" || exit 66; [ ! -e zones.json ] || cat zones.json || exit 77";
+const WRITABLE_SCRIPT: &str = "cd \"$1\" || exit 66; \
     command -v flock >/dev/null && command -v sha256sum >/dev/null || exit 69; \
     : >>.zones.lock || exit 77";
 /// $2 is the digest of the file as it was read, and $3 is the digest of the new file.
-const WRITE: &str = "cd \"$1\" || exit 66; umask 022; exec 9>>.zones.lock || exit 77; \
+const WRITE_SCRIPT: &str = "cd \"$1\" || exit 66; umask 022; exec 9>>.zones.lock || exit 77; \
     flock -w 10 9 || exit 75; \
     sum() { sha256sum | cut -d \" \" -f 1; }; \
     now=zones.json; [ -e $now ] || now=/dev/null; \
@@ -87,17 +87,18 @@ impl RemoteDirectory {
 
     /// Returns the file's contents, which are empty if the file does not exist yet.
     pub(super) fn read(&self) -> Result<Vec<u8>, ApiError> {
-        self.run_checked(READ, &[], &[]).map(|output| output.stdout)
+        self.run_checked(READ_SCRIPT, &[], &[])
+            .map(|output| output.stdout)
     }
 
     /// Replaces the file if its contents still equal `previous`.
     pub(super) fn write(&self, text: &[u8], previous: &[u8]) -> Result<(), ApiError> {
         let sums = [digest(previous), digest(text)];
-        self.run_checked(WRITE, &sums, text).map(drop)
+        self.run_checked(WRITE_SCRIPT, &sums, text).map(drop)
     }
 
     pub(super) fn check_writable(&self) -> Result<(), ApiError> {
-        self.run_checked(WRITABLE, &[], &[]).map(drop)
+        self.run_checked(WRITABLE_SCRIPT, &[], &[]).map(drop)
     }
 
     fn run_checked(&self, script: &str, args: &[String], input: &[u8]) -> Result<Output, ApiError> {
@@ -134,7 +135,7 @@ impl RemoteDirectory {
 
     fn api_error(&self, code: Option<i32>, stderr: &str) -> ApiError {
         let stderr = stderr.trim();
-        let refused = ["Permission denied", "Host key verification failed"];
+        let login_errors = ["Permission denied", "Host key verification failed"];
         let (class, what) = match code {
             Some(NO_DIRECTORY) => (ErrorClass::Invalid, "the directory does not exist"),
             Some(NO_TOOL) => (ErrorClass::Invalid, "the machine needs flock and sha256sum"),
@@ -143,7 +144,7 @@ impl RemoteDirectory {
                 "another program is changing the file",
             ),
             Some(NOT_ALLOWED) => (ErrorClass::Auth, "this user has no write permission there"),
-            Some(NO_CONNECTION) if refused.iter().any(|args| stderr.contains(args)) => {
+            Some(NO_CONNECTION) if login_errors.iter().any(|args| stderr.contains(args)) => {
                 (ErrorClass::Auth, "the SSH login failed")
             }
             Some(NO_CONNECTION) => (ErrorClass::Retryable, "no connection"),

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 /// A name server that takes longer than this to fail is skipped for [`RETRY_AFTER`].
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 
-/// Two observations of `quorate run` at its default interval. An unreachable name server thus delays only one of
-/// several observations, and a server that returns is soon up to date.
+/// How long an unreachable name server is skipped: two observations of `quorate run` at its default interval. It thus
+/// delays only one of several observations, and is soon up to date after it returns.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -56,17 +56,18 @@ impl ZoneStores {
         let spawn = |index| {
             let (store, work) = (Arc::clone(&self.stores[index]), work.clone());
             let task = tokio::task::spawn_blocking(move || {
-                let since = Instant::now();
-                (work(&store), since.elapsed())
+                let started = Instant::now();
+                (work(&store), started.elapsed())
             });
             (index, task)
         };
         let tasks: Vec<_> = self.responsive().into_iter().map(spawn).collect();
         let (mut responses, mut errors, mut transient_error) = (Vec::new(), Vec::new(), None);
         for (index, task) in tasks {
-            let done = task.await;
-            let done = done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
-            match done {
+            let result = task.await;
+            let result =
+                result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+            match result {
                 (Ok(response), _) => responses.push(response),
                 (Err(error), took) if error.class == ErrorClass::Retryable => {
                     if took > SLOW_AFTER {

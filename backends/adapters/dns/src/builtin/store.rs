@@ -128,8 +128,8 @@ impl ZoneStore {
         if bytes.is_empty() {
             return Ok(DnsConfig::default());
         }
-        let invalid = |all: Vec<Diagnostic>| {
-            let first = all
+        let invalid = |diagnostics: Vec<Diagnostic>| {
+            let first = diagnostics
                 .first()
                 .map_or("", |first| first.finding.message.as_str());
             ApiError::new(ErrorClass::Invalid, format!("{self} is invalid: {first}"))

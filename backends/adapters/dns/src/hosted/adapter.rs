@@ -43,7 +43,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     /// Returns the addresses that the health check has removed from one of our record sets.
     fn removed_addresses(&self, ours: &OwnedRecordSet) -> BTreeSet<Ipv4Addr> {
         let watched = self.is_watching.load(Ordering::Relaxed) && !ours.addresses.is_empty();
-        if !watched || self.zones.check(&ours.name).is_none() {
+        if !watched || self.zones.local_check(&ours.name).is_none() {
             return BTreeSet::new();
         }
         let mut missing = recorded_addresses(&ours.raw_labels);
@@ -53,9 +53,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
 
     /// Returns the record set as the engine observes it, including the addresses that its health check has removed.
     pub(super) fn observed(&self, ours: &OwnedRecordSet) -> ProviderResource {
-        let mut whole = ours.clone();
-        whole.addresses.extend(self.removed_addresses(ours));
-        whole.observed()
+        let mut complete = ours.clone();
+        complete.addresses.extend(self.removed_addresses(ours));
+        complete.observed()
     }
 
     async fn create(&self, desired: &DesiredRecordSet) -> CallResult {
@@ -153,8 +153,8 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         };
         self.put(&found.zone, found.set("A"), &new).await?;
         self.delete_checks(&desired.name, &new.ids).await?;
-        if let Some(others) = found.set("AAAA") {
-            self.remove(&found.zone, others).await?;
+        if let Some(ipv6_set) = found.set("AAAA") {
+            self.remove(&found.zone, ipv6_set).await?;
         }
         self.put(
             &found.zone,
@@ -183,7 +183,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         }
     }
 
-    /// A missing record set counts as deleted.
+    /// Deletes a record set. A missing one counts as deleted.
     async fn remove(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
         unless_missing(self.api.delete(zone, set).await).map(drop)
     }

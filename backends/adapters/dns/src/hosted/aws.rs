@@ -20,7 +20,7 @@ use quorate_vendor_http::http::{
     typed_field,
 };
 use quorate_vendor_http::xml::{XmlElement, element};
-use records::{RecordSet, normalize_name, read_all, record_sets};
+use records::{RecordSet, normalize_name, read_all, to_elements};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::Value;
@@ -218,10 +218,10 @@ impl HostedZoneApi for Route53 {
             normalize_name(&zone.name) == name
                 && zone.config.as_ref().is_none_or(|it| !it.private_zone)
         };
-        let mut next = None::<String>;
+        let mut cursor = None::<String>;
         loop {
             let mut query = vec![("dnsname", name), ("maxitems", "100")];
-            query.extend(next.as_deref().map(|id| ("hostedzoneid", id)));
+            query.extend(cursor.as_deref().map(|id| ("hostedzoneid", id)));
             let page: Value = self.api.get_as(path, &query, None).await?;
             let zones: Option<Vec<Zone>> = typed_field(&page, "HostedZones")?;
             if let Some(zone) = zones.into_iter().flatten().find(is_public) {
@@ -233,11 +233,11 @@ impl HostedZoneApi for Route53 {
             let continues = page["NextDNSName"]
                 .as_str()
                 .is_some_and(|it| normalize_name(it) == name);
-            let following = page["NextHostedZoneId"].as_str().map(str::to_owned);
-            if !continues || following.is_none() || following == next {
+            let next_cursor = page["NextHostedZoneId"].as_str().map(str::to_owned);
+            if !continues || next_cursor.is_none() || next_cursor == cursor {
                 return Ok(None);
             }
-            next = following;
+            cursor = next_cursor;
         }
     }
 
@@ -250,8 +250,8 @@ impl HostedZoneApi for Route53 {
         let found: Vec<RecordSet> = match name {
             None => self.api.list(&path, &[], "ResourceRecordSets").await?,
             Some(name) => {
-                // Our names have fewer record sets than this, even with one set for each address. For other owners'
-                // names, the first sets are enough.
+                // Our names have fewer than `maxitems` record sets, even with one set for each address. For other
+                // owners' names, the first sets are enough.
                 let query = [("name", name), ("maxitems", "100")];
                 let found: Option<_> = self
                     .api
@@ -264,7 +264,7 @@ impl HostedZoneApi for Route53 {
     }
 
     async fn create(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        self.change(zone, Vec::new(), record_sets(set)).await
+        self.change(zone, Vec::new(), to_elements(set)).await
     }
 
     async fn replace(
@@ -274,19 +274,19 @@ impl HostedZoneApi for Route53 {
         new: &HostedRecordSet,
     ) -> Result<(), ApiError> {
         // This fails if someone has changed the record set since it was read.
-        let (old, new) = (record_sets(old), record_sets(new));
-        let without = |sets: &[XmlElement], others: &[XmlElement]| {
+        let (old, new) = (to_elements(old), to_elements(new));
+        let difference = |sets: &[XmlElement], others: &[XmlElement]| {
             sets.iter()
                 .filter(|set| !others.contains(set))
                 .cloned()
                 .collect()
         };
-        self.change(zone, without(&old, &new), without(&new, &old))
+        self.change(zone, difference(&old, &new), difference(&new, &old))
             .await
     }
 
     async fn delete(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        self.change(zone, record_sets(set), Vec::new()).await
+        self.change(zone, to_elements(set), Vec::new()).await
     }
 
     const HAS_CHECKS: bool = true;

@@ -26,7 +26,7 @@ pub(super) const ACCESS: HostedAccess = HostedAccess {
     endpoint_vars: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
 };
 
-const VERSION: &str = "2018-05-01";
+const API_VERSION: &str = "2018-05-01";
 
 /// The name of the record sets at the zone apex.
 const APEX: &str = "@";
@@ -71,7 +71,7 @@ impl AzureDns {
     }
 
     async fn list<T: DeserializeOwned>(&self, path: &str) -> Result<Vec<T>, ApiError> {
-        let query = [("api-version", VERSION)];
+        let query = [("api-version", API_VERSION)];
         self.api.list(path, &query, "value").await
     }
 
@@ -83,7 +83,7 @@ impl AzureDns {
         body: &Value,
         condition: Option<(&'static str, &str)>,
     ) -> Result<(), ApiError> {
-        let query = [("api-version".to_owned(), VERSION.to_owned())];
+        let query = [("api-version".to_owned(), API_VERSION.to_owned())];
         let request = HttpRequest {
             query: &query,
             headers: condition.as_slice(),
@@ -99,8 +99,8 @@ impl AzureDns {
 
 /// Returns the precondition that a record set has not changed since it was read.
 fn if_unchanged(set: &HostedRecordSet) -> Option<(&'static str, &str)> {
-    let version = set.ids.first()?;
-    Some(("if-match", version.as_str()))
+    let etag = set.ids.first()?;
+    Some(("if-match", etag.as_str()))
 }
 
 /// Maps a failed precondition to `Busy`: someone else has changed the record set, and the next attempt rereads it.
@@ -122,7 +122,7 @@ fn path(zone: &HostedZone, set: &HostedRecordSet) -> String {
 
 /// Returns the request body for a record set. Fails for a type that we do not write.
 fn body(set: &HostedRecordSet) -> Result<Value, ApiError> {
-    let Some((_, records, field)) = FIELDS.iter().find(|(kind, ..)| *kind == set.kind) else {
+    let Some((_, list_field, field)) = FIELDS.iter().find(|(kind, ..)| *kind == set.kind) else {
         let detail = format!(
             "{}: Quorate does not manage records of type {}",
             set.name, set.kind
@@ -134,7 +134,7 @@ fn body(set: &HostedRecordSet) -> Result<Value, ApiError> {
         _ => json!({ *field: value }),
     };
     let all: Vec<_> = set.values.iter().map(record).collect();
-    Ok(json!({"properties": {"TTL": set.ttl_s, *records: all}}))
+    Ok(json!({"properties": {"TTL": set.ttl_s, *list_field: all}}))
 }
 
 /// Splits a text into strings that fit into a TXT record.
@@ -160,7 +160,7 @@ struct ZoneProperties {
 #[derive(Deserialize)]
 struct RecordSet {
     name: String,
-    /// `Microsoft.Network/dnszones/A`
+    /// The resource type, such as `Microsoft.Network/dnszones/A`.
     #[serde(rename = "type")]
     kind: String,
     etag: Option<String>,
@@ -171,13 +171,13 @@ struct RecordSet {
 fn record_set(zone: &HostedZone, listed: RecordSet) -> Result<HostedRecordSet, FieldError> {
     let name = match listed.name.to_ascii_lowercase().as_str() {
         APEX => zone.name.clone(),
-        inner => format!("{inner}.{}", zone.name),
+        relative => format!("{relative}.{}", zone.name),
     };
     let kind = listed.kind.rsplit('/').next().unwrap_or_default();
     let mut values = Vec::new();
-    if let Some((_, records, field)) = FIELDS.iter().find(|(known, ..)| *known == kind) {
+    if let Some((_, list_field, field)) = FIELDS.iter().find(|(known, ..)| *known == kind) {
         // An alias has no records.
-        for record in typed::<Option<Vec<Value>>>(&listed.properties[*records])?
+        for record in typed::<Option<Vec<Value>>>(&listed.properties[*list_field])?
             .iter()
             .flatten()
         {

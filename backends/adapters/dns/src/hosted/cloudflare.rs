@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 const ENDPOINT: &str = "https://api.cloudflare.com/client/v4";
 
-/// A TTL of 1 means "automatic", which is five minutes.
+/// The TTL value that means "automatic", and the seconds that it stands for.
 const AUTOMATIC_TTL: (u32, u32) = (1, 300);
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
@@ -217,9 +217,9 @@ impl HostedZoneApi for CloudflareDns {
     }
 
     async fn create(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        let new = set.values.iter().map(|value| record_body(set, value));
-        let new: Vec<_> = new.collect();
-        self.batch(zone, &json!({ "posts": new })).await
+        let posts = set.values.iter().map(|value| record_body(set, value));
+        let posts: Vec<_> = posts.collect();
+        self.batch(zone, &json!({ "posts": posts })).await
     }
 
     async fn replace(
@@ -245,8 +245,8 @@ impl HostedZoneApi for CloudflareDns {
     }
 
     async fn delete(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        let old: Vec<_> = set.ids.iter().map(|id| json!({ "id": id })).collect();
-        self.batch(zone, &json!({ "deletes": old })).await
+        let deletes: Vec<_> = set.ids.iter().map(|id| json!({ "id": id })).collect();
+        self.batch(zone, &json!({ "deletes": deletes })).await
     }
 }
 

@@ -16,22 +16,22 @@ pub fn system_resolver() -> Option<String> {
 fn first_resolver(text: &str) -> Option<String> {
     let mut lines = text.lines().map(str::split_whitespace);
     lines.find_map(|mut words| {
-        let resolver = words.next()? == "nameserver";
-        words.next().filter(|_| resolver).map(str::to_owned)
+        let is_resolver = words.next()? == "nameserver";
+        words.next().filter(|_| is_resolver).map(str::to_owned)
     })
 }
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// Lists all our record sets. The sets in a former zone report whether it is still delegated to this provider.
+    /// Lists our record sets. Those in a zone of an earlier manifest report whether it is still delegated here.
     pub(super) async fn list(&self) -> Result<Vec<ProviderResource>, ApiError> {
         let mut delegated: BTreeMap<Name, bool> = BTreeMap::new();
-        let mut listed = Vec::new();
+        let mut resources = Vec::new();
         for found in self.all_names().await? {
             let Some(ours) = &found.ours else { continue };
             let mut resource = self.observed(ours);
             if self.zones.former.contains(&ours.zone) && self.zones.resolver.is_some() {
-                let known = delegated.get(&ours.zone).copied();
-                let is_delegated = match known {
+                let cached = delegated.get(&ours.zone).copied();
+                let is_delegated = match cached {
                     Some(is_delegated) => is_delegated,
                     None => self.is_delegated(&ours.zone, &found.zone).await,
                 };
@@ -39,9 +39,9 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 let field = ProviderResource::DELEGATED.to_owned();
                 resource.fields.insert(field, is_delegated.to_string());
             }
-            listed.push(resource);
+            resources.push(resource);
         }
-        Ok(listed)
+        Ok(resources)
     }
 
     /// Returns `true` if the delegation is unknown, so that no name is deleted while clients may still query it.
@@ -58,10 +58,10 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     async fn query_delegation(&self, origin: &Name, zone: &HostedZone) -> Result<bool, ApiError> {
         let resolver = self.zones.resolver.as_deref().unwrap_or_default();
         let delegated_to = name_servers(resolver, origin).await?;
-        let ours = self.api.name_servers(zone).await?;
+        let our_servers = self.api.name_servers(zone).await?;
         Ok(delegated_to
             .iter()
-            .any(|server| ours.contains(&without_last_dot(server))))
+            .any(|server| our_servers.contains(&without_last_dot(server))))
     }
 }
 

@@ -1,4 +1,4 @@
-//! A DNS name as a provider reports it: its record sets, and its owner according to the TXT record below it.
+//! A DNS name at a provider: its record sets, and its owner record, a TXT record that identifies the owning cluster.
 
 use super::{HostedRecordSet, HostedZone};
 use crate::OWNER_PREFIX;
@@ -26,8 +26,8 @@ pub(super) fn owner_txt_name(name: &Name) -> Result<Name, NameError> {
     if !name.is_wildcard() {
         return owner_record_name(name);
     }
-    let any = name.base_name().prepend_label(WILDCARD);
-    owner_record_name(&any.map_err(|_| too_long(name))?)
+    let escaped = name.base_name().prepend_label(WILDCARD);
+    owner_record_name(&escaped.map_err(|_| too_long(name))?)
 }
 
 /// The inverse of [`owner_txt_name`]. Returns `None` if `txt_name` is not the name of an owner record.
@@ -48,12 +48,12 @@ pub(super) struct FoundName {
     pub(super) owner_txt: Option<HostedRecordSet>,
     /// The labels in the owner record.
     pub(super) labels: Option<OwnershipLabels>,
-    /// The record set, if it is ours.
+    /// The name's addresses and labels, if this cluster owns the name.
     pub(super) ours: Option<OwnedRecordSet>,
 }
 
 impl FoundName {
-    /// `sets` are the record sets of the name itself, `origin` is its zone, and `owner` identifies this cluster.
+    /// `origin` is the zone's name, `sets` are the record sets at `name`, and `owner` identifies this cluster.
     pub(super) fn new(
         zone: HostedZone,
         origin: &Name,
@@ -62,9 +62,9 @@ impl FoundName {
         owner_txt: Option<HostedRecordSet>,
         owner: &Owner,
     ) -> Self {
-        let read = owner_txt.as_ref().and_then(parse_owner_txt);
-        let labels = read.as_ref().map(|(_, labels)| labels.clone());
-        let ours = read.filter(|(_, labels)| labels.owner == *owner);
+        let parsed = owner_txt.as_ref().and_then(parse_owner_txt);
+        let labels = parsed.as_ref().map(|(_, labels)| labels.clone());
+        let ours = parsed.filter(|(_, labels)| labels.owner == *owner);
         let ours = ours.map(|(raw_labels, labels)| {
             let set = sets.iter().find(|set| set.kind == "A");
             let values = set.map_or(&[][..], |set| set.values.as_slice());
@@ -96,10 +96,10 @@ impl FoundName {
     /// Returns whether the name has records that a new record set must not replace. The zone apex always has records,
     /// so only A, AAAA and CNAME records count there.
     pub(super) fn has_conflicts(&self) -> bool {
-        let counts = |set: &HostedRecordSet| {
+        let conflicts = |set: &HostedRecordSet| {
             set.name != self.zone.name || matches!(set.kind.as_str(), "A" | "AAAA" | "CNAME")
         };
-        self.sets.iter().any(counts)
+        self.sets.iter().any(conflicts)
     }
 }
 
@@ -150,7 +150,7 @@ pub(super) fn owner_txt_set(
     })
 }
 
-/// If two clusters created an owner record at the same time, the provider may list both. Sorting picks the same winner.
+/// Parses an owner record's labels. If two clusters wrote one at once, sorting makes both pick the same winner.
 fn parse_owner_txt(set: &HostedRecordSet) -> Option<(BTreeMap<String, String>, OwnershipLabels)> {
     let mut texts: Vec<_> = set.values.iter().collect();
     texts.sort_unstable();

@@ -56,10 +56,10 @@ impl CloudDns {
         &self,
         zone: &HostedZone,
         deleted: &[&HostedRecordSet],
-        new: &[&HostedRecordSet],
+        added: &[&HostedRecordSet],
     ) -> Result<(), ApiError> {
-        let bodies = |sets: &[&HostedRecordSet]| sets.iter().map(|set| body(set)).collect();
-        let [deletions, additions]: [Vec<Value>; 2] = [bodies(deleted), bodies(new)];
+        let bodies = |sets: &[&HostedRecordSet]| sets.iter().map(|set| set_body(set)).collect();
+        let [deletions, additions]: [Vec<Value>; 2] = [bodies(deleted), bodies(added)];
         let change = json!({"deletions": deletions, "additions": additions});
         let path = format!("/managedZones/{}/changes", zone.id);
         self.api.change(Method::POST, &path, Some(&change)).await?;
@@ -67,7 +67,7 @@ impl CloudDns {
     }
 }
 
-fn body(set: &HostedRecordSet) -> Value {
+fn set_body(set: &HostedRecordSet) -> Value {
     let values = set.values.iter().map(|value| match set.kind.as_str() {
         "TXT" => quoted(value),
         _ => value.clone(),
@@ -100,19 +100,19 @@ struct RecordSet {
     rrdatas: Vec<String>,
 }
 
-fn record_set(listed: RecordSet) -> HostedRecordSet {
-    let values = listed
+fn record_set(rrset: RecordSet) -> HostedRecordSet {
+    let values = rrset
         .rrdatas
         .into_iter()
-        .map(|value| match listed.kind.as_str() {
+        .map(|value| match rrset.kind.as_str() {
             "TXT" => unquoted(&value),
             _ => value,
         });
     HostedRecordSet {
-        name: normalize_name(&listed.name),
+        name: normalize_name(&rrset.name),
         values: values.collect(),
-        kind: listed.kind,
-        ttl_s: listed.ttl,
+        kind: rrset.kind,
+        ttl_s: rrset.ttl,
         ids: Vec::new(),
     }
 }

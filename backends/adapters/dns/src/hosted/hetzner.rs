@@ -1,7 +1,7 @@
 //! Hetzner DNS, whose zones are part of the Hetzner Cloud API.
 //!
-//! Hetzner stores whole record sets. A change continues as an action after the response. Until that action finishes,
-//! the record set is locked, and a list may show its old state. Source: the vendor's OpenAPI document.
+//! Hetzner stores whole record sets. A change runs as an asynchronous action. Until that action finishes, the record
+//! set is locked, and a list may show its old state. Source: the vendor's OpenAPI document.
 
 use super::text::{absolute_name, relative_name};
 use super::{

@@ -12,7 +12,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, url, zones| Ok(hosted_adapter(OciDns::new(site, url)?, site, zones))),
+    open: Some(|instance, url, zones| {
+        Ok(hosted_adapter(OciDns::new(instance, url)?, instance, zones))
+    }),
     endpoint_vars: &["OCI_ENDPOINT"],
 };
 

@@ -27,7 +27,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         report
     }
 
-    /// Checks that a record set can be created.
+    /// Returns why a record set cannot be created, or `None` if it can.
     async fn problem(&self, resource: &Resource) -> Result<Option<PreflightProblem>, ApiError> {
         if let Some(problem) = name_problem(resource) {
             return Ok(Some(problem));

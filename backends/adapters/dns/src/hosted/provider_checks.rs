@@ -1,7 +1,7 @@
 //! Health checks that the provider runs, one for each address of a name.
 //!
-//! A check's reference string encodes its owner and its target. A repeated call can therefore find the checks of an
-//! interrupted call, and delete those that no record refers to. This module is independent of the provider.
+//! A check's reference, a string that Quorate chooses, encodes its owner and its target. A repeated call can therefore
+//! find the checks of an interrupted call, and delete unused ones. This module is independent of the provider.
 
 use super::{HostedAdapter, HostedCheck, HostedRecordSet, HostedZoneApi};
 use crate::adapter::{DesiredRecordSet, invalid};
@@ -39,9 +39,10 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             return Ok(Vec::new());
         };
         let name = &desired.name;
-        let request = self.zones.checks.get(name);
-        let request = request.ok_or_else(|| invalid(format!("{name} has no TCP port to check")))?;
-        let mut check = request.clone();
+        let template = self.zones.checks.get(name);
+        let template =
+            template.ok_or_else(|| invalid(format!("{name} has no TCP port to check")))?;
+        let mut check = template.clone();
         (check.interval, check.threshold) = (timing.interval, timing.threshold);
         let (existing, mut ids) = (self.checks_of(name).await?, Vec::new());
         for address in &desired.addresses {

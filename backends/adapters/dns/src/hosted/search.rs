@@ -45,7 +45,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
 
     /// Returns all names that any cluster has created.
     pub(super) async fn all_names(&self) -> Result<Vec<FoundName>, ApiError> {
-        let mut all = Vec::new();
+        let mut names = Vec::new();
         for origin in self.zones.all() {
             // Skip a zone that does not exist at the provider.
             let Some(zone) = self.zone(origin).await? else {
@@ -57,27 +57,27 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 let Some(name) = name.filter(|name| origin.zone_of(name)) else {
                     continue;
                 };
-                let text = without_last_dot(&name);
-                let at_name = sets
+                let fqdn = without_last_dot(&name);
+                let name_sets = sets
                     .iter()
-                    .filter(|set| set.name == text)
+                    .filter(|set| set.name == fqdn)
                     .cloned()
                     .collect();
                 let found = FoundName::new(
                     zone.clone(),
                     origin,
                     &name,
-                    at_name,
+                    name_sets,
                     Some(owner_txt.clone()),
                     &self.owner,
                 );
-                all.push(found);
+                names.push(found);
             }
         }
-        Ok(all)
+        Ok(names)
     }
 
-    /// Finds our record set with this ID. Without `resource`, which gives its name, this reads all zones.
+    /// Finds our record set with this ID. `resource` supplies its DNS name; if it is `None`, all zones are searched.
     pub(super) async fn find(
         &self,
         id: &ResourceId,

@@ -54,12 +54,12 @@ impl WatchedName {
     fn addresses_to_publish(&self, health: &HealthTracker) -> BTreeSet<Ipv4Addr> {
         let desired = self.desired.iter().copied();
         let state = |address| health.state(&self.target(address));
-        let contains = record_filter(desired.clone().map(state));
-        desired.filter(|it| contains(state(*it))).collect()
+        let is_included = record_filter(desired.clone().map(state));
+        desired.filter(|it| is_included(state(*it))).collect()
     }
 }
 
-/// One check result for an address.
+/// One measurement of an address: its health, or the rank that it publishes (see `quorate_model::dns_checks`).
 enum Reading {
     Healthy(bool),
     Rank(Option<u8>),
@@ -107,11 +107,11 @@ impl RunningChecks {
 
 async fn check_periodically(target: CheckTarget, results: Sender<(CheckTarget, Reading)>) {
     let prober = HealthProber::new(KernelNetwork, &target);
-    let pause = Duration::from_nanos(target.check.interval.0.0);
+    let period = Duration::from_nanos(target.check.interval.0.0);
     // Spreads the checks of all addresses over time.
     let spread = hash_name(&target.to_string()) % 1_000;
-    tokio::time::sleep(pause.mul_f64(spread as f64 / 1_000.0)).await;
-    let mut ticks = interval(pause);
+    tokio::time::sleep(period.mul_f64(spread as f64 / 1_000.0)).await;
+    let mut ticks = interval(period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let checks = async {
         loop {
@@ -184,7 +184,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             .into_iter()
             .filter_map(|found| found.ours);
         let watched = all.filter_map(|ours| {
-            let check = self.zones.check(&ours.name)?;
+            let check = self.zones.local_check(&ours.name)?;
             Some(WatchedName {
                 check: check.clone(),
                 desired: recorded_addresses(&ours.raw_labels),
@@ -226,22 +226,22 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 }
 
-/// Tracks the health of these names. An address that is not published was found unhealthy by an earlier run.
+/// Tracks the addresses of `names`, and returns their targets. An unpublished one was unhealthy in an earlier run.
 fn track_names(
     health: &mut HealthTracker,
     now: Time,
     names: &[WatchedName],
 ) -> BTreeSet<CheckTarget> {
-    let all = names.iter().flat_map(|name| {
+    let targets = names.iter().flat_map(|name| {
         let desired = name.desired.iter();
         desired.map(move |at| (name.target(*at), name.published.contains(at)))
     });
-    let all: Vec<_> = all.collect();
-    health.watch(all.iter().map(|(target, _)| target));
-    for (target, _) in all.iter().filter(|(_, published)| !published) {
+    let targets: Vec<_> = targets.collect();
+    health.watch(targets.iter().map(|(target, _)| target));
+    for (target, _) in targets.iter().filter(|(_, published)| !published) {
         health.assume_unhealthy(now, target);
     }
-    all.into_iter().map(|(target, _)| target).collect()
+    targets.into_iter().map(|(target, _)| target).collect()
 }
 
 fn change_message(change: &HealthChange) -> String {

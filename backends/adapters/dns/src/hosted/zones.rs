@@ -27,13 +27,16 @@ impl ClusterZones {
     /// # Errors
     /// If a zone in the manifest is not a valid DNS name.
     pub fn new(current: &[String], former: &[String]) -> Result<Self, PreflightProblem> {
-        let read = |zone: &String| {
+        let parse_zone = |zone: &String| {
             parse_fqdn(zone).ok_or_else(|| PreflightProblem {
                 what: format!("`{zone}` is not a valid zone name"),
                 fix: "write it like `example.com`".to_owned(),
             })
         };
-        let current = current.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+        let current = current
+            .iter()
+            .map(parse_zone)
+            .collect::<Result<Vec<_>, _>>()?;
         let former = former.iter().filter_map(|zone| parse_fqdn(zone));
         let former = former.filter(|zone| !current.contains(zone)).collect();
         Ok(Self {
@@ -45,7 +48,7 @@ impl ClusterZones {
 
     /// Sets the zones that are created if they do not exist at the provider.
     #[must_use]
-    pub fn with_new(mut self, zones: &[String]) -> Self {
+    pub fn with_to_create(mut self, zones: &[String]) -> Self {
         self.to_create = zones.iter().filter_map(|zone| parse_fqdn(zone)).collect();
         self
     }
@@ -75,7 +78,7 @@ impl ClusterZones {
     }
 
     /// Returns the health check of a name if `quorate run` runs it.
-    pub(super) fn check(&self, name: &Name) -> Option<&HealthCheck> {
+    pub(super) fn local_check(&self, name: &Name) -> Option<&HealthCheck> {
         let check = self.checks.get(name);
         check.filter(|_| !self.checked_by_provider.contains(name))
     }

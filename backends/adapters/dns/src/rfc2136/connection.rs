@@ -73,8 +73,8 @@ impl UpdateConnection {
     /// Whether the server is authoritative for the zone.
     pub(super) async fn serves(&mut self, zone: &Name) -> Result<bool, ApiError> {
         let response = self.query(zone, RecordType::SOA).await?;
-        let soa = |record: &Record| record.record_type() == RecordType::SOA;
-        Ok(response.metadata.authoritative && response.answers.iter().any(soa))
+        let is_soa = |record: &Record| record.record_type() == RecordType::SOA;
+        Ok(response.metadata.authoritative && response.answers.iter().any(is_soa))
     }
 
     async fn query(&mut self, name: &Name, kind: RecordType) -> Result<Message, ApiError> {
@@ -91,7 +91,7 @@ impl UpdateConnection {
         let mut message = Message::new(random_id()?, MessageType::Query, OpCode::Update);
         // In an update, the sections are zone, prerequisite and update (RFC 2136, section 2).
         message.add_query(Query::query(update.zone, RecordType::SOA));
-        message.answers = update.conditions;
+        message.answers = update.prerequisites;
         message.authorities = update.changes;
         let response = self.exchange(message, ErrorClass::Unknown).await?;
         match response.metadata.response_code {
@@ -141,10 +141,10 @@ impl UpdateConnection {
         let mut verifier = None;
         if let Some(key) = &self.key {
             let signed = key.signer.sign_message(&message, now.as_secs());
-            let (signature, checks) =
+            let (signature, response_verifier) =
                 signed.map_err(|error| self.api_error(ErrorClass::Invalid, &error.to_string()))?;
             message.set_signature(signature);
-            verifier = checks;
+            verifier = response_verifier;
         }
         let bytes = message.to_vec();
         let bytes =
@@ -206,7 +206,7 @@ impl UpdateConnection {
     fn response_error(&self, code: ResponseCode) -> ApiError {
         let (class, why) = match code {
             ResponseCode::Refused => (ErrorClass::Auth, "the TSIG key is not allowed to do this"),
-            // RFC 2136 uses one code for both.
+            // RFC 2136 uses this code for both causes.
             ResponseCode::NotAuth => (
                 ErrorClass::Auth,
                 "the TSIG key is not allowed to do this, or the server does not have the zone",

@@ -1,4 +1,4 @@
-//! Looks up record sets and their owners on a name server.
+//! Looks up record sets on a name server. A name's owner record is the TXT record that identifies its owner.
 
 use super::Rfc2136;
 use super::connection::UpdateConnection;
@@ -31,10 +31,10 @@ impl Rfc2136 {
         let txt_records = conn
             .read(&owner_record_name(name)?, RecordType::TXT)
             .await?;
-        let read = |record: &Record| {
+        let parse = |record: &Record| {
             parse_owner_record(&record.data).map(|raw_labels| (record.clone(), raw_labels))
         };
-        let Some((owner_txt, raw_labels)) = txt_records.iter().find_map(read) else {
+        let Some((owner_txt, raw_labels)) = txt_records.iter().find_map(parse) else {
             return Ok(NameOwnership::Unowned);
         };
         let labels =
@@ -84,19 +84,19 @@ impl Rfc2136 {
                 zones.push(zone.clone());
             }
         }
-        let mut all = Vec::new();
+        let mut owned = Vec::new();
         for zone in &zones {
             for name in Self::index(&mut conn, zone).await? {
                 match self.ownership(&mut conn, zone, &name).await? {
-                    NameOwnership::Ours(found, owner_txt) => all.push((*found, *owner_txt)),
+                    NameOwnership::Ours(found, owner_txt) => owned.push((*found, *owner_txt)),
                     NameOwnership::Theirs | NameOwnership::Unowned => {}
                 }
             }
         }
-        Ok(all)
+        Ok(owned)
     }
 
-    /// Finds our record set with this ID. Without `resource`, which gives its name, this reads all record sets.
+    /// Finds our record set with this ID. `resource` supplies its DNS name; if it is `None`, all zones are searched.
     pub(super) async fn find(
         &self,
         id: &ResourceId,

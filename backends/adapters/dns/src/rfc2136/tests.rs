@@ -48,7 +48,7 @@ fn describe(records: &[Record]) -> Vec<String> {
 fn create_adds_the_owner_record_in_the_same_update() {
     let update = create(&desired_at("www.example.test")).unwrap();
     assert_eq!(
-        describe(&update.conditions),
+        describe(&update.prerequisites),
         [
             "_quorate.www.example.test. NONE TXT",
             "www.example.test. NONE ANY"
@@ -65,7 +65,7 @@ fn create_adds_the_owner_record_in_the_same_update() {
     );
     let apex = create(&desired_at("example.test")).unwrap();
     assert_eq!(
-        describe(&apex.conditions),
+        describe(&apex.prerequisites),
         [
             "_quorate.example.test. NONE TXT",
             "example.test. NONE A",
@@ -106,7 +106,7 @@ fn replace_and_delete_require_the_owner_record_unchanged() {
         replace(&desired, seen).unwrap(),
         delete(&found, seen).unwrap(),
     ] {
-        let condition = &update.conditions[..];
+        let condition = &update.prerequisites[..];
         assert_eq!(describe(condition), ["_quorate.www.example.test. IN TXT"]);
         assert_eq!((condition[0].ttl, &condition[0].data), (0, &seen.data));
         let first = describe(&update.changes[..3]);

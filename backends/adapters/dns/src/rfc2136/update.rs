@@ -7,14 +7,14 @@ use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use quorate_model::call::ApiError;
 use std::collections::BTreeMap;
 
-/// The TTL of owner and index records, which only Quorate reads.
+/// The TTL of the TXT records that identify a name's owner and that list a zone's names. Only Quorate reads them.
 const OWNER_TTL_S: u32 = 60;
 
 #[derive(Debug, Clone)]
 pub(super) struct ZoneUpdate {
     pub(super) zone: Name,
-    /// The prerequisites. If any is not met, nothing is changed (RFC 2136, section 2.4).
-    pub(super) conditions: Vec<Record>,
+    /// If any of these is not met, nothing is changed (RFC 2136, section 2.4).
+    pub(super) prerequisites: Vec<Record>,
     /// Applied in order (RFC 2136, section 2.5).
     pub(super) changes: Vec<Record>,
 }
@@ -39,7 +39,7 @@ pub(super) fn parse_owner_record(data: &RData) -> Option<BTreeMap<String, String
 /// The maximum length of one string in a TXT record (RFC 1035, section 3.3).
 const STRING_MAX: usize = 255;
 
-fn owner_record(desired: &DesiredRecordSet) -> Result<RData, ApiError> {
+fn owner_rdata(desired: &DesiredRecordSet) -> Result<RData, ApiError> {
     let texts: Vec<String> = owner_labels(desired)
         .into_iter()
         .map(|(name, value)| format!("{name}={value}"))
@@ -87,7 +87,7 @@ fn added_records(desired: &DesiredRecordSet) -> Result<Vec<Record>, ApiError> {
     let owner_txt = Record::from_rdata(
         owner_record_name(&desired.name)?,
         OWNER_TTL_S,
-        owner_record(desired)?,
+        owner_rdata(desired)?,
     );
     records.push(owner_txt);
     records.push(index_record(&desired.zone, &desired.name)?);
@@ -98,16 +98,16 @@ fn added_records(desired: &DesiredRecordSet) -> Result<Vec<Record>, ApiError> {
 /// that it has no addresses.
 pub(super) fn create(desired: &DesiredRecordSet) -> Result<ZoneUpdate, ApiError> {
     let name = &desired.name;
-    let mut conditions = vec![must_not_exist(&owner_record_name(name)?, RecordType::TXT)];
+    let mut prerequisites = vec![must_not_exist(&owner_record_name(name)?, RecordType::TXT)];
     if *name == desired.zone {
-        conditions.push(must_not_exist(name, RecordType::A));
-        conditions.push(must_not_exist(name, RecordType::AAAA));
+        prerequisites.push(must_not_exist(name, RecordType::A));
+        prerequisites.push(must_not_exist(name, RecordType::AAAA));
     } else {
-        conditions.push(must_not_exist(name, RecordType::ANY));
+        prerequisites.push(must_not_exist(name, RecordType::ANY));
     }
     Ok(ZoneUpdate {
         zone: desired.zone.clone(),
-        conditions,
+        prerequisites,
         changes: added_records(desired)?,
     })
 }
@@ -125,7 +125,7 @@ pub(super) fn replace(
     changes.extend(added_records(desired)?);
     Ok(ZoneUpdate {
         zone: desired.zone.clone(),
-        conditions: vec![with_class(DNSClass::IN, owner_txt.clone())],
+        prerequisites: vec![with_class(DNSClass::IN, owner_txt.clone())],
         changes,
     })
 }
@@ -134,7 +134,7 @@ pub(super) fn replace(
 pub(super) fn delete(found: &OwnedRecordSet, owner_txt: &Record) -> Result<ZoneUpdate, ApiError> {
     Ok(ZoneUpdate {
         zone: found.zone.clone(),
-        conditions: vec![with_class(DNSClass::IN, owner_txt.clone())],
+        prerequisites: vec![with_class(DNSClass::IN, owner_txt.clone())],
         changes: vec![
             delete_all(&found.name, RecordType::A),
             delete_all(&found.name, RecordType::AAAA),

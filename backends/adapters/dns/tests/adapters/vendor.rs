@@ -65,7 +65,11 @@ impl<M: VendorModel> Vendor<M> {
         let site = site("cloudflare", uid, &url, Some(TOKEN));
         let api = open(&site, Some(url)).unwrap();
         let zones = ClusterZones::new(&[ZONE.to_owned()], &["gone.test".to_owned()]);
-        HostedAdapter::new(api, owner(uid), zones.unwrap().with_new(creatable_zones))
+        HostedAdapter::new(
+            api,
+            owner(uid),
+            zones.unwrap().with_to_create(creatable_zones),
+        )
     }
 
     /// Runs the conformance suite, and asserts that it leaves the account unchanged.

@@ -21,7 +21,7 @@ pub(crate) struct ProgramSources {
 
 struct StoredPrograms {
     destination: SshDestination,
-    /// The pinned host key. A deleted or replaced machine no longer has it, and its address may have been reassigned.
+    /// The host key that was pinned for this entry. If it differs now, the address may belong to another machine.
     host_key: Option<String>,
     complete: BTreeSet<String>,
     /// Uploads that have started but not finished.

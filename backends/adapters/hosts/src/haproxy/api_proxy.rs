@@ -17,7 +17,7 @@ const API_PORT: u16 = 6443;
 /// thousand nodes. A failed connection triggers a check at once.
 const REMOTE_INTERVAL: Span = Span::from_secs(5);
 
-/// Time between readiness checks of those API servers. A failed connection does not reveal readiness.
+/// Time between readiness checks of API servers on other machines. A failed connection does not reveal readiness.
 const REMOTE_READY_INTERVAL: Span = Span::from_secs(1);
 
 /// The health endpoint of the local etcd member, which reports whether it can read. kubeadm's configuration has the
@@ -38,9 +38,9 @@ pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend
     let own = servers.iter().find(|backend| backend.machine == *machine);
     let in_order = own_first(machine, servers);
     let others: Vec<_> = in_order.skip(own.iter().count()).cloned().collect();
-    let front =
+    let frontend =
         format!("\nfrontend api:{port}\n    bind 127.0.0.1:{port}\n    default_backend api\n");
-    text.push_str(&front);
+    text.push_str(&frontend);
 
     text.push_str("\nbackend api\n");
     // Without this option only the first backup server would get connections.
@@ -48,28 +48,28 @@ pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend
     text.push_str("    balance random\n");
     let check = BackendCheck::default();
     backend_checks(&mut text, &check, BackendKind::Alive, false);
-    let ailing = match own {
+    let ailing_condition = match own {
         Some(own) => format!("srv_is_up(own/{}),not", server_name(own)),
         None => format!("nbsrv(api-whole) lt {}", servers.len()),
     };
-    prefer_ready(&mut text, "api", &ailing, &others);
+    prefer_ready(&mut text, "api", &ailing_condition, &others);
     if let Some(own) = own {
         server_line(&mut text, own, API_PORT, "");
     }
-    let remote = format!(
+    let options = format!(
         " inter {}ms observe layer4 error-limit 1 on-error fastinter{}",
         REMOTE_INTERVAL.as_ms(),
         own.map_or("", |_| " backup")
     );
     for backend in &others {
-        server_line(&mut text, backend, API_PORT, &remote);
+        server_line(&mut text, backend, API_PORT, &options);
     }
 
     text.push_str("\nbackend api-whole\n");
     backend_checks(&mut text, &check, BackendKind::Ready, false);
-    let remote = format!(" inter {}ms", REMOTE_READY_INTERVAL.as_ms());
+    let options = format!(" inter {}ms", REMOTE_READY_INTERVAL.as_ms());
     for backend in &others {
-        server_line(&mut text, backend, API_PORT, &remote);
+        server_line(&mut text, backend, API_PORT, &options);
     }
     if let Some(own) = own {
         check_own_server(&mut text, own);
@@ -94,8 +94,8 @@ fn check_own_server(text: &mut String, own: &ProxyBackend) {
     backend_checks(text, &BackendCheck::default(), BackendKind::Other, false);
     text.push_str("    option httpchk\n");
     let api = format!("port {API_PORT} ssl");
-    for (to, path) in [(ETCD_HEALTH, ETCD_HEALTH_PATH), (&api, READYZ_PATH)] {
-        writeln!(text, "    http-check connect {to}").expect("text grows");
+    for (endpoint, path) in [(ETCD_HEALTH, ETCD_HEALTH_PATH), (&api, READYZ_PATH)] {
+        writeln!(text, "    http-check connect {endpoint}").expect("text grows");
         writeln!(text, "    http-check send meth GET uri {path}").expect("text grows");
         text.push_str("    http-check expect status 200\n");
     }
@@ -147,8 +147,8 @@ fn own_first<'a>(
     let count = servers.len().max(1) as u64;
     let start =
         usize::try_from(machine.stable_hash() % count).expect("less than there are servers");
-    let (late, early) = servers.split_at(start.min(servers.len()));
+    let (head, tail) = servers.split_at(start.min(servers.len()));
     let is_own = |backend: &&ProxyBackend| backend.machine == *machine;
-    let others = early.iter().chain(late).filter(move |b| !is_own(b));
+    let others = tail.iter().chain(head).filter(move |b| !is_own(b));
     servers.iter().filter(is_own).chain(others)
 }

@@ -1,7 +1,7 @@
-//! The configuration of a listener that also forwards to an old cluster.
+//! The configuration of a listener that also forwards to an old cluster, during a migration from that cluster.
 //!
-//! Each cluster has its own backend, and the frontend chooses between them. The share is in a map,
-//! which HAProxy reads from a file when it starts and which can be changed while it runs.
+//! Each cluster has its own backend, and the frontend chooses between them. The new cluster's share of the traffic is
+//! in a map, which HAProxy reads from a file when it starts and which can be changed while it runs.
 //! `scripts/old_cluster.sh` relies on the names of the backends and on the `# old-cluster` comment.
 
 use super::{BackendKind, backend_checks, backend_header};
@@ -33,7 +33,7 @@ resolvers system
     hold timeout 7d
 ";
 
-/// Adds the name servers, if an old cluster has a DNS name.
+/// Adds the `resolvers` section, if an old cluster is addressed by a DNS name.
 pub(super) fn resolvers(text: &mut String, forwards: &[ForwardedPort]) {
     let clusters = forwards.iter().filter_map(|it| it.old_cluster.as_ref());
     let mut addresses = clusters.flat_map(|it| &it.addresses);

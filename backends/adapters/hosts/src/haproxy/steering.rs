@@ -1,4 +1,4 @@
-//! The parts of a load balancer's configuration that prefer local backends and bypass avoided ones.
+//! The parts of a load balancer's configuration that prefer servers at its own provider and bypass avoided machines.
 //!
 //! A listener always has a backend with all servers, and can have two more. The failover agent sets the weights in both
 //! `NAME_steered` and `NAME_local`; in `NAME_local`, the servers at other providers are backups. HAProxy keeps the last
@@ -10,8 +10,8 @@ use quorate_model::graph::FAILOVER_PORT;
 use quorate_model::resource::{ForwardedPort, ProxyBackend};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// The address at which HAProxy queries the failover agent for weights. It sends a line with a backend's mesh address,
-/// or `self` for the load balancer, and gets a line such as `100%`. The agent's webhook has the same port on 127.0.0.1.
+/// The address at which HAProxy queries the failover agent for weights. HAProxy sends a server's mesh address, or
+/// `self` for the load balancer, and gets a line such as `100%`. The agent's webhook has the same port on 127.0.0.1.
 pub const WEIGHTS_ADDRESS: SocketAddrV4 =
     SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), FAILOVER_PORT);
 
@@ -40,7 +40,7 @@ backend agent
     );
 }
 
-/// Adds the frontend at which DNS health checks read the rank of the load balancer.
+/// Adds the frontend at which DNS health checks read the load balancer's rank, a score for which lower is better.
 pub(super) fn publish_rank(text: &mut String, ports: &[ForwardedPort]) {
     if !ports.iter().any(|it| it.steering.publishes_rank) {
         return;
@@ -109,7 +109,7 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
         backend_checks(text, &port.check, kind, port.proxy_protocol);
         text.push_str("    option allbackups\n");
     };
-    let tracking = |server: &ProxyBackend, is_backup: bool| {
+    let track_options = |server: &ProxyBackend, is_backup: bool| {
         let backup = if is_backup { " backup" } else { "" };
         format!(" no-check track {name}/{}{backup}", server_name(server))
     };
@@ -117,7 +117,12 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
     if port.steering.follows_agent {
         start_backend(text, "steered");
         for server in &port.backends {
-            weighted_server(text, port, server, tracking(server, is_last_resort(server)));
+            weighted_server(
+                text,
+                port,
+                server,
+                track_options(server, is_last_resort(server)),
+            );
         }
     }
     let Some(local) = port.local_backends() else {
@@ -130,7 +135,7 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
         let options = if local.addresses.contains(&server.address) {
             " observe layer4 error-limit 1 on-error mark-down".to_owned()
         } else {
-            tracking(server, true)
+            track_options(server, true)
         };
         weighted_server(text, port, server, options);
     }
@@ -150,9 +155,9 @@ fn weighted_server(
     server_line(text, server, port.target_port, &options);
 }
 
-fn agent_check_options(subject: &str) -> String {
+fn agent_check_options(query: &str) -> String {
     let (address, port) = (WEIGHTS_ADDRESS.ip(), WEIGHTS_ADDRESS.port());
-    format!(r#" agent-check agent-addr {address} agent-port {port} agent-send "{subject}\n""#)
+    format!(r#" agent-check agent-addr {address} agent-port {port} agent-send "{query}\n""#)
 }
 
 #[cfg(test)]

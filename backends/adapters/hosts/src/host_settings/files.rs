@@ -43,7 +43,7 @@ pub enum ContentError {
     /// A CA file contains no certificate, or contains a private key.
     #[error("{0} must contain certificates in PEM format, and no private key")]
     NoCertificates(String),
-    /// The content is still encrypted, or is only a pointer.
+    /// The content is still encrypted, or is only a pointer to the real content.
     #[error("{0} {1}")]
     Opaque(String, Opaque),
 }
@@ -105,7 +105,7 @@ pub(super) fn managed_files<'a>(
     manifest: &'a Manifest,
     pool: &'a NodePool,
 ) -> Vec<ManagedFile<'a>> {
-    let own = pool.files.iter().map(|file| ManagedFile {
+    let pool_files = pool.files.iter().map(|file| ManagedFile {
         key: file_key(file),
         path: file.path.clone(),
         mode: file.permissions(),
@@ -115,7 +115,7 @@ pub(super) fn managed_files<'a>(
         },
     });
     let registries = pool_registries(manifest, pool).iter();
-    let files = own.chain(registries.flat_map(registry_files));
+    let files = pool_files.chain(registries.flat_map(registry_files));
     files.chain(backup_files(manifest, pool)).collect()
 }
 
@@ -150,31 +150,31 @@ fn backup_files<'a>(manifest: &'a Manifest, pool: &NodePool) -> Vec<ManagedFile<
 
 fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
     let directory = registry.directory();
-    let (mut sources, mut hosts) = (Vec::new(), String::new());
+    let (mut sources, mut hosts_toml) = (Vec::new(), String::new());
     if let Some(ca) = &registry.ca {
         // Without a hosts.toml, containerd trusts the directory's *.crt files.
         let path = format!("{directory}/ca.crt");
-        hosts.push_str(&format!("ca = \"{path}\"\n"));
+        hosts_toml.push_str(&format!("ca = \"{path}\"\n"));
         sources.push((path, ContentSource::Certificates(ca)));
     }
     for (index, mirror) in registry.mirrors.iter().enumerate() {
         let url = mirror.url.trim_end_matches('/');
-        hosts.push_str(&format!("[host.\"{url}\"]\n"));
-        hosts.push_str("capabilities = [\"pull\", \"resolve\"]\n");
+        hosts_toml.push_str(&format!("[host.\"{url}\"]\n"));
+        hosts_toml.push_str("capabilities = [\"pull\", \"resolve\"]\n");
         // Otherwise containerd appends /v2.
         if url.contains("/v2/") {
-            hosts.push_str("override_path = true\n");
+            hosts_toml.push_str("override_path = true\n");
         }
         if let Some(ca) = &mirror.ca {
             let path = format!("{directory}/mirror-{index}.pem");
-            hosts.push_str(&format!("ca = \"{path}\"\n"));
+            hosts_toml.push_str(&format!("ca = \"{path}\"\n"));
             sources.push((path, ContentSource::Certificates(ca)));
         }
     }
     if !registry.mirrors.is_empty() {
         sources.push((
             format!("{directory}/hosts.toml"),
-            ContentSource::Text(hosts),
+            ContentSource::Text(hosts_toml),
         ));
     }
     for (host, credentials) in registry.logins() {

@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Packages may come from a slow mirror.
+/// The time limit of an update. It is long because packages may come from a slow mirror.
 const UPDATE_LIMIT: Duration = Duration::from_secs(720);
 
 /// The time allowed for a rollback, and for the health checks of an update whose connection broke.
@@ -73,7 +73,7 @@ impl SettingsTrial {
             )
     }
 
-    /// If logins fail, this waits for the rollback, so that the next plan does not consider the machine lost.
+    /// If logins fail after the update, waits for the rollback, so that the next plan does not see a lost machine.
     pub(crate) async fn run<R: JobRunner>(
         &self,
         remote: &RemoteMachine<'_, R>,

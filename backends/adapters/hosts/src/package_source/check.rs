@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime};
 const TIMEOUT: Duration = Duration::from_secs(8);
 /// Larger than a key or the package index of one minor version.
 const MAX_BYTES: usize = 4 << 20;
-/// A minor version that exists in the project's repository. The server responds with 403 both to a blocked client and
+/// A minor version that exists in the Kubernetes repository. The server responds with 403 both to a blocked client and
 /// for a missing file, so a request for this version tells the cases apart. `kubernetes_release.sh` does the same.
 const KNOWN_MINOR: &str = "1.34";
 
@@ -74,7 +74,7 @@ fn without_secrets(url: &str) -> String {
     url.into()
 }
 
-fn cause(error: &reqwest::Error) -> Failure {
+fn request_failure(error: &reqwest::Error) -> Failure {
     let mut cause: &dyn std::error::Error = error;
     while let Some(source) = cause.source() {
         cause = source;
@@ -90,7 +90,7 @@ struct SourceClient<'a> {
 impl SourceClient<'_> {
     async fn open(&self, url: &str) -> Result<reqwest::Response, Failure> {
         let response = self.client.get(url).send().await;
-        let response = response.map_err(|error| cause(&error.without_url()))?;
+        let response = response.map_err(|error| request_failure(&error.without_url()))?;
         match response.status() {
             StatusCode::NOT_FOUND => Err(Failure::NotFound),
             StatusCode::FORBIDDEN => Err(Failure::Forbidden),
@@ -101,7 +101,11 @@ impl SourceClient<'_> {
 
     async fn text(&self, url: &str) -> Result<String, Failure> {
         let (mut response, mut bytes) = (self.open(url).await?, Vec::new());
-        while let Some(part) = response.chunk().await.map_err(|error| cause(&error))? {
+        while let Some(part) = response
+            .chunk()
+            .await
+            .map_err(|error| request_failure(&error))?
+        {
             bytes.extend_from_slice(&part);
             if bytes.len() > MAX_BYTES {
                 return Err(Failure::Other("its response is too long".to_owned()));
@@ -111,7 +115,7 @@ impl SourceClient<'_> {
     }
 
     /// Checks that one of these files exists. A mirror may have only one architecture.
-    async fn any_file(&self, source: &str, urls: &[String]) -> SourceCheck {
+    async fn check_files(&self, source: &str, urls: &[String]) -> SourceCheck {
         for url in urls {
             match self.open(url).await {
                 Ok(_) => return SourceCheck::Available,
@@ -125,11 +129,12 @@ impl SourceClient<'_> {
     async fn binaries(&self, binaries: &Binaries) -> SourceCheck {
         let (url, version) = (binaries.url(), self.version);
         let kubelet = |it| format!("{url}/release/v{version}/bin/linux/{it}/kubelet.sha256");
-        self.any_file(url, &["amd64", "arm64"].map(kubelet)).await
+        self.check_files(url, &["amd64", "arm64"].map(kubelet))
+            .await
     }
 
     /// Downloads the signing key of a minor version. A mirror may have only RPM packages.
-    async fn key(&self, url: &str, minor: &str) -> Result<String, Failure> {
+    async fn signing_key(&self, url: &str, minor: &str) -> Result<String, Failure> {
         match self.text(&format!("{url}/v{minor}/deb/Release.key")).await {
             Err(Failure::NotFound | Failure::Forbidden) => {
                 let rpm = format!("{url}/v{minor}/rpm/repodata/repomd.xml.key");
@@ -139,12 +144,17 @@ impl SourceClient<'_> {
         }
     }
 
-    async fn repository(&self, url: &str, fallback: Option<&Binaries>, now: Date) -> SourceCheck {
+    async fn check_repository(
+        &self,
+        url: &str,
+        fallback: Option<&Binaries>,
+        now: Date,
+    ) -> SourceCheck {
         let version = self.version;
         let minor = version.split('.').take(2).collect::<Vec<_>>().join(".");
-        let key = match self.key(url, &minor).await {
+        let key = match self.signing_key(url, &minor).await {
             Ok(key) => key,
-            Err(Failure::Forbidden) if self.key(url, KNOWN_MINOR).await.is_ok() => {
+            Err(Failure::Forbidden) if self.signing_key(url, KNOWN_MINOR).await.is_ok() => {
                 return Failure::NotFound.verdict(url, version);
             }
             Err(failure) => return failure.verdict(url, version),
@@ -166,9 +176,11 @@ impl SourceClient<'_> {
                 other => other,
             };
         }
-        let line = format!("Version: {version}-");
+        let version_prefix = format!("Version: {version}-");
         match self.text(&format!("{url}/v{minor}/deb/Packages")).await {
-            Ok(index) if index.lines().any(|it| it.starts_with(&line)) => SourceCheck::Available,
+            Ok(index) if index.lines().any(|it| it.starts_with(&version_prefix)) => {
+                SourceCheck::Available
+            }
             Ok(index) if index.contains("Package: kubeadm") => {
                 Failure::NotFound.verdict(url, version)
             }
@@ -190,15 +202,17 @@ impl PackageSource {
         let _ = rustls::crypto::ring::default_provider().install_default();
         let source_client = match Client::builder().timeout(TIMEOUT).build() {
             Ok(client) => SourceClient { client, version },
-            Err(error) => return cause(&error).verdict(url, version),
+            Err(error) => return request_failure(&error).verdict(url, version),
         };
         match self {
             Self::Repository { fallback, .. } => {
-                source_client.repository(url, fallback.as_ref(), now).await
+                source_client
+                    .check_repository(url, fallback.as_ref(), now)
+                    .await
             }
             Self::Binaries(binaries) => source_client.binaries(binaries).await,
             Self::Archive(_) | Self::Directory { .. } | Self::Preinstalled(_) => {
-                source_client.any_file(url, &[url.to_owned()]).await
+                source_client.check_files(url, &[url.to_owned()]).await
             }
         }
     }

@@ -14,9 +14,9 @@ pub(super) fn key_expiry(armored: &str) -> Option<Date> {
     let is_data = |line: &&str| !line.starts_with(['-', '=']) && !line.contains(':');
     let data: String = armored.lines().map(str::trim).filter(is_data).collect();
     let bytes = STANDARD.decode(data).ok()?;
-    let mut rest = bytes.as_slice();
-    let created = number(packet(&mut rest)?.1.get(1..5)?);
-    let packets = std::iter::from_fn(|| packet(&mut rest));
+    let mut input = bytes.as_slice();
+    let created = big_endian(take_packet(&mut input)?.1.get(1..5)?);
+    let packets = std::iter::from_fn(|| take_packet(&mut input));
     let primary_packets = packets.take_while(|(tag, _)| *tag != PUBLIC_SUBKEY);
     let signatures = primary_packets.filter(|(tag, _)| *tag == SIGNATURE);
     let lifetime = |(_, body)| {
@@ -29,42 +29,42 @@ pub(super) fn key_expiry(armored: &str) -> Option<Date> {
     (lifetime != 0).then_some(Date(created + lifetime))
 }
 
-fn number(bytes: &[u8]) -> u64 {
+fn big_endian(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0, |sum, it| sum << 8 | u64::from(*it))
 }
 
-fn take<'a>(rest: &mut &'a [u8], count: u64) -> Option<&'a [u8]> {
-    rest.split_off(..usize::try_from(count).ok()?)
+fn take<'a>(input: &mut &'a [u8], count: u64) -> Option<&'a [u8]> {
+    input.split_off(..usize::try_from(count).ok()?)
 }
 
 /// Takes a length-prefixed body, in the length encoding of new-format packets and of subpackets.
-fn take_sized<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = match number(take(rest, 1)?) {
+fn take_sized<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = match big_endian(take(input, 1)?) {
         short @ ..192 => short,
-        255 => number(take(rest, 4)?),
-        high => ((high - 192) << 8) + number(take(rest, 1)?) + 192,
+        255 => big_endian(take(input, 4)?),
+        high => ((high - 192) << 8) + big_endian(take(input, 1)?) + 192,
     };
-    take(rest, length)
+    take(input, length)
 }
 
 /// Takes the next packet, and returns its tag and its body.
-fn packet<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
-    let first = *rest.split_off_first()?;
-    if first & 0x40 != 0 {
-        return Some((first & 0x3f, take_sized(rest)?));
+fn take_packet<'a>(input: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
+    let header = *input.split_off_first()?;
+    if header & 0x40 != 0 {
+        return Some((header & 0x3f, take_sized(input)?));
     }
-    let length = number(take(rest, 1 << (first & 3))?);
-    Some((first >> 2 & 0xf, take(rest, length)?))
+    let length = big_endian(take(input, 1 << (header & 3))?);
+    Some((header >> 2 & 0xf, take(input, length)?))
 }
 
 /// Returns the number in the hashed subpacket of this kind, in a version 4 signature.
 fn subpacket(signature: &[u8], kind: u8) -> Option<u64> {
-    let mut rest = signature.strip_prefix(&[4])?.get(3..)?;
-    let length = number(take(&mut rest, 2)?);
-    let mut hashed = take(&mut rest, length)?;
+    let mut input = signature.strip_prefix(&[4])?.get(3..)?;
+    let length = big_endian(take(&mut input, 2)?);
+    let mut hashed = take(&mut input, length)?;
     let mut all = std::iter::from_fn(|| take_sized(&mut hashed)?.split_first());
     let (_, value) = all.find(|(it, value)| **it & 0x7f == kind && value.len() == 4)?;
-    Some(number(value))
+    Some(big_endian(value))
 }
 
 #[cfg(test)]

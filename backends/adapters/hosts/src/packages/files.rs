@@ -21,7 +21,6 @@ const CONTROL_PLANE_IMAGES: [&str; 4] = [
 pub(super) struct PackageFiles {
     pub(super) dir: PathBuf,
     pub(super) subdirs: &'static [&'static str],
-    /// Whether to include a file.
     pub(super) includes: fn(&Path) -> bool,
 }
 
@@ -39,9 +38,9 @@ impl PackageFiles {
             return Err(io::Error::other(message));
         }
         for (name, path) in files {
-            let mut start = Vec::new();
-            File::open(&path)?.take(64).read_to_end(&mut start)?;
-            if let Some(opaque) = Opaque::of_header(&start) {
+            let mut first_bytes = Vec::new();
+            File::open(&path)?.take(64).read_to_end(&mut first_bytes)?;
+            if let Some(opaque) = Opaque::of_header(&first_bytes) {
                 return Err(io::Error::other(format!("{name} {opaque}")));
             }
             let file = File::open(&path)?;
@@ -70,7 +69,7 @@ impl PackageFiles {
     fn files(&self) -> io::Result<Vec<(String, PathBuf)>> {
         let mut all = Vec::new();
         for subdir in self.subdirs {
-            all.extend(files(&self.dir.join(subdir), subdir)?);
+            all.extend(list_subdir(&self.dir.join(subdir), subdir)?);
         }
         all.retain(|(_, path)| (self.includes)(path));
         Ok(all)
@@ -78,7 +77,7 @@ impl PackageFiles {
 }
 
 /// The files of one subdirectory, sorted.
-fn files(dir: &Path, subdir: &str) -> io::Result<Vec<(String, PathBuf)>> {
+fn list_subdir(dir: &Path, subdir: &str) -> io::Result<Vec<(String, PathBuf)>> {
     let entries = match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,

@@ -19,7 +19,7 @@ const CHANGE_PEER_KEY: &str = include_str!("../../scripts/change_peer_key.sh");
 
 /// Data for the steps of one rotation.
 struct RotationContext<'a> {
-    old: MeshKey,
+    old_key: MeshKey,
     /// The tunnel of each peer to the node.
     tunnels: BTreeMap<ResourceId, MeshTunnel>,
     addresses: &'a [(ResourceId, Ipv4Addr)],
@@ -64,7 +64,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             Some((peer, back?))
         });
         let context = RotationContext {
-            old: own.key,
+            old_key: own.key,
             tunnels: reverse_tunnels.collect(),
             addresses,
             dead_man_timeout,
@@ -77,8 +77,8 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             assert!(!steps.is_empty(), "a running rotation has a next step");
             let mut next = Vec::new();
-            let new = rotation.new_key();
-            for (step, response) in self.run_steps(&context, new, steps).await {
+            let new_key = rotation.new_key();
+            for (step, response) in self.run_steps(&context, new_key, steps).await {
                 next.extend(rotation.handle_response(&step, response));
             }
             steps = next;
@@ -89,12 +89,12 @@ impl<R: JobRunner> MachineAdapter<R> {
     async fn run_steps(
         &self,
         context: &RotationContext<'_>,
-        new: Option<MeshKey>,
+        new_key: Option<MeshKey>,
         steps: Vec<RotationStep>,
     ) -> Vec<(RotationStep, Result<RotationResponse, ApiError>)> {
         let mut running: Vec<_> = steps
             .iter()
-            .map(|step| Box::pin(self.run_step(context, new, step)))
+            .map(|step| Box::pin(self.run_step(context, new_key, step)))
             .collect();
         let mut responses: Vec<Option<Result<RotationResponse, ApiError>>> =
             vec![None; steps.len()];
@@ -123,24 +123,26 @@ impl<R: JobRunner> MachineAdapter<R> {
     async fn run_step(
         &self,
         context: &RotationContext<'_>,
-        new: Option<MeshKey>,
+        new_key: Option<MeshKey>,
         step: &RotationStep,
     ) -> Result<RotationResponse, ApiError> {
-        // This rotation may have another timeout for the dead man's switch.
+        // The state machine waits for the default timeout of the dead man's switch, so substitute this rotation's.
         let wait = if step.wait == DEAD_MAN_TIMEOUT {
             context.dead_man_timeout
         } else {
             step.wait
         };
         tokio::time::sleep(wait).await;
-        let at = self.machine(&step.machine, context.addresses)?;
-        let new_text = new.map(|key| key.to_string()).unwrap_or_default();
+        let target = self.machine(&step.machine, context.addresses)?;
+        let new_text = new_key.map(|key| key.to_string()).unwrap_or_default();
         let job = match context.tunnels.get(&step.machine) {
             Some(tunnel) => {
                 let allowed: Vec<_> = tunnel.allowed.iter().map(ToString::to_string).collect();
-                let endpoint = tunnel.endpoint.map_or("-".to_owned(), |at| at.to_string());
+                let endpoint = tunnel
+                    .endpoint
+                    .map_or("-".to_owned(), |target| target.to_string());
                 MachineJob::changing("change a peer's mesh key", &[CHANGE_PEER_KEY], LIMIT)
-                    .with("Q_OLD", context.old.to_string())
+                    .with("Q_OLD", context.old_key.to_string())
                     .with("Q_ENDPOINT", endpoint)
                     .with("Q_ALLOWED", allowed.join(","))
             }
@@ -155,7 +157,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let job = job
             .with("Q_DO", script_action(step.action).to_owned())
             .with("Q_NEW", new_text);
-        let output = at.run(job).await?.stdout;
+        let output = target.run(job).await?.stdout;
         let key = || {
             let mut keys = output.lines().filter_map(|line| line.strip_prefix("key "));
             let key = keys.next_back().and_then(|key| key.parse().ok());

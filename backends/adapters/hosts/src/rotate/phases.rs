@@ -14,8 +14,8 @@ impl Rotation {
     ) -> Vec<RotationStep> {
         match response {
             Ok(RotationResponse::Key(key)) => {
-                assert_ne!(key, self.old, "the new key differs from the old one");
-                self.new = Some(key);
+                assert_ne!(key, self.old_key, "the new key differs from the old one");
+                self.new_key = Some(key);
                 if self.announced.is_empty() {
                     return self.switch();
                 }
@@ -36,15 +36,15 @@ impl Rotation {
     ) -> Vec<RotationStep> {
         if let Err(error) = response {
             self.announced.remove(&step.machine);
-            self.outdated.insert(step.machine.clone(), error);
+            self.outdated_peers.insert(step.machine.clone(), error);
         }
         if !self.pending.is_empty() {
             return Vec::new();
         }
-        if let Some(why) = self.outdated.values().next()
+        if let Some(why) = self.outdated_peers.values().next()
             && self.announced.is_empty()
         {
-            // No peer could check the new key, so the rotation would be a risk.
+            // No peer could verify the new key, so switching to it would be unsafe.
             let why = why.clone();
             return self.finish(RotationOutcome::Kept { why });
         }
@@ -94,7 +94,7 @@ impl Rotation {
         why: ApiError,
         response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
-        let has_new_key = response.map(|key| Some(key) == self.new.map(RotationResponse::Key));
+        let has_new_key = response.map(|key| Some(key) == self.new_key.map(RotationResponse::Key));
         match (has_new_key, change) {
             (Ok(true), KeyChange::Switch) => self.move_addresses(),
             (Ok(true), KeyChange::Confirm) => self.drop_old(),
@@ -108,7 +108,7 @@ impl Rotation {
             (_, KeyChange::Switch) => self.revert(why),
             (Ok(false), KeyChange::Confirm) => self.revert_peers(why),
             (Err(_), KeyChange::Confirm) => {
-                let key = self.new.expect("the node has created the key");
+                let key = self.new_key.expect("the node has created the key");
                 self.finish(RotationOutcome::Unknown { key, why })
             }
         }
@@ -203,7 +203,7 @@ impl Rotation {
         response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         if let Err(error) = response {
-            self.outdated.insert(step.machine.clone(), error);
+            self.outdated_peers.insert(step.machine.clone(), error);
         }
         if self.pending.is_empty() {
             self.finish_rotated()
@@ -213,8 +213,10 @@ impl Rotation {
     }
 
     fn finish_rotated(&mut self) -> Vec<RotationStep> {
-        let key = self.new.expect("the node has created the key");
-        let outdated_peers = std::mem::take(&mut self.outdated).into_iter().collect();
+        let key = self.new_key.expect("the node has created the key");
+        let outdated_peers = std::mem::take(&mut self.outdated_peers)
+            .into_iter()
+            .collect();
         self.finish(RotationOutcome::Rotated {
             key,
             outdated_peers,

@@ -80,7 +80,6 @@ impl JumpHop {
     }
 }
 
-/// A shared connection.
 pub(super) struct SshConnection {
     session: Session,
     destination: SshDestination,
@@ -90,7 +89,6 @@ pub(super) struct SshConnection {
 }
 
 impl SshConnection {
-    /// Logs in.
     pub(super) async fn open(
         machine: &ResourceId,
         destination: &SshDestination,
@@ -102,8 +100,8 @@ impl SshConnection {
         let local_error = |error: io::Error| ConnectError::Local(error.to_string());
         let dir = socket_directory::create("quorate-ssh-").map_err(local_error)?;
         let known_hosts_path = dir.path().join("known_hosts");
-        let hosts = keys.known_hosts(machine).map_err(ConnectError::HostKey)?;
-        fs::write(&known_hosts_path, hosts).map_err(local_error)?;
+        let known_hosts = keys.known_hosts(machine).map_err(ConnectError::HostKey)?;
+        fs::write(&known_hosts_path, known_hosts).map_err(local_error)?;
         let key_file = key_file(&destination.key, dir.path())?;
 
         let command = || master_command(machine, destination, keys, timeouts, dir.path());
@@ -140,8 +138,8 @@ impl SshConnection {
         let new_host_key = match keys {
             AcceptedKeys::Pinned(_) => None,
             AcceptedKeys::Any => {
-                let hosts = fs::read_to_string(&known_hosts_path).map_err(local_error)?;
-                Some(host_keys::learned_key(machine, &hosts).ok_or_else(missing)?)
+                let known_hosts = fs::read_to_string(&known_hosts_path).map_err(local_error)?;
+                Some(host_keys::learned_key(machine, &known_hosts).ok_or_else(missing)?)
             }
             AcceptedKeys::Known(_) => {
                 let presented =
@@ -173,7 +171,7 @@ impl SshConnection {
         self.destination == *destination && self.session.control_socket().exists()
     }
 
-    /// Forwards a local socket to an address on the other side, as long as the connection lives.
+    /// Forwards a local socket to an address that the machine can reach, for as long as the connection lives.
     pub(super) async fn forward(
         &self,
         socket: &Path,
@@ -239,7 +237,7 @@ impl SshConnection {
             "a connection is used for its own destination"
         );
         match tokio::time::timeout(job.limit + GRACE, run_command(command, input)).await {
-            Ok(end) => end,
+            Ok(outcome) => outcome,
             Err(_) => JobOutcome::Timeout,
         }
     }
@@ -264,7 +262,7 @@ async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobOutc
     ) else {
         unreachable!("all three are pipes");
     };
-    let feed = async move {
+    let write_input = async move {
         // A job that exits early does not read all its input. Its exit code gives the reason.
         match input {
             JobInput::Text(text) => drop(stdin.write_all(text.as_bytes()).await),
@@ -276,7 +274,8 @@ async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobOutc
         }
         io::Result::Ok(())
     };
-    let (input_result, stdout, stderr) = tokio::join!(feed, read_head(stdout), read_tail(stderr));
+    let (input_result, stdout, stderr) =
+        tokio::join!(write_input, read_head(stdout), read_tail(stderr));
     let exit = child.wait().await;
     if let Err(error) = input_result {
         return JobOutcome::Local(error.to_string());

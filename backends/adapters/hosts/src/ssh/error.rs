@@ -77,27 +77,27 @@ fn one_line(text: &str) -> String {
 }
 
 fn classify_ssh_log(log: &str) -> (ErrorClass, String) {
-    let any = |words: &[&str]| words.iter().any(|word| log.contains(word));
-    let words = without_keys(log);
-    if any(&LOGIN_REFUSED) {
+    let mentions = |detail: &[&str]| detail.iter().any(|word| log.contains(word));
+    let detail = without_keys(log);
+    if mentions(&LOGIN_REFUSED) {
         let message = format!(
             "the login is refused: check the user and the key; a key with a passphrase must be \
-             in the SSH agent: {words}"
+             in the SSH agent: {detail}"
         );
         return (ErrorClass::Auth, message);
     }
-    if any(&[
+    if mentions(&[
         "Bad configuration option",
         "bad configuration options",
         "Bad configuration",
     ]) {
         return (
             ErrorClass::Invalid,
-            format!("`ssh` rejects your SSH configuration: {words}"),
+            format!("`ssh` rejects your SSH configuration: {detail}"),
         );
     }
     // Refused, timed out, no route, unknown host name, or closed during key exchange: the machine may be booting.
-    (ErrorClass::Retryable, format!("no connection: {words}"))
+    (ErrorClass::Retryable, format!("no connection: {detail}"))
 }
 
 fn host_key_changed(
@@ -107,8 +107,8 @@ fn host_key_changed(
     keys: &AcceptedKeys,
 ) -> ApiError {
     let presented = log.find("SHA256:").map(|at| {
-        let end = |c: char| !(c.is_ascii_alphanumeric() || matches!(c, ':' | '+' | '/'));
-        log[at..].split(end).next().unwrap_or_default()
+        let is_delimiter = |c: char| !(c.is_ascii_alphanumeric() || matches!(c, ':' | '+' | '/'));
+        log[at..].split(is_delimiter).next().unwrap_or_default()
     });
     let new = presented.unwrap_or("a key of another type");
     let (old, fix) = match keys {
@@ -206,12 +206,12 @@ pub(super) fn job_result(
 }
 
 fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, String) {
-    let any = |words: &[&str]| words.iter().any(|word| stderr.contains(word));
-    let words = without_keys(stderr);
-    if any(&["No space left on device", "Disk quota exceeded"]) {
-        return (ErrorClass::Quota, format!("its disk is full: {words}"));
+    let mentions = |detail: &[&str]| detail.iter().any(|word| stderr.contains(word));
+    let detail = without_keys(stderr);
+    if mentions(&["No space left on device", "Disk quota exceeded"]) {
+        return (ErrorClass::Quota, format!("its disk is full: {detail}"));
     }
-    if any(&[
+    if mentions(&[
         "sudo: a password is required",
         "sudo: a terminal is required",
         // The message of sudo-rs.
@@ -219,27 +219,30 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
         "sudoers",
         "run sudo",
     ]) {
-        let message = format!("the user needs `sudo` without a password (NOPASSWD): {words}");
+        let message = format!("the user needs `sudo` without a password (NOPASSWD): {detail}");
         return (ErrorClass::Auth, message);
     }
     match code {
         // sysexits.h: EX_DATAERR, EX_CANTCREAT, EX_TEMPFAIL; the convention of scripts/common.sh.
-        65 => (ErrorClass::Invalid, words),
-        73 => (ErrorClass::Exists, words),
-        75 | MADE_PROGRESS => (ErrorClass::Busy, words),
+        65 => (ErrorClass::Invalid, detail),
+        73 => (ErrorClass::Exists, detail),
+        75 | MADE_PROGRESS => (ErrorClass::Busy, detail),
         // timeout(1) and its SIGKILL: the job has certainly stopped.
         124 | 137 => {
             let limit = job.limit.as_secs();
             (
                 ErrorClass::Retryable,
-                format!("killed after {limit} s: {words}"),
+                format!("killed after {limit} s: {detail}"),
             )
         }
         126 => (
             ErrorClass::Invalid,
-            format!("the machine cannot execute it: {words}"),
+            format!("the machine cannot execute it: {detail}"),
         ),
-        other => (ErrorClass::Retryable, format!("exit code {other}: {words}")),
+        other => (
+            ErrorClass::Retryable,
+            format!("exit code {other}: {detail}"),
+        ),
     }
 }
 

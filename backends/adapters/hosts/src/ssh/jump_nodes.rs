@@ -1,6 +1,6 @@
 //! Logs in to a private machine on the first of its routes that works.
 //!
-//! Each route gets a head start. If it hangs, the next route is tried concurrently.
+//! Each route gets a head start: if it has not connected after a short delay, the next route is tried concurrently.
 
 use super::connection::{JumpHop, SshConnection};
 use super::error::{forbids_forwarding, is_wrong_host_key};
@@ -33,10 +33,10 @@ impl SshRunner {
         routes: Vec<MachineRoute>,
     ) -> Result<Arc<SshConnection>, ApiError> {
         let routes = self.history.select(machine, routes);
-        let (mut waiting, mut attempts) = (routes.iter(), FuturesUnordered::new());
+        let (mut untried, mut attempts) = (routes.iter(), FuturesUnordered::new());
         let (mut reasons, mut wrong_key) = (Vec::new(), None);
         loop {
-            let next = waiting.next();
+            let next = untried.next();
             if let Some(route) = next {
                 attempts.push(
                     async move { (route, self.try_route(machine, destination, route).await) },
@@ -131,7 +131,8 @@ impl SshRunner {
         machine: &ResourceId,
         destination: &SshDestination,
     ) -> RouteResult {
-        if AcceptedKeys::for_machine(&*self.pins, machine, destination) == AcceptedKeys::Any {
+        if AcceptedKeys::for_machine(&*self.pinned_keys, machine, destination) == AcceptedKeys::Any
+        {
             let why = "not tried, because the machine has no pinned host key";
             return Err(RouteFailure::Unusable(why.to_owned()));
         }
@@ -161,7 +162,7 @@ impl SshRunner {
             return Ok(Arc::clone(connection));
         }
         *slot = None;
-        // Jobs on all machines behind the jump node hang until this connection closes, and then use another route.
+        // Detect a dead jump node sooner: jobs behind it hang until this connection closes, and then use another route.
         let timeouts = SshTimeouts {
             keepalive: self.timeouts.keepalive / 5,
             ..self.timeouts

@@ -10,10 +10,10 @@ use tokio::process::Command;
 /// allows for the `ssh` command.
 pub(super) async fn fast_option(mut ssh: Command, address: &str) -> Option<String> {
     let query = ssh.args(["-G", "--", address]).stdout(Stdio::piped());
-    reordered(str::from_utf8(&query.output().await.ok()?.stdout).ok()?)
+    reordered_option(str::from_utf8(&query.output().await.ok()?.stdout).ok()?)
 }
 
-fn reordered(configuration: &str) -> Option<String> {
+fn reordered_option(configuration: &str) -> Option<String> {
     let mut lines = configuration.lines();
     let allowed = lines.find_map(|it| it.strip_prefix("kexalgorithms "))?;
     let mut names: Vec<_> = allowed.split(',').collect();
@@ -23,16 +23,17 @@ fn reordered(configuration: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::reordered;
+    use super::reordered_option;
 
     #[test]
     fn allowed_algorithms_are_only_reordered() {
-        let option = |names| reordered(&format!("gssapikexalgorithms x\nkexalgorithms {names}\n"));
+        let option =
+            |names| reordered_option(&format!("gssapikexalgorithms x\nkexalgorithms {names}\n"));
         assert_eq!(
             option("sntrup761,mlkem768,curve25519").unwrap(),
             "KexAlgorithms=mlkem768,curve25519,sntrup761"
         );
         assert_eq!(option("sntrup761").unwrap(), "KexAlgorithms=sntrup761");
-        assert_eq!(reordered(""), None);
+        assert_eq!(reordered_option(""), None);
     }
 }

@@ -78,7 +78,7 @@ pub(super) fn master_command(
         let script = "echo \"$1 $2\" >\"$0\"";
         format!("/bin/sh -c '{script}' \"{}\" %t %K", file.display())
     };
-    let (check, command) = match keys {
+    let (strictness, command) = match keys {
         AcceptedKeys::Any => ("accept-new", "none".to_owned()),
         AcceptedKeys::Pinned(_) => ("yes", "none".to_owned()),
         AcceptedKeys::Known(_) => ("yes", record_key()),
@@ -90,7 +90,7 @@ pub(super) fn master_command(
             "UserKnownHostsFile=\"{}\"",
             dir.join("known_hosts").display()
         ),
-        format!("StrictHostKeyChecking={check}"),
+        format!("StrictHostKeyChecking={strictness}"),
         "GlobalKnownHostsFile=/dev/null".to_owned(),
         format!("KnownHostsCommand={command}"),
         "VerifyHostKeyDNS=no".to_owned(),

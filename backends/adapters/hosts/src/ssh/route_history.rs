@@ -11,7 +11,7 @@ use tokio::time::Instant;
 /// A jump node that has not accepted a login within this time may be lost.
 pub(super) const JUMP_NODE_HEAD_START: Duration = Duration::from_secs(2);
 
-/// After this time, the preferred routes are tried first again.
+/// How long a working route or a failing jump node is remembered. After that, the default order applies again.
 const RETENTION: Duration = Duration::from_secs(600);
 
 /// How many routes of each kind one login tries. If they fail, the next login starts with other jump nodes.
@@ -33,7 +33,7 @@ impl RouteHistory {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records a jump node as failing. Call it before a login, because a login that hangs is cancelled.
+    /// Records a jump node as failing. Call it before each login, because a login that hangs is cancelled unrecorded.
     pub(super) fn mark_failing(&self, jump_node: &ResourceId) {
         let mut records = self.records();
         records
@@ -55,8 +55,8 @@ impl RouteHistory {
 
     pub(super) fn remember(&self, machine: &ResourceId, route: &MachineRoute) {
         let working = &mut self.records().working;
-        working.retain(|id, (known, since)| {
-            since.elapsed() < RETENTION && (id != machine || known == route)
+        working.retain(|id, (stored, since)| {
+            since.elapsed() < RETENTION && (id != machine || stored == route)
         });
         let entry = working.entry(machine.clone());
         entry.or_insert_with(|| (route.clone(), Instant::now()));

@@ -1,7 +1,7 @@
-//! Passes the traffic share on to load balancers that are new or have missed a change.
+//! Passes a migration's traffic share (the percentage for the new cluster) on to new or outdated load balancers.
 //!
-//! The share can change at any time and from any computer, so an installation reads it again from
-//! the recorded value and from the load balancers that observations have found.
+//! The share can change at any time and from any computer. So before a load balancer is installed, the share is read
+//! again, both from the last recorded value and from the load balancers that observations have found.
 
 use super::{parse_share, share_argument};
 use crate::machine::RemoteMachine;
@@ -59,7 +59,7 @@ impl KnownShares {
         let mut observed = self.observed();
         observed
             .balancers
-            .retain(|id, known| id != machine || *known == *destination);
+            .retain(|id, stored| id != machine || *stored == *destination);
     }
 
     /// Remembers the share in the output of a probe. If it is outdated, reports the load balancer as drifted.
@@ -108,7 +108,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         &self,
         forwards: &[ForwardedPort],
     ) -> [(&'static str, String); 3] {
-        let shifted = self.read_balancers().await;
+        let migrating = self.read_balancers().await;
         let share = self.shares.learn(self.shares.recorded());
         let ports = |is_selected: &dyn Fn(&ForwardedPort) -> bool| {
             let selected = forwards
@@ -122,7 +122,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         [
             ("Q_SHARE", share_argument(share)),
             ("Q_DIRECT", ports(&|it| it.old_cluster.is_none())),
-            ("Q_SHIFTED", ports(&|it| shifted.contains(&it.listener))),
+            ("Q_SHIFTED", ports(&|it| migrating.contains(&it.listener))),
         ]
     }
 

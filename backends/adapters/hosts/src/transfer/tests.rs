@@ -85,7 +85,7 @@ async fn upload(
         },
         owner: String::new(),
         serial: None,
-        distribution: None,
+        distro_packages: None,
         notes: Default::default(),
     };
     let mut file = tempfile::tempfile().unwrap();

@@ -129,7 +129,7 @@ impl HostKeyStore for KnownKeys {
         self.0.put(machine, key)
     }
 
-    fn known(&self, _: &ResourceId, _: &SshDestination) -> Vec<String> {
+    fn known_keys(&self, _: &ResourceId, _: &SshDestination) -> Vec<String> {
         self.1.clone()
     }
 }

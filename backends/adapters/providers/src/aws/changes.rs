@@ -25,7 +25,7 @@ fn compound_change(name: &str, body: Value) -> ApiChange {
     }
 }
 
-/// Returns the change that gives a VPC the parts and tags of an order from [`NetworkOrder::body`].
+/// Returns the change that gives a VPC the parts and tags that `order`, from [`NetworkOrder::body`], requests.
 pub(super) fn network_change(vpc: &CloudObject, order: &Value) -> ApiChange {
     compound_change(COMPLETE_NETWORK, json!({"vpc": vpc.body, "order": order}))
 }
@@ -40,8 +40,8 @@ pub(super) fn role_change(
         return Ok(None);
     };
     let label = labels::role_label(role);
-    let labelled = instance.all_labels.contains_key(label);
-    if instance.read::<Member>()?.is_behind(firewall) == is_member && labelled == is_member {
+    let has_label = instance.all_labels.contains_key(label);
+    if instance.read::<Member>()?.is_behind(firewall) == is_member && has_label == is_member {
         return Ok(None);
     }
     let body = json!({

@@ -86,18 +86,18 @@ fn entries<'a>(object: &'a Value, list: &str) -> &'a [Value] {
     object[list].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A subnet without its own route table uses the main one.
+/// Returns the route table of a subnet, or the VPC's main table if the subnet has none.
 fn route_table_of<'a>(tables: &'a [Value], subnet: &str) -> Option<&'a Value> {
-    let with = |field: &str, value: &str| {
+    let associated_by = |field: &str, value: &str| {
         let fits = |it: &Value| it[field] == value;
         tables
             .iter()
             .find(|table| entries(table, "associationSet").iter().any(fits))
     };
-    with("subnetId", subnet).or_else(|| with("main", "true"))
+    associated_by("subnetId", subnet).or_else(|| associated_by("main", "true"))
 }
 
-/// A route to a firewall endpoint or to an interface may also lead to an internet gateway.
+/// Returns whether no route can lead to an internet gateway. A route to a firewall endpoint or an interface might.
 fn is_private(table: &Value) -> bool {
     let may_be_public = |route: &Value| {
         let gateway = route["gatewayId"].as_str().unwrap_or_default();
@@ -108,14 +108,14 @@ fn is_private(table: &Value) -> bool {
     !entries(table, "routeSet").iter().any(may_be_public)
 }
 
-/// Returns the existing subnet in a machine's zone. Another zone would break the spread that `check` has assumed.
+/// Returns the existing subnet in a machine's zone, because `quorate check` has assumed that zone.
 pub(super) fn subnet_for<'a>(
     order: &'a MachineOrder<'_>,
-    offered: &BTreeSet<String>,
+    offering_zones: &BTreeSet<String>,
 ) -> Result<&'a ExistingSubnet, Obstacle> {
     let subnets = &order.subnets;
     let zones: BTreeSet<String> = subnets.iter().filter_map(|it| it.zone.clone()).collect();
-    let zone = zone_for(order, offered, zones.clone());
+    let zone = zone_for(order, offering_zones, zones.clone());
     let found = subnets.iter().find(|it| it.zone.as_ref() == Some(&zone));
     found.ok_or_else(|| {
         let (region, zones) = (order.region, Vec::from_iter(zones).join(", "));
@@ -134,9 +134,9 @@ pub(super) fn check_same_vpc(
     vpc: Option<&str>,
 ) -> Result<(), Obstacle> {
     match firewall.body["vpcId"].as_str() {
-        Some(old) if Some(old) != vpc => Err(Obstacle::invalid(
+        Some(current) if Some(current) != vpc => Err(Obstacle::invalid(
             format!(
-                "the cluster's security groups in {region} are in the VPC {old}, but new machines would be in {}",
+                "the cluster's security groups in {region} are in the VPC {current}, but new machines would be in {}",
                 vpc.unwrap_or("a new VPC")
             ),
             format!(

@@ -19,11 +19,11 @@ pub(super) async fn check(
 ) {
     let has_plans = |region: &str| !OTHER_PARTITIONS.iter().any(|it| region.starts_with(it));
     // This restriction is only known to apply to On-Demand Instances.
-    let paid = machines
+    let paid_types = machines
         .iter()
         .filter(|it| it.needs_paid_plan && !it.spot && has_plans(it.region));
-    let paid: Vec<_> = paid.map(|it| it.machine_type).collect();
-    if paid.is_empty() {
+    let paid_types: Vec<_> = paid_types.map(|it| it.machine_type).collect();
+    if paid_types.is_empty() {
         return;
     }
     let (target, body) = ("AWSFreeTierService.GetAccountPlanState", json!({}));
@@ -34,7 +34,7 @@ pub(super) async fn check(
         Ok(Some(state)) if state["accountPlanType"] == "FREE" => {
             report
                 .problems
-                .extend(paid.iter().map(|name| PreflightProblem {
+                .extend(paid_types.iter().map(|name| PreflightProblem {
                     what: format!("machine type {name}: the account's Free plan does not allow it"),
                     fix: FREE_PLAN_FIX.to_owned(),
                 }));

@@ -16,11 +16,11 @@ const OWNER_ALIASES: [&str; 3] = ["self", "amazon", "aws-marketplace"];
 /// Returns the owners to search, and the image name. Anybody can give an image any name, so a name without an owner
 /// matches only the account's own images and Amazon's.
 fn owners_and_name(image: &str) -> (Vec<&str>, &str) {
-    let named = image.split_once('/').filter(|(owner, _)| {
+    let qualified = image.split_once('/').filter(|(owner, _)| {
         let is_account = owner.len() == 12 && owner.bytes().all(|byte| byte.is_ascii_digit());
         is_account || OWNER_ALIASES.contains(owner)
     });
-    match named {
+    match qualified {
         Some((owner, name)) => (vec![owner], name),
         None => (vec!["self", "amazon"], image),
     }
@@ -60,7 +60,7 @@ impl Image {
         self.image_state == "available"
     }
 
-    /// Returns the device names of its EBS volumes.
+    /// Returns the device names of the image's EBS volumes.
     pub(super) fn volume_devices(&self) -> impl Iterator<Item = &str> {
         let volumes = self
             .block_device_mapping
@@ -69,7 +69,6 @@ impl Image {
         volumes.map(|it| it.device_name.as_str())
     }
 
-    /// The size of its root disk.
     pub(super) fn root_gib(&self) -> u64 {
         let is_root = |disk: &&Disk| self.root_device_name.as_ref() == Some(&disk.device_name);
         let root = self.block_device_mapping.iter().find(is_root);
@@ -116,10 +115,10 @@ impl AwsApi {
         let attribute = Parameters::default()
             .with("ImageId", &image.image_id)
             .with("Attribute", "uefiData");
-        let shown = self
+        let response = self
             .clients
             .read(order.region, "DescribeImageAttribute", &attribute);
-        if shown.await?["uefiData"]["value"].is_null() {
+        if response.await?["uefiData"]["value"].is_null() {
             return Err(refusal("has no UEFI data"));
         }
         Ok(())

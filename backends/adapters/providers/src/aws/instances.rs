@@ -87,7 +87,7 @@ pub(super) struct InstanceState {
     pub(super) name: String,
 }
 
-/// Omits the image, because an image name resolves to a different image with each release.
+/// Converts an instance. Omits the image, because an image name resolves to a newer image after each image release.
 pub(super) fn view(instance: &CloudObject) -> Result<MachineView, FieldError> {
     let is_private = instance.all_labels.contains_key(PRIVATE_TAG);
     let instance: Instance = instance.read()?;
@@ -129,22 +129,22 @@ pub(super) async fn body(
         .first()
         .map_or(&order.network.id, |it| &it.network);
     check_same_vpc(region, &order.firewall, Some(vpc.as_str()))?;
-    let offered = zones_offering(cloud, region, order.machine_type).await?;
+    let offering_zones = zones_offering(cloud, region, order.machine_type).await?;
     let subnet = if order.subnets.is_empty() {
-        let subnet = api.own_subnet_for(order, &offered).await?;
+        let subnet = api.own_subnet_for(order, &offering_zones).await?;
         subnet.check_public_access()?;
         subnet.subnet_id
     } else {
-        let subnet = subnet_for(order, &offered)?;
+        let subnet = subnet_for(order, &offering_zones)?;
         if order.has_public_address {
             api.check_reachable(region, subnet).await?;
         }
         subnet.id.clone()
     };
     let group = group_name(&machine.resource.id, region);
-    let spread = json!({"name": group, "region": region, "labels": order.extra_labels});
+    let group_body = json!({"name": group, "region": region, "labels": order.extra_labels});
     cloud
-        .ensure_extra(&PLACEMENT_GROUPS, &group, &spread)
+        .ensure_extra(&PLACEMENT_GROUPS, &group, &group_body)
         .await?;
     let groups = api.groups_for(order, vpc).await?;
     let parameters = launch::parameters(order, &image, Some(subnet.as_str()), &groups)?
@@ -186,7 +186,7 @@ impl AwsApi {
     pub(super) async fn run_instance(&self, body: &Value) -> Result<Value, ApiError> {
         let text = |name: &str| body[name].as_str().unwrap_or_default();
         let region = text("region");
-        let mut refused = None;
+        let mut last_error = None;
         for attempt in 0..ATTEMPTS {
             let token = format!("{}{attempt:x}", text("token"));
             let parameters = Parameters::from_json(&body["parameters"]).with("ClientToken", &token);
@@ -195,26 +195,29 @@ impl AwsApi {
                 Ok(response) => {
                     let created = typed(&response).and_then(|it| instance_of(region, it));
                     let created = created.map_err(FieldError::after_change)?;
-                    self.memory.record_created(&Self::MACHINES, &created);
+                    self.cache.record_created(&Self::MACHINES, &created);
                     Some(created)
                 }
                 Err(error) if error.class == ErrorClass::Exists => {
-                    refused = Some(error);
-                    self.first_instance(region, &token).await?
+                    last_error = Some(error);
+                    self.original_instance(region, &token).await?
                 }
                 Err(error) => return Err(not_found_as_busy(error)),
             };
             if let Some(instance) = instance {
-                self.memory
-                    .record_launch(text("machine"), region, &instance);
+                self.cache.record_launch(text("machine"), region, &instance);
                 return Ok(json!({ (Self::MACHINES.singular): instance }));
             }
         }
-        Err(refused.expect("every attempt was refused"))
+        Err(last_error.expect("every attempt was refused"))
     }
 
     /// Returns the instance of an earlier request with this token, or `None` if it has terminated.
-    async fn first_instance(&self, region: &str, token: &str) -> Result<Option<Value>, ApiError> {
+    async fn original_instance(
+        &self,
+        region: &str,
+        token: &str,
+    ) -> Result<Option<Value>, ApiError> {
         let by_token = Parameters::default().filter("client-token", &[token]);
         let found = self
             .clients
@@ -225,7 +228,7 @@ impl AwsApi {
             Some(instance) if typed::<Instance>(&instance)?.instance_state.name != "terminated" => {
                 Ok(Some(instance))
             }
-            None if !self.memory.is_overdue(token) => {
+            None if !self.cache.is_overdue(token) => {
                 let detail = "AWS has created the instance, and does not list it yet";
                 Err(ApiError::new(ErrorClass::Retryable, detail))
             }
@@ -240,15 +243,15 @@ impl AwsApi {
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let region = &object.read::<CommonFields>()?.region;
-        let users = [user_filter(collection, object)];
-        let machines = self.list_in(region, &Self::MACHINES, &users).await?;
+        let filter = [user_filter(collection, object)];
+        let machines = self.list_in(region, &Self::MACHINES, &filter).await?;
         if !machines.is_empty() {
             return Ok(true);
         }
         if *collection != Self::NETWORKS {
             return Ok(false);
         }
-        let groups = self.list_in(region, &Self::FIREWALLS, &users).await?;
+        let groups = self.list_in(region, &Self::FIREWALLS, &filter).await?;
         // Every VPC has a default security group, which is deleted with the VPC.
         Ok(groups.iter().any(|group| group["groupName"] != "default"))
     }

@@ -78,9 +78,9 @@ pub(super) fn parameters(
 
 /// Returns the device name and the GiB of each volume. The image's own additional volumes come last, and keep their size.
 fn disks(image: &Image, order: &MachineOrder<'_>) -> Result<Vec<(String, Option<u64>)>, ApiError> {
-    let names: Vec<String> = ('f'..='z').map(|it| format!("/dev/sd{it}")).collect();
-    if order.disks_gib.len() > names.len() {
-        let (id, max) = (&order.machine.resource.id, names.len());
+    let devices: Vec<String> = ('f'..='z').map(|it| format!("/dev/sd{it}")).collect();
+    if order.disks_gib.len() > devices.len() {
+        let (id, max) = (&order.machine.resource.id, devices.len());
         let detail = format!("{id}: a machine at AWS can have at most {max} `disks`");
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     }
@@ -88,22 +88,22 @@ fn disks(image: &Image, order: &MachineOrder<'_>) -> Result<Vec<(String, Option<
     // No disk may be smaller than its image.
     let root = image.root_device_name.clone();
     let root = root.map(|device| (device, Some(image.root_gib().max(gib))));
-    let additional = names
+    let additional = devices
         .into_iter()
         .zip(order.disks_gib.iter().copied().map(Some));
-    let mut all: Vec<_> = root.into_iter().chain(additional).collect();
+    let mut volumes: Vec<_> = root.into_iter().chain(additional).collect();
     for device in image.volume_devices() {
-        if all.iter().all(|(known, _)| known != device) {
-            all.push((device.to_owned(), None));
+        if volumes.iter().all(|(name, _)| name != device) {
+            volumes.push((device.to_owned(), None));
         }
     }
-    Ok(all)
+    Ok(volumes)
 }
 
 impl AwsApi {
     /// Returns an error, once, if EC2 terminated this process's latest instance for a machine before it ever ran.
     pub(super) async fn report_failed_launch(&self, machine: &ResourceId) -> Result<(), ApiError> {
-        let Some((region, id)) = self.memory.launch_of(machine) else {
+        let Some((region, id)) = self.cache.launch_of(machine) else {
             return Ok(());
         };
         let by_id = Parameters::default().filter("instance-id", &[&id]);
@@ -115,7 +115,7 @@ impl AwsApi {
         let Some(error) = instance.and_then(|it| launch_failure(&id, it)) else {
             return Ok(());
         };
-        self.memory.record_deleted(&id);
+        self.cache.record_deleted(&id);
         Err(error)
     }
 }

@@ -7,7 +7,7 @@ use quorate_manifest::time::Span;
 use quorate_vendor_http::http::{ApiRequestLimit, HttpRequest};
 use std::time::Duration;
 
-/// Most buckets refill by at least one token in this time.
+/// The pause after a throttled request. Most buckets refill by at least one token in this time.
 const PAUSE: Span = Span::from_secs(1);
 
 /// The limit for a request's action.

@@ -19,7 +19,7 @@ use std::time::Duration;
 /// How often an unused region is queried.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
 
-/// The timeout for a region outside the manifests. An observation must list several collections within its own timeout.
+/// The timeout for a region that no manifest uses. It is short, because an observation lists several collections.
 const OTHER_REGION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The states of instances that exist. Terminated instances remain listed for about an hour.
@@ -32,17 +32,17 @@ pub(super) fn labels_of(body: &Value) -> LabelMap {
     let pairs = tags.map(|tag| (text(&tag["key"]), text(&tag["value"])));
     let mut label_map: LabelMap = pairs.collect();
     if label_map.contains_key(UID) {
-        let none = || format!("{:016x}", 0);
-        label_map.entry(FINGERPRINT.to_owned()).or_insert_with(none);
+        let zero = || format!("{:016x}", 0);
+        label_map.entry(FINGERPRINT.to_owned()).or_insert_with(zero);
     }
     label_map
 }
 
 /// The filters that find objects by their tags.
-pub(super) fn query(owner: &Owner, search: ObjectFilter<'_>) -> QueryPairs {
+pub(super) fn query(owner: &Owner, filter: ObjectFilter<'_>) -> QueryPairs {
     let tag = |name: &str, value: String| (format!("tag:{name}"), value);
     let uid = tag(UID, format!("{:016x}", owner.uid));
-    match search {
+    match filter {
         ObjectFilter::Id(id) => vec![uid, tag(ID, id.as_str().replace('/', "_"))],
         ObjectFilter::Ours => vec![uid, tag(PROVIDER, owner.provider.clone())],
         ObjectFilter::Owned => vec![("tag-key".to_owned(), UID.to_owned())],
@@ -114,14 +114,19 @@ pub(super) struct Reservation {
 impl AwsApi {
     /// The regions that the account can use.
     pub(super) async fn read_regions(&self) -> Result<Vec<String>, ApiError> {
-        let none = Parameters::default();
+        let no_filter = Parameters::default();
         let found = self
             .clients
-            .describe(&self.home_region, "DescribeRegions", "regionInfo", &none)
+            .describe(
+                &self.home_region,
+                "DescribeRegions",
+                "regionInfo",
+                &no_filter,
+            )
             .await?;
         let names = found.into_iter().map(|it: Region| it.region_name);
         let names: Vec<_> = names.collect();
-        self.memory.lock().regions = names.clone();
+        self.cache.lock().regions = names.clone();
         Ok(names)
     }
 
@@ -155,23 +160,23 @@ impl AwsApi {
         collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        let known = self.memory.lock().regions.clone();
-        let regions = if known.is_empty() {
+        let cached = self.cache.lock().regions.clone();
+        let regions = if cached.is_empty() {
             self.read_regions().await?
         } else {
-            known
+            cached
         };
-        if let Some(region) = self.only_region(collection, query, &regions) {
+        if let Some(region) = self.named_region(collection, query, &regions) {
             let mut found = self.list_in(&region, collection, query).await?;
-            self.memory
+            self.cache
                 .merge_with_listing(&region, collection, &mut found);
             if !found.is_empty() || *collection != Self::MACHINES {
                 return Ok(found);
             }
         }
         let filters_by = |label: &str| query.iter().any(|(name, _)| name.ends_with(label));
-        let (filters_by_cluster, lists_all_owned) = (filters_by(UID), filters_by(PROVIDER));
-        let unused = self.memory.unused_regions(&regions, collection);
+        let (filters_by_cluster, lists_ours) = (filters_by(UID), filters_by(PROVIDER));
+        let unused = self.cache.unused_regions(&regions, collection);
         let targets = regions.iter().filter(|region| {
             let since = unused.get(*region).filter(|_| filters_by_cluster);
             since.is_none_or(|since| since.elapsed() >= RECHECK_INTERVAL)
@@ -181,22 +186,22 @@ impl AwsApi {
         for region in &targets {
             requests.push(self.list_with_timeout(region, collection, query));
         }
-        let mut all = Vec::new();
+        let mut objects = Vec::new();
         for (region, response) in targets.iter().zip(join_all(requests).await) {
             let is_unused = unused.contains_key(*region);
             let mut found = match response {
                 Err(error) if self.can_skip_region(region, is_unused, query, &error) => Vec::new(),
                 response => response?,
             };
-            self.memory
+            self.cache
                 .merge_with_listing(region, collection, &mut found);
-            if lists_all_owned {
-                self.memory
+            if lists_ours {
+                self.cache
                     .record_search(region, collection, found.is_empty());
             }
-            all.extend(found);
+            objects.extend(found);
         }
-        Ok(all)
+        Ok(objects)
     }
 
     /// Returns whether a region is outside those in which the cluster's manifests have machines.
@@ -227,20 +232,20 @@ impl AwsApi {
     }
 
     /// Returns the region of the object that a query names, if it is known.
-    fn only_region(
+    fn named_region(
         &self,
         collection: &ApiCollection,
         query: &[(String, String)],
         regions: &[String],
     ) -> Option<String> {
-        let mut named = query.iter();
-        let (_, text) = named.find(|(name, _)| name == "tag:Name" || name.ends_with(ID))?;
+        let mut filters = query.iter();
+        let (_, name_or_id) = filters.find(|(name, _)| name == "tag:Name" || name.ends_with(ID))?;
         if *collection == Self::MACHINES {
-            return self.memory.lock().machine_regions.get(text).cloned();
+            return self.cache.lock().machine_regions.get(name_or_id).cloned();
         }
         // The names of all objects except machines end with their region.
-        let ends = |region: &&String| text.ends_with(region.as_str());
-        regions.iter().find(ends).cloned()
+        let is_suffix = |region: &&String| name_or_id.ends_with(region.as_str());
+        regions.iter().find(is_suffix).cloned()
     }
 
     /// Returns whether a list may omit a region that returned this error, because none of our objects are expected

@@ -70,8 +70,8 @@ pub(super) async fn machine_types(
         let types: Vec<&str> = types.into_iter().collect();
         let found = describe(cloud, region, &types).await?;
         for type_offer in found.into_iter().map(offer) {
-            let known = offers.entry(type_offer.name.clone()).or_insert(type_offer);
-            known
+            let merged = offers.entry(type_offer.name.clone()).or_insert(type_offer);
+            merged
                 .regions
                 .get_or_insert_default()
                 .push(region.to_owned());
@@ -98,7 +98,7 @@ pub(super) async fn describe_machines<'a>(
     machines: &'a [Arc<Resource>],
     report: &mut PreflightReport,
 ) -> Result<Vec<NewMachine<'a>>, ApiError> {
-    let mut groups = BTreeMap::<(&str, &str), Vec<bool>>::new();
+    let mut spot_flags = BTreeMap::<(&str, &str), Vec<bool>>::new();
     for machine in machines {
         if let ResourceSpec::Machine {
             region,
@@ -107,14 +107,14 @@ pub(super) async fn describe_machines<'a>(
             ..
         } = &machine.spec
         {
-            groups
+            spot_flags
                 .entry((region, machine_type))
                 .or_default()
                 .push(*spot);
         }
     }
-    let mut all = Vec::new();
-    for ((region, machine_type), spots) in groups {
+    let mut new_machines = Vec::new();
+    for ((region, machine_type), spots) in spot_flags {
         let Some(found) = describe(cloud, region, &[machine_type]).await?.pop() else {
             continue;
         };
@@ -125,7 +125,7 @@ pub(super) async fn describe_machines<'a>(
             let reason = "AWS lists none; this requires ec2:DescribeInstanceTypeOfferings";
             report.note_unchecked(&format!("the zones that offer {machine_type}"), reason);
         }
-        all.extend(spots.into_iter().map(|spot| NewMachine {
+        new_machines.extend(spots.into_iter().map(|spot| NewMachine {
             region,
             machine_type,
             spot,
@@ -133,18 +133,18 @@ pub(super) async fn describe_machines<'a>(
             needs_paid_plan: found.free_tier_eligible.as_deref() == Some("false"),
         }));
     }
-    Ok(all)
+    Ok(new_machines)
 }
 
 pub(super) fn offer(instance_type: InstanceType) -> MachineTypeOffer {
-    let mut all = instance_type
+    let mut architectures = instance_type
         .processor_info
         .supported_architectures
         .into_iter();
     MachineTypeOffer {
         name: instance_type.instance_type,
         // Some types also support 32-bit programs.
-        architecture: all.find(|name| name != "i386"),
+        architecture: architectures.find(|name| name != "i386"),
         regions: None,
     }
 }
@@ -156,8 +156,8 @@ pub(super) async fn zones_offering(
     region: &str,
     machine_type: &str,
 ) -> Result<BTreeSet<String>, ApiError> {
-    if let Some(known) = cloud.offered_zones().get(region, machine_type) {
-        return Ok(known);
+    if let Some(cached) = cloud.offered_zones().get(region, machine_type) {
+        return Ok(cached);
     }
     let query = Parameters::default()
         .with("LocationType", "availability-zone")
@@ -169,7 +169,7 @@ pub(super) async fn zones_offering(
         found => found?,
     };
     let zones: BTreeSet<String> = found.into_iter().map(|it: Offering| it.location).collect();
-    let noted = zones.clone();
-    cloud.offered_zones().record(region, machine_type, noted);
+    let copy = zones.clone();
+    cloud.offered_zones().record(region, machine_type, copy);
     Ok(zones)
 }

@@ -47,22 +47,22 @@ impl AccountCache {
 
     /// Keeps an object that lists may not show yet.
     pub(super) fn record_created(&self, collection: &ApiCollection, object: &Value) {
-        let mut known = self.lock();
+        let mut cache = self.lock();
         let is_other = |other: &Value| other["id"] != object["id"];
-        known
+        cache
             .new_objects
             .retain(|(since, _, other)| since.elapsed() < PROPAGATION_DELAY && is_other(other));
-        known
+        cache
             .new_objects
             .push((Instant::now(), collection.path, object.clone()));
     }
 
     pub(super) fn record_deleted(&self, id: &str) {
-        let mut known = self.lock();
-        known
+        let mut cache = self.lock();
+        cache
             .new_objects
             .retain(|(_, _, object)| object["id"] != id);
-        known.launches.retain(|_, (_, instance)| instance != id);
+        cache.launches.retain(|_, (_, instance)| instance != id);
     }
 
     /// Records the ID of a machine's new instance, because lists omit the instance if EC2 terminates it immediately.
@@ -80,20 +80,20 @@ impl AccountCache {
 
     /// Records that an object is about to be created in a region.
     pub(super) fn use_region(&self, region: &str) {
-        let mut known = self.lock();
-        known.unused.retain(|(other, _), _| other != region);
-        known.last_used.insert(region.to_owned(), Instant::now());
+        let mut cache = self.lock();
+        cache.unused.retain(|(other, _), _| other != region);
+        cache.last_used.insert(region.to_owned(), Instant::now());
     }
 
     /// Records the result of searching a region for all of our objects.
     pub(super) fn record_search(&self, region: &str, collection: &ApiCollection, is_empty: bool) {
-        let mut known = self.lock();
+        let mut cache = self.lock();
         let key = (region.to_owned(), collection.path);
-        let used = known.last_used.get(region);
-        if is_empty && used.is_none_or(|used| used.elapsed() > UNUSED_AFTER) {
-            known.unused.insert(key, Instant::now())
+        let last_use = cache.last_used.get(region);
+        if is_empty && last_use.is_none_or(|last_use| last_use.elapsed() > UNUSED_AFTER) {
+            cache.unused.insert(key, Instant::now())
         } else {
-            known.unused.remove(&key)
+            cache.unused.remove(&key)
         };
     }
 
@@ -103,9 +103,9 @@ impl AccountCache {
         regions: &[String],
         collection: &ApiCollection,
     ) -> BTreeMap<String, Instant> {
-        let known = self.lock();
+        let cache = self.lock();
         let unused = regions.iter().filter_map(|region| {
-            let since = known.unused.get(&(region.clone(), collection.path))?;
+            let since = cache.unused.get(&(region.clone(), collection.path))?;
             Some((region.clone(), *since))
         });
         let unused: BTreeMap<_, _> = unused.collect();
@@ -119,8 +119,8 @@ impl AccountCache {
     /// Returns whether the instance of a client token should have been listed long ago. If so, it has terminated or was
     /// never created.
     pub(super) fn is_overdue(&self, token: &str) -> bool {
-        let mut known = self.lock();
-        let since = known.unlisted.entry(token.to_owned());
+        let mut cache = self.lock();
+        let since = cache.unlisted.entry(token.to_owned());
         since.or_insert_with(Instant::now).elapsed() > PROPAGATION_DELAY * 3
     }
 
@@ -131,8 +131,8 @@ impl AccountCache {
         collection: &ApiCollection,
         found: &mut Vec<Value>,
     ) {
-        let mut known = self.lock();
-        for (since, path, object) in &known.new_objects {
+        let mut cache = self.lock();
+        for (since, path, object) in &cache.new_objects {
             let applies = *path == collection.path
                 && object["region"] == region
                 && since.elapsed() < PROPAGATION_DELAY;
@@ -143,12 +143,12 @@ impl AccountCache {
         if *collection == AwsApi::MACHINES {
             for object in found.iter() {
                 if object["instanceState"]["name"] == "running" {
-                    known
+                    cache
                         .launches
                         .retain(|_, (_, id)| object["id"] != id.as_str());
                 }
                 if let Some(id) = labels_of(object).remove(ID) {
-                    known.machine_regions.insert(id, region.to_owned());
+                    cache.machine_regions.insert(id, region.to_owned());
                 }
             }
         }

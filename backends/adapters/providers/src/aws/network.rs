@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 const ANYWHERE: &str = "0.0.0.0/0";
 
-/// The network that the shared adapter requests. `network_body` serializes it, and this module reads it.
+/// A request to create a network. [`Self::body`] serializes it for the shared adapter, and [`Self::read`] parses it.
 pub(super) struct NetworkOrder {
     pub(super) name: String,
     pub(super) region: String,
@@ -32,7 +32,7 @@ impl NetworkOrder {
     }
 
     pub(super) fn read(body: &Value) -> Self {
-        let read = || {
+        let parse = || {
             Some(Self {
                 name: body["name"].as_str()?.to_owned(),
                 region: body["region"].as_str()?.to_owned(),
@@ -40,7 +40,7 @@ impl NetworkOrder {
                 labels: serde_json::from_value(body["labels"].clone()).ok()?,
             })
         };
-        read().expect("`body` wrote it")
+        parse().expect("`body` wrote it")
     }
 
     /// Returns the labels of an incomplete object, which has no fingerprint.
@@ -51,14 +51,14 @@ impl NetworkOrder {
     }
 }
 
-/// Returns whether an object belongs to the same resource and its creation was not completed.
+/// Returns whether an object has the owner and ID in `labels`, and its creation was not completed.
 pub(super) fn is_incomplete(object: &Value, labels: &LabelMap) -> bool {
     let found = labels_of(object);
-    let same = |name: &&str| found.contains_key(*name) && found.get(*name) == labels.get(*name);
+    let is_equal = |name: &&str| found.contains_key(*name) && found.get(*name) == labels.get(*name);
     let unfinished = found
         .get(FINGERPRINT)
         .is_some_and(|it| *it == format!("{:016x}", 0));
-    unfinished && [UID, PROVIDER, ID].iter().all(same)
+    unfinished && [UID, PROVIDER, ID].iter().all(is_equal)
 }
 
 /// Returns the object as it looks after all its tags are written.
@@ -134,15 +134,15 @@ impl AwsApi {
                 let response = self.clients.change(region, "CreateVpc", &parameters);
                 let vpc = created_object(collection, region, &response.await?, "vpc")?;
                 let vpc = with_tags(vpc, &order.name, &order.initial_labels());
-                self.memory.record_created(collection, &vpc);
+                self.cache.record_created(collection, &vpc);
                 vpc
             }
         };
         self.complete_network(&vpc, &order).await
     }
 
-    /// Completes a network before its first machine is created, if its own creation was interrupted. Its labels are
-    /// unchanged, so an update still follows.
+    /// Completes a network whose creation was interrupted, before the first machine is created in it. The network keeps
+    /// its labels, so a later plan still updates it.
     pub(super) async fn complete_if_interrupted(&self, vpc: &CloudObject) -> Result<(), ApiError> {
         if !is_incomplete(&vpc.body, &vpc.all_labels) {
             return Ok(());
@@ -165,7 +165,7 @@ impl AwsApi {
         order: &NetworkOrder,
     ) -> Result<Value, ApiError> {
         let own = OwnVpc::verify(&self.owner, vpc)?;
-        self.memory.use_region(&order.region);
+        self.cache.use_region(&order.region);
         // Run both to completion: a cancelled request could leave an untracked part behind.
         let (subnets, gateway) = tokio::join!(
             self.ensure_subnets(&own, order),
@@ -175,7 +175,7 @@ impl AwsApi {
         self.tag(&order.region, own.id(), &order.name, &order.labels)
             .await?;
         let completed = with_tags(vpc.clone(), &order.name, &order.labels);
-        self.memory.record_created(&Self::NETWORKS, &completed);
+        self.cache.record_created(&Self::NETWORKS, &completed);
         Ok(json!({ (Self::NETWORKS.singular): completed }))
     }
 
@@ -194,13 +194,13 @@ impl AwsApi {
 
     async fn ensure_gateway(&self, vpc: &OwnVpc, order: &NetworkOrder) -> Result<(), ApiError> {
         let region = order.region.as_str();
-        let ours =
+        let filters =
             [UID, PROVIDER, ID].map(|name| (format!("tag:{name}"), order.labels[name].clone()));
-        let found = self.list_in(region, &GATEWAYS, &ours).await?;
+        let found = self.list_in(region, &GATEWAYS, &filters).await?;
         let gateway = match found.into_iter().next() {
             Some(gateway) => gateway,
             None => {
-                // The gateway belongs to the network, and is labeled as an extra object of the region.
+                // The gateway is labeled as an extra: an auxiliary object that is deleted with the region's network.
                 let mut labels = order.labels.clone();
                 labels.insert(FINGERPRINT.to_owned(), format!("{:016x}", 0));
                 let tags = Parameters::default().tagged("internet-gateway", &order.name, &labels);
@@ -265,7 +265,7 @@ impl AwsApi {
         Ok(())
     }
 
-    /// Deletes an empty VPC. Its gateway is an extra object, which is deleted first.
+    /// Deletes an empty VPC. Its gateway is deleted earlier, as one of `REGION_EXTRAS`.
     pub(super) async fn delete_network(&self, vpc: &OwnVpc) -> Result<Value, ApiError> {
         self.delete_subnets(vpc).await?;
         let parameters = Parameters::default().with("VpcId", vpc.id());
@@ -281,9 +281,9 @@ impl AwsApi {
         if let Some(Attachment { vpc_id: vpc }) = gateway.attachment_set.first() {
             // Somebody may have attached the gateway to another VPC. A VPC that is not listed is new, or has been
             // deleted.
-            let one = [("vpc-id".to_owned(), vpc.clone())];
-            for listed in self.list_in(region, &Self::NETWORKS, &one).await? {
-                OwnVpc::verify(&self.owner, &listed)?;
+            let by_id = [("vpc-id".to_owned(), vpc.clone())];
+            for attached in self.list_in(region, &Self::NETWORKS, &by_id).await? {
+                OwnVpc::verify(&self.owner, &attached)?;
             }
             let fingerprint_tag = Parameters::default()
                 .with("ResourceId.1", vpc)
@@ -302,9 +302,9 @@ impl AwsApi {
                 .change(region, "DetachInternetGateway", &attachment);
             unless_missing(detached.await)?;
         }
-        let one = Parameters::default().with("InternetGatewayId", id);
+        let by_id = Parameters::default().with("InternetGatewayId", id);
         self.clients
-            .change(region, "DeleteInternetGateway", &one)
+            .change(region, "DeleteInternetGateway", &by_id)
             .await
     }
 }

@@ -13,13 +13,13 @@ pub(super) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Returns an error in the manifest.
+    /// Creates an obstacle for an error in the manifest.
     pub(super) fn invalid(what: String, fix: impl Into<String>) -> Self {
         let fix = fix.into();
         Self::Found(ErrorClass::Invalid, PreflightProblem { what, fix })
     }
 
-    /// Returns a denial by a policy or a setting of the account.
+    /// Creates an obstacle for a denial by a policy or a setting of the account.
     pub(super) fn policy(what: String, fix: impl Into<String>) -> Self {
         let fix = fix.into();
         Self::Found(ErrorClass::Policy, PreflightProblem { what, fix })

@@ -46,7 +46,7 @@ pub(super) fn from_same_group(port: u16) -> Permission {
 
 /// Returns the permissions for the inbound rules.
 pub(super) fn permissions_of(rules: &BTreeSet<FirewallRule>) -> Permissions {
-    let mut all = Permissions::new();
+    let mut permissions = Permissions::new();
     for rule in rules.iter().filter(|rule| rule.inbound) {
         let ports = rule.port.as_deref().map(|port| {
             let (first, last) = port.split_once('-').unwrap_or((port, port));
@@ -57,14 +57,14 @@ pub(super) fn permissions_of(rules: &BTreeSet<FirewallRule>) -> Permissions {
                 "icmp" if peer.contains(':') => "icmpv6",
                 other => other,
             };
-            all.insert(Permission {
+            permissions.insert(Permission {
                 protocol: protocol.to_owned(),
                 ports: ports.unwrap_or((-1, -1)),
                 peer: peer.clone(),
             });
         }
     }
-    all
+    permissions
 }
 
 #[derive(Deserialize)]
@@ -106,7 +106,7 @@ fn all_ports() -> i64 {
 }
 
 fn flatten_entries(entries: Vec<Entry>) -> Permissions {
-    let mut all = Permissions::new();
+    let mut permissions = Permissions::new();
     for entry in entries {
         let lists = [
             entry.ip_ranges,
@@ -114,7 +114,7 @@ fn flatten_entries(entries: Vec<Entry>) -> Permissions {
             entry.groups,
             entry.prefix_list_ids,
         ];
-        all.extend(
+        permissions.extend(
             lists
                 .into_iter()
                 .flatten()
@@ -126,7 +126,7 @@ fn flatten_entries(entries: Vec<Entry>) -> Permissions {
                 }),
         );
     }
-    all
+    permissions
 }
 
 pub(super) fn rules(group: &Value) -> Result<BTreeSet<FirewallRule>, FieldError> {
@@ -169,8 +169,8 @@ pub(super) fn rules(group: &Value) -> Result<BTreeSet<FirewallRule>, FieldError>
     Ok(rules.collect())
 }
 
-fn parameters(group: &str, permissions: &Permissions) -> Parameters {
-    let mut all = Parameters::default().with("GroupId", group);
+fn parameters(group_id: &str, permissions: &Permissions) -> Parameters {
+    let mut form = Parameters::default().with("GroupId", group_id);
     for (at, it) in permissions.iter().enumerate() {
         let entry = format!("IpPermissions.{}", at + 1);
         let (list, name) = match it.peer.as_str() {
@@ -179,16 +179,16 @@ fn parameters(group: &str, permissions: &Permissions) -> Parameters {
             peer if peer.contains(':') => ("Ipv6Ranges", "CidrIpv6"),
             _ => ("IpRanges", "CidrIp"),
         };
-        all = all
+        form = form
             .with(format!("{entry}.IpProtocol"), &it.protocol)
             .with(format!("{entry}.{list}.1.{name}"), &it.peer);
         if it.protocol != "-1" {
-            all = all
+            form = form
                 .with(format!("{entry}.FromPort"), it.ports.0)
                 .with(format!("{entry}.ToPort"), it.ports.1);
         }
     }
-    all
+    form
 }
 
 /// Returns the changes that give a group these permissions. Permissions are added before others are revoked.

@@ -59,8 +59,8 @@ pub(super) async fn check(
                 }
                 ResourceSpec::Machine { zone, creation, .. } => {
                     let pool = pool_of(&resource.id);
-                    let planned = creation.zones.is_empty().then_some(zone);
-                    for zone in creation.zones.iter().chain(planned) {
+                    let planned_zone = creation.zones.is_empty().then_some(zone);
+                    for zone in creation.zones.iter().chain(planned_zone) {
                         if pool_zones.insert((pool, zone)) {
                             let outcome =
                                 region_check.check_machine(resource, zone, pools.insert(pool));
@@ -122,7 +122,7 @@ impl<'a> RegionCheck<'a> {
         existing.or_else(|| self.network.body["vpcId"].as_str())
     }
 
-    /// Dry-runs an action. A denial that names one of the `substitutes` says nothing about the real request.
+    /// Dry-runs an action. A denial that names one of `substitutes`, the ARN parts of default objects, is inconclusive.
     async fn dry_run(
         &self,
         action: &str,
@@ -191,23 +191,23 @@ impl<'a> RegionCheck<'a> {
         };
         let instance = launch::parameters(&order, &image, subnet.as_deref(), group.as_slice())?;
         self.dry_run("RunInstances", instance, substitutes).await?;
-        let spread = group_name(&machine.id, self.region);
+        let placement = group_name(&machine.id, self.region);
         let found = self
             .cloud
-            .search(&PLACEMENT_GROUPS, ObjectFilter::Name(&spread));
+            .search(&PLACEMENT_GROUPS, ObjectFilter::Name(&placement));
         if !found.await?.is_empty() {
             return Ok(());
         }
-        let spread = spread_parameters(&spread, &self.labels);
-        self.dry_run("CreatePlacementGroup", spread, &[]).await
+        let placement = spread_parameters(&placement, &self.labels);
+        self.dry_run("CreatePlacementGroup", placement, &[]).await
     }
 
     /// Checks the subnet that a machine would get, and returns its ID if it exists already.
     async fn subnet(&self, order: &MachineOrder<'_>) -> Result<Option<String>, Obstacle> {
         let api = self.cloud.vendor();
-        let offered = zones_offering(self.cloud, self.region, order.machine_type).await?;
+        let offering_zones = zones_offering(self.cloud, self.region, order.machine_type).await?;
         if !self.existing_subnets.is_empty() {
-            let subnet = subnet_for(order, &offered)?;
+            let subnet = subnet_for(order, &offering_zones)?;
             if order.has_public_address {
                 api.check_reachable(self.region, subnet).await?;
             }
@@ -219,7 +219,7 @@ impl<'a> RegionCheck<'a> {
         let vpc = OwnVpc::verify(&api.owner, &self.network.body)?;
         let subnets: Vec<Subnet> = api.subnets(&vpc).await?;
         let zones = subnets.iter().map(|it| it.availability_zone.clone());
-        let zone = zone_for(order, &offered, zones.collect());
+        let zone = zone_for(order, &offering_zones, zones.collect());
         let Some(subnet) = subnets.into_iter().find(|it| it.availability_zone == zone) else {
             return Ok(None);
         };

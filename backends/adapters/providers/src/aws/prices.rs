@@ -91,41 +91,41 @@ pub(crate) async fn list_prices(
         service: "pricing",
     };
     let base = endpoint.as_deref().unwrap_or(ENDPOINT);
-    let api = ApiClient::authorized(base, Arc::new(signature), JSON_DIALECT, timeouts)?;
+    let pricing = ApiClient::authorized(base, Arc::new(signature), JSON_DIALECT, timeouts)?;
     let ec2 = AwsClients::new(key, endpoint, timeouts);
-    let listed = query_prices(&api, &ec2, query).await;
-    listed.map_err(to_problem(instance, ACCESS_FIX))
+    let prices = query_prices(&pricing, &ec2, query).await;
+    prices.map_err(to_problem(instance, ACCESS_FIX))
 }
 
 async fn query_prices(
-    api: &ApiClient,
+    pricing: &ApiClient,
     ec2: &AwsClients,
     query: &PriceQuery,
 ) -> Result<ListedPrices, ApiError> {
-    let mut listed = ListedPrices::new("AWS Price List API; spot from the price history of EC2");
+    let mut prices = ListedPrices::new("AWS Price List API; spot from the price history of EC2");
     for item in &query.machines {
         let mut fields = vec![("instanceType", item.machine_type.as_str())];
         fields.extend(LINUX_FILTERS);
-        let price = on_demand_price(api, &item.region, &fields, "Hrs").await?;
+        let price = on_demand_price(pricing, &item.region, &fields, "Hrs").await?;
         // EC2 rejects a request for an instance type that does not exist.
         if price.is_some() {
-            listed.add_machine(item, price, spot_price(ec2, item).await?);
+            prices.add_machine(item, price, spot_price(ec2, item).await?);
         }
     }
     for item in &query.disks {
         let fields = [("productFamily", "Storage"), ("volumeApiName", "gp3")];
         // AWS's "GB" means GiB.
-        listed.add_disk(
+        prices.add_disk(
             item,
-            on_demand_price(api, &item.region, &fields, "GB-Mo").await?,
+            on_demand_price(pricing, &item.region, &fields, "GB-Mo").await?,
         );
     }
-    Ok(listed)
+    Ok(prices)
 }
 
 /// Returns the price in US dollars per `unit` of the product with these fields.
 async fn on_demand_price(
-    api: &ApiClient,
+    pricing: &ApiClient,
     region: &str,
     fields: &[(&str, &str)],
     unit: &str,
@@ -146,13 +146,13 @@ async fn on_demand_price(
             action: Some("GetProducts"),
             ..HttpRequest::change(Method::POST, "/")
         };
-        let page: ProductPage = typed(&api.send(request).await?.body)?;
+        let page: ProductPage = typed(&pricing.send(request).await?.body)?;
         for text in &page.price_list {
             let product: Product = typed(&serde_json::from_str::<Value>(text).unwrap_or_default())
                 .map_err(|error| error.within("PriceList"))?;
             let terms = product.terms.on_demand.values();
-            let all = terms.flat_map(|term| term.price_dimensions.values());
-            let matching = all.filter(|it| it.unit.eq_ignore_ascii_case(unit));
+            let dimensions = terms.flat_map(|term| term.price_dimensions.values());
+            let matching = dimensions.filter(|it| it.unit.eq_ignore_ascii_case(unit));
             let mut dollars = matching.filter_map(|it| it.price_per_unit.get("USD"));
             if let Some(price) = dollars.find(|amount| amount.0 > 0.0) {
                 return Ok(Some(price.0));
@@ -181,6 +181,6 @@ async fn spot_price(ec2: &AwsClients, item: &MachineItem) -> Result<Option<f64>,
     let newest = history
         .into_iter()
         .map(|it| (it.availability_zone, it.spot_price));
-    let zones: BTreeMap<String, f64> = newest.collect();
-    Ok((!zones.is_empty()).then(|| zones.values().sum::<f64>() / zones.len() as f64))
+    let by_zone: BTreeMap<String, f64> = newest.collect();
+    Ok((!by_zone.is_empty()).then(|| by_zone.values().sum::<f64>() / by_zone.len() as f64))
 }

@@ -36,7 +36,7 @@ impl Parameters {
 
     /// Adds a filter that matches any of `values`.
     pub(super) fn filter(mut self, name: &str, values: &[&str]) -> Self {
-        let number = |(known, _): &&(String, String)| known.ends_with(".Name");
+        let number = |(key, _): &&(String, String)| key.ends_with(".Name");
         let number = self.0.iter().filter(number).count() + 1;
         self = self.with(format!("Filter.{number}.Name"), name);
         for (at, value) in values.iter().enumerate() {
@@ -47,8 +47,8 @@ impl Parameters {
 
     /// Adds the tags for new objects of one resource type.
     pub(super) fn tagged(mut self, kind: &str, name: &str, label_map: &LabelMap) -> Self {
-        let types = |(known, _): &&(String, String)| known.ends_with(".ResourceType");
-        let number = self.0.iter().filter(types).count() + 1;
+        let is_type = |(key, _): &&(String, String)| key.ends_with(".ResourceType");
+        let number = self.0.iter().filter(is_type).count() + 1;
         let prefix = format!("TagSpecification.{number}");
         self = self.with(format!("{prefix}.ResourceType"), kind);
         self.tags(&format!("{prefix}."), &with_name(name, label_map))
@@ -214,9 +214,9 @@ impl AwsClients {
         field: &str,
         parameters: &Parameters,
     ) -> Result<Vec<T>, ApiError> {
-        let (mut all, mut next) = (Vec::new(), None::<String>);
+        let (mut results, mut next_token) = (Vec::new(), None::<String>);
         for _ in 0..PAGES_MAX {
-            let page = match &next {
+            let page = match &next_token {
                 Some(token) => parameters.clone().with("NextToken", token),
                 None => parameters.clone(),
             };
@@ -224,10 +224,10 @@ impl AwsClients {
             // An empty list is null.
             let items: Option<Vec<T>> =
                 typed_field(&response, field).map_err(|error| error.within(action))?;
-            all.extend(items.into_iter().flatten());
-            next = response["nextToken"].as_str().map(str::to_owned);
-            if next.is_none() {
-                return Ok(all);
+            results.extend(items.into_iter().flatten());
+            next_token = response["nextToken"].as_str().map(str::to_owned);
+            if next_token.is_none() {
+                return Ok(results);
             }
         }
         let detail = format!("AWS: {action} returned too many pages");

@@ -93,7 +93,7 @@ fn usage(instance: &Value) -> Option<(&'static str, u64)> {
     Some((code, number("coreCount")? * number("threadsPerCore")?))
 }
 
-/// The letters before the generation of an instance type select its quota.
+/// Returns the code of an instance type's quota, which depends on the letters before the type's generation.
 fn quota_code(machine_type: &str, spot: bool) -> Option<&'static str> {
     let mut parts = machine_type.split(|c: char| !c.is_ascii_alphabetic());
     let (on_demand_code, spot_code) = match parts.next()? {

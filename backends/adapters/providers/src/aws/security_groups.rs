@@ -89,14 +89,14 @@ fn permissions(
     desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Permissions {
-    let mut all = permissions_of(rules);
+    let mut allowed = permissions_of(rules);
     if let ResourceSpec::Firewall { region, ssh, .. } = &desired.resource.spec
         && cloud.provider().uses_existing_subnets(region)
         && labels::role_of_firewall(&desired.resource.id).is_none()
     {
-        all.insert(from_same_group(ssh.port));
+        allowed.insert(from_same_group(ssh.port));
     }
-    all
+    allowed
 }
 
 /// Returns the parameters that create a group.
@@ -154,8 +154,10 @@ impl AwsApi {
             None => {
                 let mut initial_labels = labels.clone();
                 initial_labels.remove(labels::FINGERPRINT);
-                let new = create_parameters(name, &vpc, &initial_labels);
-                let response = self.clients.change(region, "CreateSecurityGroup", &new);
+                let parameters = create_parameters(name, &vpc, &initial_labels);
+                let response = self
+                    .clients
+                    .change(region, "CreateSecurityGroup", &parameters);
                 let response = response.await.map_err(not_found_as_busy)?;
                 let egress = json!([{"ipProtocol": "-1", "ipRanges": [{"cidrIp": "0.0.0.0/0"}]}]);
                 let id: &str =
@@ -175,38 +177,38 @@ impl AwsApi {
         let id = text(&group, "id");
         let tagged = self.tag(region, id, name, &labels).await;
         tagged.map_err(not_found_as_busy)?;
-        let listed = self
+        let created = self
             .list_in(
                 region,
                 collection,
                 &[("group-id".to_owned(), id.to_owned())],
             )
             .await?;
-        let listed = listed.into_iter().next().ok_or_else(|| {
+        let created = created.into_iter().next().ok_or_else(|| {
             let detail = format!(
                 "AWS does not list the new {} {name} yet",
                 collection.singular
             );
             ApiError::new(ErrorClass::Busy, detail)
         })?;
-        Ok(json!({ (collection.singular): listed }))
+        Ok(json!({ (collection.singular): created }))
     }
 
     /// The id of the cluster's own VPC in a region.
     async fn vpc_for(&self, region: &str, labels: &LabelMap) -> Result<String, ApiError> {
-        let ours = OwnershipLabels::from_map(labels).expect("a new object has all labels");
-        let network = labels::network_id(&ours.owner, region);
+        let ownership = OwnershipLabels::from_map(labels).expect("a new object has all labels");
+        let network = labels::network_id(&ownership.owner, region);
         let name = labels::object_name(&network);
         let query = [("tag:Name".to_owned(), name.clone())];
-        let named = self.list_everywhere(&Self::NETWORKS, &query).await?;
-        let mut named = named.iter().filter(|vpc| vpc["name"] == name.as_str());
-        let Some(vpc) = named.next() else {
+        let vpcs = self.list_everywhere(&Self::NETWORKS, &query).await?;
+        let mut vpcs = vpcs.iter().filter(|vpc| vpc["name"] == name.as_str());
+        let Some(vpc) = vpcs.next() else {
             let detail = format!("the network {name} does not exist yet");
             return Err(ApiError::new(ErrorClass::Busy, detail));
         };
-        let found = super::listing::labels_of(vpc);
+        let vpc_labels = super::listing::labels_of(vpc);
         let id = network.as_str().replace('/', "_");
-        if found.get(UID) == labels.get(UID) && found.get(ID) == Some(&id) {
+        if vpc_labels.get(UID) == labels.get(UID) && vpc_labels.get(ID) == Some(&id) {
             return Ok(text(vpc, "id").to_owned());
         }
         let detail = format!("the name {name} is taken by a VPC that this cluster did not create");
@@ -280,12 +282,15 @@ impl AwsApi {
         if !changed || ids.is_empty() {
             return Ok(());
         }
-        let all = Parameters::default().with("InstanceId", &instance.id);
-        let all = ids.iter().enumerate().fold(all, |all, (at, id)| {
-            all.with(format!("GroupId.{}", at + 1), id)
-        });
+        let parameters = Parameters::default().with("InstanceId", &instance.id);
+        let parameters = ids
+            .iter()
+            .enumerate()
+            .fold(parameters, |parameters, (at, id)| {
+                parameters.with(format!("GroupId.{}", at + 1), id)
+            });
         self.clients
-            .change(&instance.region, "ModifyInstanceAttribute", &all)
+            .change(&instance.region, "ModifyInstanceAttribute", &parameters)
             .await?;
         Ok(())
     }

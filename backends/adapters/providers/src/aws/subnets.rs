@@ -47,13 +47,13 @@ impl Subnet {
     }
 }
 
-/// Checks the mode of VPC Block Public Access for `subject`. This setting rejects no request; it only drops packets.
-pub(super) fn check_block_mode(subject: &str, mode: Option<&str>) -> Result<(), Obstacle> {
+/// Checks the mode of VPC Block Public Access in `scope`. This setting rejects no request; it only drops packets.
+pub(super) fn check_block_mode(scope: &str, mode: Option<&str>) -> Result<(), Obstacle> {
     match mode {
         None | Some("off") => Ok(()),
         Some(mode) => Err(Obstacle::policy(
             format!(
-                "VPC Block Public Access is set to {mode} for {subject}, so nobody could reach a public address there"
+                "VPC Block Public Access is set to {mode} for {scope}, so nobody could reach a public address there"
             ),
             "ask for subnets with an `allow-bidirectional` exclusion and list them in `regions.REGION.publicSubnets` \
              of the provider, or use `regions.REGION.subnets` with `publicAddress: false` on the node pool",
@@ -61,18 +61,20 @@ pub(super) fn check_block_mode(subject: &str, mode: Option<&str>) -> Result<(), 
     }
 }
 
-/// Returns a machine's zone. `offered` are the zones that offer its type, if known, and `zones` are the zones with a
-/// subnet. A zone that only the plan has chosen is replaced if it does not offer the type.
+/// Returns a machine's zone. `offering_zones` offer its type (empty if unknown), and `subnet_zones` have a subnet. A
+/// zone that the planner chose, not the manifest, is replaced if it does not offer the type.
 pub(super) fn zone_for(
     order: &MachineOrder<'_>,
-    offered: &BTreeSet<String>,
-    mut zones: BTreeSet<String>,
+    offering_zones: &BTreeSet<String>,
+    mut subnet_zones: BTreeSet<String>,
 ) -> String {
-    if offered.is_empty() && order.zone != order.region || offered.contains(order.zone) {
+    if offering_zones.is_empty() && order.zone != order.region
+        || offering_zones.contains(order.zone)
+    {
         return order.zone.to_owned();
     }
-    zones.retain(|zone| offered.is_empty() || offered.contains(zone));
-    order.effective_zone(ProviderKind::Aws, &zones)
+    subnet_zones.retain(|zone| offering_zones.is_empty() || offering_zones.contains(zone));
+    order.effective_zone(ProviderKind::Aws, &subnet_zones)
 }
 
 #[derive(Deserialize)]
@@ -124,7 +126,7 @@ impl AwsApi {
             .await?;
         let (subnets, labels) = (self.subnets::<Subnet>(vpc).await?, order.initial_labels());
         let mut taken = ranges(&subnets);
-        let mut missing = Vec::new();
+        let mut creations = Vec::new();
         for zone in &zones {
             let zone = zone.zone_name.as_str();
             if subnets
@@ -137,9 +139,9 @@ impl AwsApi {
                 break;
             };
             taken.push(range);
-            missing.push(self.create_subnet(vpc, zone, range, &order.name, &labels));
+            creations.push(self.create_subnet(vpc, zone, range, &order.name, &labels));
         }
-        let created: Result<Vec<_>, _> = join_all(missing).await.into_iter().collect();
+        let created: Result<Vec<_>, _> = join_all(creations).await.into_iter().collect();
         created.map(drop)
     }
 
@@ -163,12 +165,12 @@ impl AwsApi {
         typed_field(&response, "subnet").map_err(FieldError::after_change)
     }
 
-    /// Returns the subnet with the most free addresses in a machine's zone, and creates one if none has any. `offered`
-    /// are the zones that offer the machine's type, if known.
+    /// Returns the subnet with the most free addresses in a machine's zone, and creates one if all there are full.
+    /// `offering_zones` are the zones that offer the machine's type, if known.
     pub(super) async fn own_subnet_for(
         &self,
         order: &MachineOrder<'_>,
-        offered: &BTreeSet<String>,
+        offering_zones: &BTreeSet<String>,
     ) -> Result<Subnet, ApiError> {
         let network = &order.network;
         let vpc = OwnVpc::verify(&self.owner, &network.body)?;
@@ -176,7 +178,7 @@ impl AwsApi {
         let subnets: Vec<Subnet> = self.subnets(&vpc).await?;
         let taken = ranges(&subnets);
         let zones = subnets.iter().map(|it| it.availability_zone.clone());
-        let zone = zone_for(order, offered, zones.collect());
+        let zone = zone_for(order, offering_zones, zones.collect());
         let candidates = subnets
             .into_iter()
             .filter(|it| it.availability_zone == zone && it.free_addresses > 0);

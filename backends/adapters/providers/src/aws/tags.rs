@@ -77,17 +77,17 @@ fn parts_of_instance(instance: &CloudObject) -> Result<Vec<String>, ApiError> {
         let detail = format!("AWS does not list the volumes of {} yet", instance.name);
         return Err(ApiError::new(ErrorClass::Busy, detail));
     }
-    let each = |list: &str| body[list].as_array().into_iter().flatten();
-    let volumes = each("blockDeviceMapping")
+    let items = |list: &str| body[list].as_array().into_iter().flatten();
+    let volumes = items("blockDeviceMapping")
         .filter(|it| it["ebs"]["deleteOnTermination"] == "true")
         .map(|it| &it["ebs"]["volumeId"]);
-    let interfaces = each("networkInterfaceSet")
+    let interfaces = items("networkInterfaceSet")
         .filter(|it| it["attachment"]["deviceIndex"] == "0")
         .map(|it| &it["networkInterfaceId"]);
-    let all = volumes
+    let ids = volumes
         .chain(interfaces)
         .chain([&body["spotInstanceRequestId"]]);
-    Ok(all.filter_map(Value::as_str).map(str::to_owned).collect())
+    Ok(ids.filter_map(Value::as_str).map(str::to_owned).collect())
 }
 
 #[cfg(test)]

@@ -36,14 +36,14 @@ pub(super) fn version(path: &str) -> &'static str {
 /// Returns the subscription's token bucket for requests with this method. Source: "Understand how Azure Resource
 /// Manager throttles requests".
 pub(super) fn limit(method: &Method) -> ApiRequestLimit<'static> {
-    let (bucket, at_once, interval_ms) = match *method {
+    let (bucket, burst, interval_ms) = match *method {
         Method::GET => ("reads", 250, 40),
         Method::DELETE => ("deletions", 200, 100),
         _ => ("writes", 200, 100),
     };
     ApiRequestLimit {
         bucket,
-        ..ApiRequestLimit::global(at_once, Duration::from_millis(interval_ms))
+        ..ApiRequestLimit::global(burst, Duration::from_millis(interval_ms))
     }
 }
 

@@ -41,8 +41,8 @@ async fn find(
         return Ok(None);
     }
     let subnets: Vec<Value> = typed_field(&network["properties"], "subnets")?;
-    let is_it = |subnet: &Value| subnet["id"].as_str().is_some_and(|it| arm::same_id(it, id));
-    let subnet = subnets.into_iter().find(is_it);
+    let has_id = |subnet: &Value| subnet["id"].as_str().is_some_and(|it| arm::same_id(it, id));
+    let subnet = subnets.into_iter().find(has_id);
     Ok(subnet.map(|mut it| (network_id.to_owned(), it["properties"].take())))
 }
 

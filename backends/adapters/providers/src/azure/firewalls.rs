@@ -18,16 +18,16 @@ pub(super) fn request(
     existing: Option<&SecurityGroup>,
 ) -> Value {
     let region = rules::region(desired);
-    let mut written = rules::write(id, all_rules, &rules::ssh_sources(desired), existing);
+    let mut rule_bodies = rules::write(id, all_rules, &rules::ssh_sources(desired), existing);
     if cloud.provider().uses_existing_subnets(region)
         || existing.is_some_and(SecurityGroup::is_isolated)
     {
-        isolation::isolate(id, &mut written);
+        isolation::isolate(id, &mut rule_bodies);
     }
     json!({
         "location": region,
         "tags": tags::write(desired.labels),
-        "properties": {"securityRules": written},
+        "properties": {"securityRules": rule_bodies},
     })
 }
 
@@ -107,18 +107,18 @@ pub(super) async fn changes(
     Ok(changes)
 }
 
-/// Returns the request that isolates a firewall made for Quorate's own network, before a machine in an existing one
-/// uses it.
+/// Returns the request that adds the isolation rules to a firewall that was created for Quorate's own network. It must
+/// precede the first machine in an existing subnet.
 pub(super) fn isolation_change(firewall: &CloudObject, group: &SecurityGroup) -> ApiChange {
-    let mut written = group.written_rules();
-    isolation::isolate(&firewall.id, &mut written);
+    let mut rule_bodies = group.rule_bodies();
+    isolation::isolate(&firewall.id, &mut rule_bodies);
     ApiChange {
         method: Method::PUT,
         path: firewall.id.clone(),
         body: json!({
             "location": firewall.body["location"],
             "tags": tags::write(&firewall.all_labels),
-            "properties": {"securityRules": written},
+            "properties": {"securityRules": rule_bodies},
         }),
     }
 }

@@ -95,10 +95,10 @@ struct Permission {
 impl Permission {
     fn reads_everything(&self) -> bool {
         let is_all = |action: &String| action == "*" || action.eq_ignore_ascii_case("*/read");
-        let hides = |action: &String| {
+        let denies_read = |action: &String| {
             action.ends_with('*') || action.to_ascii_lowercase().ends_with("/read")
         };
-        self.actions.iter().any(is_all) && !self.not_actions.iter().any(hides)
+        self.actions.iter().any(is_all) && !self.not_actions.iter().any(denies_read)
     }
 }
 
@@ -124,19 +124,19 @@ async fn check_read_access(cloud: &AzureAdapter, group: &CloudObject) -> Result<
 /// Transfers a network's group to the firewall if the region has switched to existing subnets, because the firewall and
 /// new machines still need the group. Returns whether it was transferred.
 async fn transfer_to_firewall(cloud: &AzureAdapter, group: &CloudObject) -> Result<bool, ApiError> {
-    let Some(old) = group
+    let Some(current) = group
         .ownership
         .as_ref()
         .filter(|it| it.kind == Kind::Network)
     else {
         return Ok(false);
     };
-    let new = cloud.extra_ownership(labels::region_of(&old.id), old.key);
-    if new.kind == Kind::Network {
+    let desired = cloud.extra_ownership(labels::region_of(&current.id), current.key);
+    if desired.kind == Kind::Network {
         return Ok(false);
     }
     let mut labels = group.all_labels.clone();
-    labels.extend(new.to_map());
+    labels.extend(desired.to_map());
     cloud
         .send_change(&tags::replacement(&group.id, &labels))
         .await?;
@@ -150,11 +150,11 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<
     }
     let contents_path = format!("{}/resources", group.id);
     for object in arm::list::<Value>(cloud.api(), &contents_path, &[]).await? {
-        let ours = is_ours(cloud, &tags::read(&object));
+        let is_own = is_ours(cloud, &tags::read(&object));
         let ListedResource {
             name: what, kind, ..
         } = typed(&object)?;
-        // Waiting does not help with a vault. Other objects, such as extensions, are deleted with their machines.
+        // Waiting does not remove a vault. Other objects, such as extensions, are deleted with their machines.
         if kind.eq_ignore_ascii_case("Microsoft.RecoveryServices/vaults") {
             let detail = format!(
                 "the resource group {} has the backup vault {what}, which this cluster did not create: \
@@ -164,10 +164,10 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<
             );
             return Err(ApiError::new(ErrorClass::Invalid, detail));
         }
-        if ours && !kind.eq_ignore_ascii_case("Microsoft.Compute/virtualMachines") {
+        if is_own && !kind.eq_ignore_ascii_case("Microsoft.Compute/virtualMachines") {
             continue;
         }
-        let why = if ours {
+        let why = if is_own {
             "which is still there"
         } else {
             "which this cluster did not create: move or delete it"

@@ -24,14 +24,15 @@ pub(super) fn urn(image: &str) -> Option<[&str; 4]> {
 
 /// Returns `image` if it is the ID of a custom image.
 pub(super) fn custom_image_id(image: &str) -> Option<&str> {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.()".contains(&byte);
-    (image.starts_with("/subscriptions/") && image.bytes().all(plain)).then_some(image)
+    let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.()".contains(&byte);
+    (image.starts_with("/subscriptions/") && image.bytes().all(allowed)).then_some(image)
 }
 
 pub(super) fn image_reference(image: &str) -> Result<Value, ApiError> {
     if let Some([publisher, offer, sku, version]) = urn(image) {
-        let named = json!({"publisher": publisher, "offer": offer, "sku": sku, "version": version});
-        return Ok(named);
+        let reference =
+            json!({"publisher": publisher, "offer": offer, "sku": sku, "version": version});
+        return Ok(reference);
     }
     custom_image_id(image)
         .map(|id| json!({ "id": id }))

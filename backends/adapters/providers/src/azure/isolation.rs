@@ -1,4 +1,4 @@
-//! The rules that isolate Quorate's machines from the rest of a company's network.
+//! The rules that isolate Quorate's machines from the other machines in an existing network.
 //!
 //! Every security group has the default rule `AllowVnetInBound`, which opens all ports to the virtual network, to its
 //! peers and to the networks behind its gateways. In an existing subnet, two more rules limit that to Quorate's own
@@ -17,15 +17,15 @@ pub(super) const VIRTUAL_NETWORK: &str = "VirtualNetwork";
 const LAST_PRIORITY: u64 = 4_096;
 
 /// Returns the ID of the application security group of all machines behind this firewall.
-pub(super) fn machine_group(firewall: &str) -> String {
-    let group = group_of(firewall);
+pub(super) fn machine_group(firewall_id: &str) -> String {
+    let group = group_of(firewall_id);
     format!("{group}/providers/microsoft.network/applicationsecuritygroups/machines")
 }
 
 /// Adds the two isolation rules, with a lower priority than all other rules.
-pub(super) fn isolate(firewall: &str, rules: &mut Vec<Value>) {
+pub(super) fn isolate(firewall_id: &str, rules: &mut Vec<Value>) {
     rules.retain(|rule| rule["name"] != OWN_MACHINES && rule["name"] != OTHER_MACHINES);
-    let members = json!([{"id": machine_group(firewall)}]);
+    let members = json!([{"id": machine_group(firewall_id)}]);
     for (name, access, field, source) in [
         (
             OTHER_MACHINES,

@@ -9,7 +9,7 @@ use quorate_vendor_http::http::{typed, unless_missing};
 use reqwest::Method;
 use serde_json::Value;
 
-/// An interface uses its address, so the interface is deleted first.
+/// The types of a machine's parts, in the order of deletion: an interface uses its public address.
 const PARTS: [&str; 2] = [
     "Microsoft.Network/networkInterfaces",
     "Microsoft.Network/publicIPAddresses",
@@ -23,9 +23,11 @@ pub(super) async fn delete(cloud: &AzureAdapter, path: &str, body: &Value) -> Re
     found.retain(|object| {
         let found = tags::read(object);
         // Also compare the call's idempotency key, which a later machine with the same name does not share.
-        let same =
+        let is_equal =
             |label: &str| found.contains_key(label) && found.get(label) == desired.get(label);
-        [labels::UID, labels::ID, labels::KEY].into_iter().all(same)
+        [labels::UID, labels::ID, labels::KEY]
+            .into_iter()
+            .all(is_equal)
     });
     let found = found
         .iter()

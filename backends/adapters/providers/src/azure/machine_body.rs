@@ -29,17 +29,17 @@ pub(super) async fn body(
     let ResourceSpec::Machine { roles, .. } = &order.machine.resource.spec else {
         panic!("{} is a machine", order.machine.name);
     };
-    let (id, firewall) = (
+    let (firewall_id, firewall) = (
         &order.firewall.id,
         SecurityGroup::read(&order.firewall.body)?,
     );
     let mut groups: Vec<_> = roles
         .iter()
-        .filter_map(|role| role_group(id, *role))
+        .filter_map(|role| role_group(firewall_id, *role))
         .collect();
     let needs_isolation = !order.subnets.is_empty() && !firewall.is_isolated();
     if firewall.is_isolated() || needs_isolation {
-        groups.push(isolation::machine_group(id));
+        groups.push(isolation::machine_group(firewall_id));
     }
     let body = request(
         cloud,
@@ -63,15 +63,18 @@ pub(super) async fn body(
 pub(super) fn request(
     cloud: &AzureAdapter,
     order: &MachineOrder<'_>,
-    groups: &[String],
+    app_groups: &[String],
     keys: &[Value],
 ) -> Result<Value, ApiError> {
     let image = image_reference(order.image)?;
     let (name, tags) = (order.machine.name, tags::write(order.machine.labels));
-    let groups: Vec<_> = groups.iter().map(|group| json!({ "id": group })).collect();
-    let group = group_of(&order.firewall.id);
+    let app_groups: Vec<_> = app_groups
+        .iter()
+        .map(|resource_group| json!({ "id": resource_group }))
+        .collect();
+    let resource_group = group_of(&order.firewall.id);
     let mut body = json!({
-        "id": format!("{group}/providers/microsoft.compute/virtualmachines/{name}"),
+        "id": format!("{resource_group}/providers/microsoft.compute/virtualmachines/{name}"),
         "location": order.region,
         "tags": tags,
         "properties": {
@@ -88,7 +91,7 @@ pub(super) fn request(
             },
             "networkProfile": {
                 "networkApiVersion": "2022-11-01",
-                "networkInterfaceConfigurations": [interface(order, &tags, &groups)],
+                "networkInterfaceConfigurations": [interface(order, &tags, &app_groups)],
             },
         },
     });
@@ -106,9 +109,9 @@ pub(super) fn request(
     }
     // In a region without zones, `zone` is the region's name.
     if order.zone != order.region {
-        let offered = cloud.offered_zones().get(order.region, order.machine_type);
-        let offered = offered.unwrap_or_default();
-        body["zones"] = json!([order.effective_zone(ProviderKind::Azure, &offered)]);
+        let zones = cloud.offered_zones().get(order.region, order.machine_type);
+        let zones = zones.unwrap_or_default();
+        body["zones"] = json!([order.effective_zone(ProviderKind::Azure, &zones)]);
     }
     Ok(body)
 }
@@ -176,7 +179,7 @@ fn interface(order: &MachineOrder<'_>, tags: &Value, groups: &[Value]) -> Value 
     })
 }
 
-/// The API rejects a machine that has neither a key nor a password.
+/// Returns the `authorized_keys` lines in the API's format. Fails if none is usable, because the API requires a key.
 fn public_keys(lines: &[String]) -> Result<Vec<Value>, ApiError> {
     let keys = lines.iter().filter_map(|line| {
         let mut words = line.split_whitespace();

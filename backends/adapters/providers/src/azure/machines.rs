@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 /// The placeholder for a machine that is known to have no power state, because it never got a host.
 const NO_POWER: &str = "none";
 
-/// `power` is `None` if the list of states is older than the list of machines.
+/// `power` is `None` if unknown, for example because the list of power states is older than the list of machines.
 fn state(provisioning: &str, power: Option<&str>) -> MachineState {
     match (provisioning, power) {
         ("Creating", _) => MachineState::Building,
@@ -38,11 +38,11 @@ pub(super) async fn list(
     let mut machines: Vec<Value> = arm::list(api, &path, &[]).await?;
     machines.retain(|machine| {
         let labels = tags::read(machine);
-        let fits = |(name, value): &(String, String)| match name.as_str() {
+        let is_match = |(name, value): &(String, String)| match name.as_str() {
             "name" => machine["name"] == **value,
             _ => labels.get(name) == Some(value),
         };
-        query.iter().all(fits)
+        query.iter().all(is_match)
     });
     if machines.is_empty() {
         return Ok(machines);
@@ -62,9 +62,9 @@ pub(super) async fn list(
             .as_ref()
             .and_then(|it| find(&addresses, "/id", &it.public.as_ref()?.id));
         let public = public.map(typed::<ArmObject<PublicAddress>>).transpose()?;
-        let with_view = find(&states, "/id", &id);
-        machine["power"] = json!(with_view.map(power_state).transpose()?);
-        machine["failure"] = json!(with_view.and_then(failure));
+        let status_entry = find(&states, "/id", &id);
+        machine["power"] = json!(status_entry.map(power_state).transpose()?);
+        machine["failure"] = json!(status_entry.and_then(failure));
         machine["public"] = json!(public.and_then(|it| it.properties.ip_address));
         machine["private"] = json!(ip_config.and_then(|it| it.private));
         machine["interface"] = json!(interface);
@@ -73,14 +73,14 @@ pub(super) async fn list(
 }
 
 /// Finds the object that has this ID at a JSON pointer.
-fn find<'a>(all: &'a [Value], id_pointer: &str, id: &str) -> Option<&'a Value> {
-    let is_it = |object: &&Value| {
+fn find<'a>(objects: &'a [Value], id_pointer: &str, id: &str) -> Option<&'a Value> {
+    let has_id = |object: &&Value| {
         object
             .pointer(id_pointer)
             .and_then(Value::as_str)
             .is_some_and(|it| same_id(it, id))
     };
-    all.iter().find(is_it)
+    objects.iter().find(has_id)
 }
 
 #[derive(Deserialize)]
@@ -123,7 +123,7 @@ fn failure(machine: &Value) -> Option<Value> {
     })
 }
 
-/// Returns the policy denial of a part, such as a disk, that failed a machine's creation after Azure accepted it.
+/// Returns the error if Azure accepted a machine, but a policy then denied one of its parts, such as a disk.
 pub(super) fn denial(machine: &CloudObject) -> Option<ApiError> {
     view(machine)
         .ok()
@@ -194,8 +194,8 @@ struct Capabilities {
 }
 
 impl Capabilities {
-    /// A recorded response has this boolean as a string. Unknown values count as true, because fencing must not rely on
-    /// them.
+    /// Azure has been seen to send this boolean as a string. An unknown value counts as true, so that fencing does not
+    /// assume that the machine is powered off.
     fn may_hibernate(&self) -> bool {
         match &self.hibernation_enabled {
             Value::Null | Value::Bool(false) => false,

@@ -57,7 +57,7 @@ pub(super) fn range(network: &CloudObject) -> Result<String, FieldError> {
         .first(network)
 }
 
-/// Returns the subnet's range. Without the subnet, no machine can be created.
+/// Returns the range of the network's subnet, or `no subnet` if it is missing; then no machine can be created.
 pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network
         .read::<ArmObject<Network>>()?
@@ -70,8 +70,8 @@ pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> 
     }
 }
 
-fn subnet_properties(network: &str, cidr: Ipv4Net) -> Value {
-    json!({"addressPrefix": cidr, "networkSecurityGroup": {"id": subnet_group::id(network)}})
+fn subnet_properties(network_id: &str, cidr: Ipv4Net) -> Value {
+    json!({"addressPrefix": cidr, "networkSecurityGroup": {"id": subnet_group::id(network_id)}})
 }
 
 /// Returns the request body for a new network with this ID.

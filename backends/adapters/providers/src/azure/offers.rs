@@ -21,7 +21,7 @@ const FAMILY_CHARS: usize = 10;
 #[serde(rename_all = "camelCase")]
 pub(super) struct Sku {
     name: String,
-    /// The list also contains disks.
+    /// `virtualMachines` for a machine type. The list also contains disks.
     resource_type: String,
     locations: Vec<String>,
     family: Option<String>,
@@ -92,30 +92,31 @@ pub(super) struct TypeInRegion {
 pub(super) struct KnownTypes(Mutex<BTreeMap<(String, String), TypeInRegion>>);
 
 impl KnownTypes {
-    fn insert(&self, region: &str, name: &str, offer: &Sku) {
-        let cores = capability(offer, "vCPUs");
-        let has_zones = offer
+    fn insert(&self, region: &str, name: &str, sku: &Sku) {
+        let cores = capability(sku, "vCPUs");
+        let has_zones = sku
             .location_info
             .first()
             .is_some_and(|it| !it.zones.is_empty());
         let facts = TypeInRegion {
-            family: offer.family.clone(),
+            family: sku.family.clone(),
             cores: cores.and_then(|cores| cores.parse().ok()),
-            all_zones_restricted: has_zones && zones_of(offer).is_empty(),
+            all_zones_restricted: has_zones && zones_of(sku).is_empty(),
         };
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.insert((normalize_name(region), name.to_ascii_lowercase()), facts);
+        let mut types = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        types.insert((normalize_name(region), name.to_ascii_lowercase()), facts);
     }
 
     pub(super) fn get(&self, region: &str, name: &str) -> Option<TypeInRegion> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.get(&(normalize_name(region), name.to_ascii_lowercase()))
+        let types = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        types
+            .get(&(normalize_name(region), name.to_ascii_lowercase()))
             .cloned()
     }
 }
 
-fn capability<'a>(offer: &'a Sku, name: &str) -> Option<&'a str> {
-    Some(&offer.capabilities.iter().find(|it| it.name == name)?.value)
+fn capability<'a>(sku: &'a Sku, name: &str) -> Option<&'a str> {
+    Some(&sku.capabilities.iter().find(|it| it.name == name)?.value)
 }
 
 /// Returns the desired machines' types, and similar types, in the desired regions.
@@ -149,8 +150,8 @@ pub(super) async fn machine_types(
             let zones = zones_of(sku);
             cloud.offered_zones().record(region, &offer.name, zones);
             match offers.get_mut(&offer.name) {
-                Some(known) => {
-                    let regions = known.regions.get_or_insert_default();
+                Some(merged) => {
+                    let regions = merged.regions.get_or_insert_default();
                     regions.extend(offer.regions.unwrap_or_default());
                 }
                 None => drop(offers.insert(offer.name.clone(), offer)),
@@ -166,16 +167,16 @@ fn family(machine_type: &str) -> String {
 }
 
 /// Returns `None` for a SKU that is not a machine type, such as a disk.
-pub(super) fn machine_type(offer: &Sku) -> Option<MachineTypeOffer> {
-    let restricted = offer.restrictions.iter().filter(|it| it.kind == "Location");
+pub(super) fn machine_type(sku: &Sku) -> Option<MachineTypeOffer> {
+    let restricted = sku.restrictions.iter().filter(|it| it.kind == "Location");
     let restricted: Vec<_> = restricted
         .flat_map(|it| &it.values)
         .map(|it| it.to_ascii_lowercase())
         .collect();
-    let regions = offer.locations.iter().map(|it| it.to_ascii_lowercase());
-    (offer.resource_type == "virtualMachines").then(|| MachineTypeOffer {
-        name: offer.name.clone(),
-        architecture: capability(offer, "CpuArchitectureType").map(str::to_owned),
+    let regions = sku.locations.iter().map(|it| it.to_ascii_lowercase());
+    (sku.resource_type == "virtualMachines").then(|| MachineTypeOffer {
+        name: sku.name.clone(),
+        architecture: capability(sku, "CpuArchitectureType").map(str::to_owned),
         regions: Some(
             regions
                 .filter(|region| !restricted.contains(region))
@@ -185,13 +186,13 @@ pub(super) fn machine_type(offer: &Sku) -> Option<MachineTypeOffer> {
 }
 
 /// Returns the zones of one type in one region, except those that are restricted for the subscription.
-fn zones_of(offer: &Sku) -> BTreeSet<String> {
-    let mut zones = offer
+fn zones_of(sku: &Sku) -> BTreeSet<String> {
+    let mut zones = sku
         .location_info
         .first()
         .map(|it| it.zones.clone())
         .unwrap_or_default();
-    for restriction in offer.restrictions.iter().filter(|it| it.kind == "Zone") {
+    for restriction in sku.restrictions.iter().filter(|it| it.kind == "Zone") {
         zones.retain(|zone| !restriction.restriction_info.zones.contains(zone));
     }
     zones
@@ -216,10 +217,10 @@ pub(super) async fn images(
     let Some(urn) = urn(image) else {
         return Ok(Vec::new());
     };
-    let mut all = Vec::new();
+    let mut offers = Vec::new();
     for region in regions {
         match image_in(cloud, urn, &normalize_name(region)).await {
-            Ok(Some(offer)) => all.push(offer),
+            Ok(Some(offer)) => offers.push(offer),
             Ok(None) => return Ok(Vec::new()),
             // A part of the URN is malformed.
             Err(error)
@@ -231,7 +232,7 @@ pub(super) async fn images(
             Err(error) => return Err(error),
         }
     }
-    Ok(all)
+    Ok(offers)
 }
 
 async fn image_in(

@@ -30,7 +30,7 @@ pub(super) async fn check(
     for resource in desired {
         let id = resource.id.as_str();
         // The first machine of a pool represents the whole pool.
-        let (region, subject) = match &resource.spec {
+        let (region, display_name) = match &resource.spec {
             ResourceSpec::Machine { region, .. } => {
                 (region, id.rsplit_once('/').map_or(id, |it| it.0))
             }
@@ -42,17 +42,17 @@ pub(super) async fn check(
         regions
             .entry(region)
             .or_default()
-            .entry(subject)
+            .entry(display_name)
             .or_insert(resource);
     }
     for (region, resources) in regions {
         let ownership = cloud.extra_ownership(region, IdempotencyKey(0));
         let labels = cloud.with_tags(&GROUPS, ownership.to_map());
         let name = labels::object_name(&labels::network_id(cloud.owner(), region));
-        let group = format!("{}{}/{name}", cloud.vendor().subscription_path, GROUPS.path);
+        let group_id = format!("{}{}/{name}", cloud.vendor().subscription_path, GROUPS.path);
         // An existing resource group may have its own policy assignments and exemptions.
-        let mut scope = &group;
-        if arm::read::<Value>(cloud.api(), &group, &[])
+        let mut scope = &group_id;
+        if arm::read::<Value>(cloud.api(), &group_id, &[])
             .await?
             .is_none()
         {
@@ -68,16 +68,16 @@ pub(super) async fn check(
             )
             .await?;
         }
-        for (subject, resource) in resources {
+        for (display_name, resource) in resources {
             let name = labels::object_name(&resource.id);
             let desired = DesiredObject {
                 resource,
                 name: &name,
                 labels: &labels,
             };
-            for (kind, mut body) in planned_objects(cloud, &group, desired, report).await? {
+            for (kind, mut body) in planned_objects(cloud, &group_id, desired, report).await? {
                 body["name"] = json!(name);
-                evaluate(cloud, scope, subject, (kind, body), report).await?;
+                evaluate(cloud, scope, display_name, (kind, body), report).await?;
             }
         }
     }
@@ -86,7 +86,7 @@ pub(super) async fn check(
 
 async fn planned_objects(
     cloud: &AzureAdapter,
-    group: &str,
+    group_id: &str,
     desired: DesiredObject<'_>,
     report: &mut PreflightReport,
 ) -> Result<Vec<PlannedObject>, ApiError> {
@@ -111,14 +111,14 @@ async fn planned_objects(
         _ => match machine_order(cloud, desired).await? {
             Some(order) => {
                 check_references(cloud, &order, report).await?;
-                machine_with_parts(group, machine_body::request(cloud, &order, &[], &[])?)
+                machine_with_parts(group_id, machine_body::request(cloud, &order, &[], &[])?)
             }
             None => Vec::new(),
         },
     })
 }
 
-/// Returns the order for a machine, without secrets. An invalid image is reported elsewhere.
+/// Returns the order for a machine, without secrets, or `None` for an invalid image, which is reported elsewhere.
 async fn machine_order<'a>(
     cloud: &'a AzureAdapter,
     machine: DesiredObject<'a>,
@@ -174,7 +174,7 @@ async fn check_references(
 }
 
 /// Returns a machine together with the interface and the public address that Azure would create for it.
-fn machine_with_parts(group: &str, machine: Value) -> Vec<PlannedObject> {
+fn machine_with_parts(group_id: &str, machine: Value) -> Vec<PlannedObject> {
     let profile = &machine["properties"]["networkProfile"];
     let mut interface = profile["networkInterfaceConfigurations"][0].clone();
     interface["location"] = machine["location"].clone();
@@ -190,7 +190,7 @@ fn machine_with_parts(group: &str, machine: Value) -> Vec<PlannedObject> {
         let kind = "Microsoft.Network/publicIPAddresses";
         let name = address["name"].as_str().unwrap_or_default();
         configuration["publicIPAddress"] =
-            json!({"id": format!("{group}/providers/{kind}/{name}")});
+            json!({"id": format!("{group_id}/providers/{kind}/{name}")});
         address["location"] = machine["location"].clone();
         parts.push((kind, address));
     }
@@ -202,7 +202,7 @@ fn machine_with_parts(group: &str, machine: Value) -> Vec<PlannedObject> {
 async fn evaluate(
     cloud: &AzureAdapter,
     scope: &str,
-    subject: &str,
+    display_name: &str,
     (kind, mut content): PlannedObject,
     report: &mut PreflightReport,
 ) -> Result<(), ApiError> {
@@ -226,7 +226,7 @@ async fn evaluate(
         let assignment = describe_assignment(id, &Value::Null, details);
         if result == "NonCompliant" {
             report.problems.push(PreflightProblem {
-                what: format!("{subject}: Azure would deny it because of {assignment}"),
+                what: format!("{display_name}: Azure would deny it because of {assignment}"),
                 fix: policy_fix(&assignment).to_owned(),
             });
         } else {

@@ -34,18 +34,18 @@ pub(crate) async fn list_prices(
     query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let api = public_client(endpoint.as_deref(), ENDPOINT, PRICES_DIALECT)?;
-    let listed = query_prices(&api, query).await;
-    listed.map_err(to_problem(instance, PRICES_DIALECT.token_fix))
+    let prices = query_prices(&api, query).await;
+    prices.map_err(to_problem(instance, PRICES_DIALECT.token_fix))
 }
 
 async fn query_prices(api: &ApiClient, query: &PriceQuery) -> Result<ListedPrices, ApiError> {
-    let mut listed = ListedPrices {
+    let mut prices = ListedPrices {
         disk_unit: "month",
         ..ListedPrices::new("Azure Retail Prices API")
     };
     for item in &query.machines {
-        let name = ("armSkuName", item.machine_type.as_str());
-        let mut found = meters(api, "Virtual Machines", &item.region, name).await?;
+        let sku_field = ("armSkuName", item.machine_type.as_str());
+        let mut found = meters(api, "Virtual Machines", &item.region, sku_field).await?;
         // The same type is also listed with Windows, for Cloud Services, and for Batch.
         found.retain(|it| {
             it.product_name.starts_with("Virtual Machines")
@@ -59,7 +59,7 @@ async fn query_prices(api: &ApiClient, query: &PriceQuery) -> Result<ListedPrice
                     .filter(|it| it.sku_name.ends_with(" Spot") == spot),
             )
         };
-        listed.add_machine(item, price(false), price(true));
+        prices.add_machine(item, price(false), price(true));
     }
     for item in &query.disks {
         let sku = format!("{} LRS", item.disk_type.as_deref().unwrap_or_default());
@@ -68,22 +68,22 @@ async fn query_prices(api: &ApiClient, query: &PriceQuery) -> Result<ListedPrice
         let disks = found.iter().filter(|it| {
             it.product_name.ends_with("Managed Disks") && it.meter_name == format!("{sku} Disk")
         });
-        listed.add_disk(item, current_price(disks));
+        prices.add_disk(item, current_price(disks));
     }
-    Ok(listed)
+    Ok(prices)
 }
 
 async fn meters(
     api: &ApiClient,
     service: &str,
     region: &str,
-    name: (&str, &str),
+    sku_field: (&str, &str),
 ) -> Result<Vec<Meter>, ApiError> {
     let fields = [
         ("serviceName", service),
         ("priceType", "Consumption"),
         ("armRegionName", region),
-        name,
+        sku_field,
     ];
     let terms = fields.map(|(field, value)| format!("{field} eq '{}'", value.replace('\'', "''")));
     let filter = terms.join(" and ");

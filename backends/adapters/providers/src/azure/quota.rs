@@ -37,11 +37,11 @@ pub(super) async fn check(
         .filter_map(|it| restricted_zones_problem(cloud, it));
     report.problems.extend(restricted);
     for (region, quotas) in cores_by_quota(cloud, machines) {
-        let usages = format!("Microsoft.Compute/locations/{region}/usages");
-        let usages = cloud.vendor().collection_path(&usages);
-        let found: Vec<Usage> = arm::list(cloud.api(), &usages, &[]).await?;
+        let path = format!("Microsoft.Compute/locations/{region}/usages");
+        let path = cloud.vendor().collection_path(&path);
+        let usages: Vec<Usage> = arm::list(cloud.api(), &path, &[]).await?;
         for (quota, needed) in &quotas {
-            let Some(usage) = found
+            let Some(usage) = usages
                 .iter()
                 .find(|it| it.name.value.eq_ignore_ascii_case(quota))
             else {
@@ -72,7 +72,7 @@ fn cores_by_quota(
     cloud: &AzureAdapter,
     machines: &[Arc<Resource>],
 ) -> BTreeMap<String, BTreeMap<String, u64>> {
-    let mut all = BTreeMap::<_, BTreeMap<_, _>>::new();
+    let mut totals = BTreeMap::<_, BTreeMap<_, _>>::new();
     for resource in machines {
         if let ResourceSpec::Machine {
             region,
@@ -80,11 +80,11 @@ fn cores_by_quota(
             spot,
             ..
         } = &resource.spec
-            && let Some(known) = cloud.vendor().types.get(region, machine_type)
-            && let Some(cores) = known.cores
+            && let Some(facts) = cloud.vendor().types.get(region, machine_type)
+            && let Some(cores) = facts.cores
         {
-            let of_region = all.entry(normalize_name(region)).or_default();
-            let family = known.family.filter(|_| !spot);
+            let of_region = totals.entry(normalize_name(region)).or_default();
+            let family = facts.family.filter(|_| !spot);
             for quota in family
                 .into_iter()
                 .chain([TOTAL_CORE_QUOTAS[usize::from(*spot)].to_owned()])
@@ -93,11 +93,11 @@ fn cores_by_quota(
             }
         }
     }
-    all
+    totals
 }
 
-/// Reports a machine that needs a zone, if all zones are restricted for each of its types. The machine is not created
-/// without a zone, because plans and reports rely on it.
+/// Reports a machine that needs a zone, if all zones are restricted for each of its types. Creating it without a zone
+/// is no option, because plans and reports rely on its zone.
 fn restricted_zones_problem(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightProblem> {
     let ResourceSpec::Machine {
         region,

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 pub(super) fn query(
     collection: &ApiCollection,
     owner: &Owner,
-    search: ObjectFilter<'_>,
+    filter: ObjectFilter<'_>,
 ) -> QueryPairs {
     let pair = |name: &str, value: String| (name.to_owned(), value);
-    match search {
+    match filter {
         ObjectFilter::Name(name) => vec![pair("name", name.to_owned())],
         ObjectFilter::Id(id)
             if *collection == AzureApi::NETWORKS || *collection == AzureApi::FIREWALLS =>
@@ -51,19 +51,19 @@ pub(super) async fn list(
         return groups::list(cloud, name).await;
     }
     if *collection == AzureApi::REGIONS {
-        let mut all: Vec<Value> =
+        let mut locations: Vec<Value> =
             arm::list(api, &format!("{}/locations", vendor.subscription_path), &[]).await?;
         // Logical locations are groups of regions, such as `europe`.
-        all.retain(|it| it["metadata"]["regionType"] != "Logical");
-        return Ok(all);
+        locations.retain(|it| it["metadata"]["regionType"] != "Logical");
+        return Ok(locations);
     }
     if let Some((_, path)) = query.iter().find(|(name, _)| name == "path") {
         let found: Option<Value> =
             arm::read(api, &format!("{}{path}", vendor.subscription_path), &[]).await?;
         return Ok(found.into_iter().collect());
     }
-    let all = vendor.collection_path(&format!("Microsoft.Network{}", collection.path));
-    arm::list(api, &all, &[]).await
+    let locations = vendor.collection_path(&format!("Microsoft.Network{}", collection.path));
+    arm::list(api, &locations, &[]).await
 }
 
 /// Creates an object. The `id` of `body` is the new object's path.

@@ -26,7 +26,8 @@ pub(super) fn role_change(
     else {
         return Ok(None);
     };
-    let (Some(group), Some(ownership)) = (role_group(&machine.id, role), machine.ownership.clone())
+    let (Some(group_id), Some(ownership)) =
+        (role_group(&machine.id, role), machine.ownership.clone())
     else {
         return Ok(None);
     };
@@ -34,15 +35,15 @@ pub(super) fn role_change(
         labels::role_label(role),
         ip_configuration(&interface)?.groups,
     );
-    let is_in_group = groups.iter().any(|it| same_id(&it.id, &group));
+    let is_in_group = groups.iter().any(|it| same_id(&it.id, &group_id));
     if is_in_group == is_member && machine.all_labels.contains_key(label) == is_member {
         return Ok(None);
     }
-    let others = groups.iter().filter(|it| !same_id(&it.id, &group));
+    let others = groups.iter().filter(|it| !same_id(&it.id, &group_id));
     let mut groups: Vec<_> = others.map(|it| json!({"id": it.id})).collect();
     let mut label_map = machine.all_labels.clone();
     if is_member {
-        groups.push(json!({ "id": group }));
+        groups.push(json!({ "id": group_id }));
         label_map.insert(label.to_owned(), "yes".to_owned());
     } else {
         label_map.remove(label);
@@ -61,7 +62,7 @@ pub(super) fn role_change(
         body: json!({
             "interface": interface,
             "tags": tags::write(&label_map),
-            "group": group,
+            "group": group_id,
             "region": machine.read::<VirtualMachine>()?.location,
             "groupLabels": ownership.to_map(),
         }),

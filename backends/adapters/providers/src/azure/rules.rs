@@ -25,11 +25,11 @@ const ROLE_GROUPS: [(Role, &str); 2] = [
 
 const ANY_PROTOCOL: &str = "any protocol";
 
-/// Rules with lower numbers are evaluated first. Azure accepts 100 to 4096; numbers below this one are left to others.
+/// Lower numbers are evaluated first. Azure accepts 100 to 4096; numbers below this one are left to other programs.
 const FIRST_PRIORITY: u64 = 1_000;
 
 /// The description of an ICMP rule that is limited to the SSH sources, and replaces the spec's rule for all addresses.
-/// An ICMP rule must have the port `*`, and the landing zones' policy for management ports denies that port from the
+/// An ICMP rule must have the port `*`, and the management port policy of Azure landing zones denies that port from the
 /// internet for every protocol.
 const LIMITED_ICMP: &str = "ping from the sources of SSH";
 
@@ -39,7 +39,7 @@ pub(super) type RoleRules = (Option<Role>, BTreeSet<FirewallRule>);
 /// Returns the ID of a role's application security group, given the ID of another object in the region. Returns `None`
 /// if the role has no ports of its own.
 pub(super) fn role_group(sibling_id: &str, role: Role) -> Option<String> {
-    let (_, name) = ROLE_GROUPS.iter().find(|(known, _)| *known == role)?;
+    let (_, name) = ROLE_GROUPS.iter().find(|(other, _)| *other == role)?;
     let group = group_of(sibling_id);
     Some(format!(
         "{group}/providers/microsoft.network/applicationsecuritygroups/{name}"
@@ -86,12 +86,12 @@ pub(super) fn desired_rules(
     common_rules: &BTreeSet<FirewallRule>,
     existing: Option<(&CloudObject, &SecurityGroup)>,
 ) -> Vec<RoleRules> {
-    // If the firewall already has this spec's fingerprint, somebody has closed the missing ports.
+    // If the firewall already has this spec's fingerprint, a missing port was closed by hand, and stays closed.
     let same_spec = existing.filter(|(firewall, _)| {
         let labels = firewall.ownership.as_ref();
         labels.is_some_and(|labels| labels.fingerprint == desired.resource.spec.fingerprint())
     });
-    let parts = spec(desired).1.iter().map(|part| {
+    let by_role = spec(desired).1.iter().map(|part| {
         let rules = FirewallRule::for_role(&part.ports);
         let rules = match same_spec {
             Some((_, group)) => without_closed(rules, &read(group, Some(part.role))),
@@ -99,17 +99,17 @@ pub(super) fn desired_rules(
         };
         (Some(part.role), rules)
     });
-    let mut parts: Vec<_> = parts.filter(|(_, rules)| !rules.is_empty()).collect();
-    parts.sort();
-    parts.push((None, common_rules.clone()));
-    parts
+    let mut by_role: Vec<_> = by_role.filter(|(_, rules)| !rules.is_empty()).collect();
+    by_role.sort();
+    by_role.push((None, common_rules.clone()));
+    by_role
 }
 
 /// Returns the rules of an existing firewall, in the order of [`desired_rules`].
 pub(super) fn read_all(firewall: &SecurityGroup) -> Vec<RoleRules> {
-    let mut all = read_role_rules(firewall);
-    all.push((None, read(firewall, None)));
-    all
+    let mut rules = read_role_rules(firewall);
+    rules.push((None, read(firewall, None)));
+    rules
 }
 
 /// Returns the role-specific rules of an existing firewall, ordered by role.
@@ -145,7 +145,7 @@ impl SecurityGroup {
     }
 
     /// Returns all rules in the format of a request.
-    pub(super) fn written_rules(&self) -> Vec<Value> {
+    pub(super) fn rule_bodies(&self) -> Vec<Value> {
         let rules = self.rules.iter().map(|(_, raw)| raw);
         rules
             .map(|it| json!({"name": it["name"], "properties": it["properties"]}))
@@ -154,7 +154,7 @@ impl SecurityGroup {
 
     /// Returns only the rules that allow traffic.
     pub(super) fn allowing_rules(&self) -> Vec<Value> {
-        let mut rules = self.written_rules();
+        let mut rules = self.rule_bodies();
         rules.retain(|rule| rule["properties"]["access"] == "Allow");
         rules
     }
@@ -242,8 +242,8 @@ fn protocol(rule: &Rule) -> String {
 fn role_of(rule: &Rule) -> Option<Role> {
     let id = &rule.destination_application_security_groups.first()?.id;
     let name = id.rsplit('/').next()?;
-    let mut known = ROLE_GROUPS.iter();
-    let found = known.find(|(_, known)| known.eq_ignore_ascii_case(name));
+    let mut groups = ROLE_GROUPS.iter();
+    let found = groups.find(|(_, groups)| groups.eq_ignore_ascii_case(name));
     found.map(|(role, _)| *role)
 }
 
@@ -256,10 +256,10 @@ pub(super) fn write(
 ) -> Vec<Value> {
     let existing = existing.into_iter().flat_map(|group| &group.rules);
     let denials = existing.filter(|(rule, _)| rule.access == "Deny");
-    let (taken, mut written): (BTreeSet<u64>, Vec<Value>) = denials
+    let (taken, mut bodies): (BTreeSet<u64>, Vec<Value>) = denials
         .map(|(rule, raw)| (rule.priority, raw.clone()))
         .unzip();
-    let mut free = (FIRST_PRIORITY..).filter(|priority| !taken.contains(priority));
+    let mut priorities = (FIRST_PRIORITY..).filter(|priority| !taken.contains(priority));
     // The machines have no IPv6 addresses.
     let ipv4 = ssh_sources.iter().filter(|it| !it.contains(':'));
     let icmp_sources: BTreeSet<_> = ipv4.cloned().collect();
@@ -273,7 +273,7 @@ pub(super) fn write(
                     (&rule.peers, rule.purpose())
                 };
             for mut body in sources(peers) {
-                let priority = free.next().expect("numbers have no end");
+                let priority = priorities.next().expect("numbers have no end");
                 let port = rule.port.as_deref();
                 body["description"] = json!(description);
                 body["protocol"] = json!(api_protocol(&rule.protocol));
@@ -290,11 +290,11 @@ pub(super) fn write(
                 body["priority"] = json!(priority);
                 let port = port.unwrap_or("all");
                 let name = format!("{}-{port}-{priority}", rule.protocol);
-                written.push(json!({"name": name, "properties": body}));
+                bodies.push(json!({"name": name, "properties": body}));
             }
         }
     }
-    written
+    bodies
 }
 
 fn is_anywhere(peers: &BTreeSet<String>) -> bool {

@@ -1,4 +1,4 @@
-//! The security group of the subnet that Quorate creates. Landing zones deny subnets without one.
+//! The security group of the subnet that Quorate creates. Azure landing zones deny subnets without one.
 //!
 //! Traffic must pass both this group and the firewall on a machine's interface, so they have the same rules. The subnet
 //! cannot use the firewall itself, which is created and deleted independently of the network. The group has only the
@@ -42,11 +42,11 @@ async fn create(
 /// Creates the group for a new subnet unless it exists, with the rules of the region's firewall if there is one.
 pub(super) async fn ensure(
     cloud: &AzureAdapter,
-    network: &str,
+    network_id: &str,
     region: &str,
 ) -> Result<(), ApiError> {
     let _guard = cloud.vendor().subnet_group_lock.lock().await;
-    let id = id(network);
+    let id = id(network_id);
     if arm::read::<Value>(cloud.api(), &id, &[]).await?.is_some() {
         return Ok(());
     }
@@ -62,17 +62,17 @@ pub(super) async fn ensure(
 /// Gives the group the rules of a firewall that is about to be created, and creates the group if it is missing.
 pub(super) async fn prepare(
     cloud: &AzureAdapter,
-    firewall: &str,
+    firewall_id: &str,
     desired: DesiredObject<'_>,
     all_rules: &[RoleRules],
 ) -> Result<(), ApiError> {
     let _guard = cloud.vendor().subnet_group_lock.lock().await;
-    let id = id(firewall);
+    let id = id(firewall_id);
     if arm::read::<Value>(cloud.api(), &id, &[]).await?.is_none() {
-        let written = rules::write(&id, all_rules, &rules::ssh_sources(desired), None);
-        return create(cloud, &id, rules::region(desired), &written).await;
+        let rule_bodies = rules::write(&id, all_rules, &rules::ssh_sources(desired), None);
+        return create(cloud, &id, rules::region(desired), &rule_bodies).await;
     }
-    match change(cloud, firewall, desired, all_rules).await? {
+    match change(cloud, firewall_id, desired, all_rules).await? {
         Some(change) => AzureApi::send_change(cloud, &change).await.map(drop),
         None => Ok(()),
     }
@@ -81,22 +81,22 @@ pub(super) async fn prepare(
 /// Returns the request that gives the group these rules, or `None` if the group already has them or does not exist.
 pub(super) async fn change(
     cloud: &AzureAdapter,
-    firewall: &str,
+    firewall_id: &str,
     desired: DesiredObject<'_>,
     all_rules: &[RoleRules],
 ) -> Result<Option<ApiChange>, ApiError> {
-    let id = id(firewall);
+    let id = id(firewall_id);
     let Some(existing) = arm::read::<Value>(cloud.api(), &id, &[]).await? else {
         return Ok(None);
     };
     let group = SecurityGroup::read(&existing)?;
-    let written = rules::write(&id, all_rules, &rules::ssh_sources(desired), Some(&group));
+    let rule_bodies = rules::write(&id, all_rules, &rules::ssh_sources(desired), Some(&group));
     Ok((rules::read_all(&group) != all_rules).then(|| ApiChange {
         method: Method::PUT,
         body: json!({
             "location": existing["location"],
             "tags": tags::write(&tags::read(&existing)),
-            "properties": {"securityRules": written},
+            "properties": {"securityRules": rule_bodies},
         }),
         path: id,
     }))

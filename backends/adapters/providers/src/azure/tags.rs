@@ -11,8 +11,8 @@ const TAG_PREFIX: &str = "quorate.dev_";
 /// Converts labels to an object's `tags` field.
 pub(super) fn write(labels: &LabelMap) -> Value {
     let tag = |(name, value): (&String, &String)| {
-        let ours = name.strip_prefix(LABEL_PREFIX);
-        let name = ours.map_or_else(|| name.clone(), |rest| format!("{TAG_PREFIX}{rest}"));
+        let suffix = name.strip_prefix(LABEL_PREFIX);
+        let name = suffix.map_or_else(|| name.clone(), |rest| format!("{TAG_PREFIX}{rest}"));
         (name, Value::String(value.clone()))
     };
     Value::Object(labels.iter().map(tag).collect())
@@ -22,8 +22,8 @@ pub(super) fn write(labels: &LabelMap) -> Value {
 pub(super) fn read(object: &Value) -> LabelMap {
     let tags = object["tags"].as_object().into_iter().flatten();
     let label = |(name, value): (&String, &Value)| {
-        let ours = name.strip_prefix(TAG_PREFIX);
-        let name = ours.map_or_else(|| name.clone(), |rest| format!("{LABEL_PREFIX}{rest}"));
+        let suffix = name.strip_prefix(TAG_PREFIX);
+        let name = suffix.map_or_else(|| name.clone(), |rest| format!("{LABEL_PREFIX}{rest}"));
         Some((name, value.as_str()?.to_owned()))
     };
     tags.filter_map(label).collect()
@@ -55,11 +55,11 @@ pub(super) fn with_change(labels: &LabelMap, change: &TagChange) -> LabelMap {
 }
 
 /// Capitalizes an object's tag names as the manifest does, because Azure may keep an earlier capitalization.
-pub(super) fn respell(object: &mut Value, manifest: &LabelMap) {
+pub(super) fn respell(object: &mut Value, manifest_tags: &LabelMap) {
     let Some(tags) = object.get_mut("tags").and_then(Value::as_object_mut) else {
         return;
     };
-    for name in manifest.keys() {
+    for name in manifest_tags.keys() {
         let found = tags
             .keys()
             .find(|it| it.to_lowercase() == name.to_lowercase())

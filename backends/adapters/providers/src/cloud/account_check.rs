@@ -10,17 +10,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// The objects in the account, regardless of their owner.
+/// The vendor's regions and machine types, and the objects in the account, whatever their owner.
 pub(super) struct AccountInventory<V> {
     pub(super) regions: Vec<String>,
     /// `None` if the account may not list machine types.
     pub(super) types: Option<Vec<MachineTypeOffer>>,
-    /// Whether each name belongs to this cluster, by kind and name.
+    /// For each existing object, by kind and name: whether it belongs to this cluster.
     pub(super) names: BTreeMap<(Kind, String), bool>,
     /// Address ranges of networks, by name.
     pub(super) networks: BTreeMap<String, String>,
-    /// The regions of this cluster's machines.
-    pub(super) machines: BTreeMap<ResourceId, String>,
+    /// The region of each machine of this cluster.
+    pub(super) machine_regions: BTreeMap<ResourceId, String>,
     pub(super) vendor: PhantomData<V>,
 }
 
@@ -59,9 +59,9 @@ impl<V: VendorApi> AccountInventory<V> {
             return Vec::new();
         }
         let name = labels::object_name(id);
-        let mut found = Vec::new();
+        let mut problems = Vec::new();
         if self.names.get(&(kind, name.clone())) == Some(&false) {
-            found.push(problem(
+            problems.push(problem(
                 format!(
                     "{id}: the name `{name}` is taken by a {kind} that this cluster did not create"
                 ),
@@ -70,13 +70,13 @@ impl<V: VendorApi> AccountInventory<V> {
         }
         match &resource.spec {
             ResourceSpec::Network { region, cidr } => {
-                found.extend(self.region_problem(region));
-                found.extend(self.address_problem(resource, *cidr));
+                problems.extend(self.region_problem(region));
+                problems.extend(self.address_problem(resource, *cidr));
             }
             ResourceSpec::Firewall { roles, .. } => {
-                let groups = roles.iter().map(|it| FirewallRule::for_role(&it.ports));
-                let mut groups = groups.chain([FirewallRule::for_all(&resource.spec)]);
-                found.extend(groups.find_map(|rules| Self::rules_problem(id, &rules)));
+                let rule_sets = roles.iter().map(|it| FirewallRule::for_role(&it.ports));
+                let mut rule_sets = rule_sets.chain([FirewallRule::for_all(&resource.spec)]);
+                problems.extend(rule_sets.find_map(|rules| Self::rules_problem(id, &rules)));
             }
             ResourceSpec::Machine {
                 region,
@@ -88,8 +88,10 @@ impl<V: VendorApi> AccountInventory<V> {
             } if !self.owns(resource) => {
                 let fallback_types = &creation.further_types;
                 match self.region_problem(region) {
-                    Some(unknown) => found.push(unknown),
-                    None => found.extend(self.type_problems(machine_type, fallback_types, region)),
+                    Some(unknown) => problems.push(unknown),
+                    None => {
+                        problems.extend(self.type_problems(machine_type, fallback_types, region))
+                    }
                 }
                 let no_spot = *spot && !V::SPOT;
                 if no_spot || existing.is_some() {
@@ -98,7 +100,7 @@ impl<V: VendorApi> AccountInventory<V> {
                     } else {
                         "existing hosts"
                     };
-                    found.push(problem(
+                    problems.push(problem(
                         format!("{id}: {vendor} has no {what}"),
                         "remove `spot`, or put hosts into a pool of a provider of type `static`",
                     ));
@@ -106,7 +108,7 @@ impl<V: VendorApi> AccountInventory<V> {
             }
             _ => {}
         }
-        found
+        problems
     }
 
     /// Reports regions that would have more machines than the vendor can attach to one network.
@@ -116,7 +118,7 @@ impl<V: VendorApi> AccountInventory<V> {
             ResourceSpec::Machine { region, .. } => Some((&resource.id, region)),
             _ => None,
         });
-        for (machine, region) in self.machines.iter().chain(desired) {
+        for (machine, region) in self.machine_regions.iter().chain(desired) {
             regions.entry(region).or_default().insert(machine);
         }
         let max = V::MACHINES_PER_NETWORK;
@@ -149,8 +151,8 @@ impl<V: VendorApi> AccountInventory<V> {
     }
 
     fn region_problem(&self, region: &str) -> Option<PreflightProblem> {
-        let known = self.regions.iter().any(|name| name == region);
-        (!known).then(|| {
+        let is_known = self.regions.iter().any(|name| name == region);
+        (!is_known).then(|| {
             let vendor = V::DIALECT.vendor;
             problem(
                 format!(
@@ -176,10 +178,10 @@ impl<V: VendorApi> AccountInventory<V> {
                 ),
             ));
         }
-        let private = cidr.network().is_private() && cidr.broadcast().is_private();
+        let is_private = cidr.network().is_private() && cidr.broadcast().is_private();
         let others = self.networks.iter().filter(|(other, _)| **other != name);
         let others: Vec<Ipv4Net> = others.filter_map(|(_, range)| range.parse().ok()).collect();
-        let why = if private {
+        let why = if is_private {
             V::cidr_problem(cidr, &others)?
         } else {
             "is not a private address range (RFC 1918)".to_owned()
@@ -191,18 +193,19 @@ impl<V: VendorApi> AccountInventory<V> {
     /// Checks that every type exists, and that at least one is available.
     fn type_problems(
         &self,
-        first: &str,
+        preferred: &str,
         fallbacks: &[String],
         region: &str,
     ) -> Vec<PreflightProblem> {
-        let types = std::iter::once(first).chain(fallbacks.iter().map(String::as_str));
+        let types = std::iter::once(preferred).chain(fallbacks.iter().map(String::as_str));
         let checked: Vec<_> = types
             .map(|name| (name, self.type_problem(name, region)))
             .collect();
-        let available = checked.iter().any(|(_, problem)| problem.is_none());
+        let any_available = checked.iter().any(|(_, problem)| problem.is_none());
         let checked = checked.into_iter();
-        let serious = checked.filter(|(name, _)| !available || self.machine_type(name).is_none());
-        serious.filter_map(|(_, problem)| problem).collect()
+        let blocking =
+            checked.filter(|(name, _)| !any_available || self.machine_type(name).is_none());
+        blocking.filter_map(|(_, problem)| problem).collect()
     }
 
     /// Checks that the region offers the machine type.

@@ -52,8 +52,8 @@ impl CloudObject {
     }
 }
 
-/// A subnet of the manifest's `regions`. It is not a [`CloudObject`], so no function that changes, tags or
-/// deletes an object accepts it.
+/// A subnet that the manifest lists in `regions`, and that Quorate did not create. It is not a [`CloudObject`], so no
+/// function that changes, tags or deletes an object accepts it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExistingSubnet {
     /// The ID by which the vendor's requests refer to the subnet.
@@ -69,7 +69,7 @@ pub struct ExistingSubnet {
 /// A change to an object's labels, with keys spelled as in [`CloudObject::all_labels`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TagChange {
-    /// The keys to remove. A vendor that needs two requests removes first, while the tag record still lists these keys.
+    /// The keys to remove. With two requests, remove first: `set` overwrites the labels that record our tag keys.
     pub remove: Vec<String>,
     /// The labels to add or overwrite.
     pub set: LabelMap,

@@ -14,8 +14,8 @@ pub(super) struct MachineChoice<'a> {
     pub(super) zone: &'a str,
 }
 
-/// The number of sold-out choices of each machine whose creation has not finished. A retry requests the same choice as
-/// the previous attempt, because vendors recognize a repeated request only within a zone.
+/// For each unfinished machine creation, how many of its choices were sold out. A retry then requests the same choice
+/// as the previous attempt, because vendors recognize a repeated request only within a zone.
 #[derive(Debug, Default)]
 pub(super) struct SoldOutChoices(Mutex<BTreeMap<ResourceId, usize>>);
 
@@ -56,31 +56,31 @@ fn all_choices(machine: &Resource) -> Vec<MachineChoice<'_>> {
     zones.rotate_left(offset);
     let fallback = creation.further_types.iter();
     let fallback = fallback.filter(|other| *other != machine_type);
-    let mut all = Vec::new();
+    let mut choices = Vec::new();
     for machine_type in std::iter::once(machine_type).chain(fallback) {
-        all.extend(
+        choices.extend(
             zones
                 .iter()
                 .map(|zone| MachineChoice { machine_type, zone }),
         );
     }
-    all
+    choices
 }
 
 /// Returns these machines, and a copy of each for every fallback type that it may use.
 pub(super) fn with_fallback_types(machines: &[Arc<Resource>]) -> Vec<Arc<Resource>> {
-    let mut all = machines.to_vec();
+    let mut variants = machines.to_vec();
     for machine in machines {
         let creation = machine.spec.creation().into_iter();
         for fallback in creation.flat_map(|it| &it.further_types) {
-            let mut other = Resource::clone(machine);
-            if let ResourceSpec::Machine { machine_type, .. } = &mut other.spec {
+            let mut variant = Resource::clone(machine);
+            if let ResourceSpec::Machine { machine_type, .. } = &mut variant.spec {
                 machine_type.clone_from(fallback);
             }
-            all.push(Arc::new(other));
+            variants.push(Arc::new(variant));
         }
     }
-    all
+    variants
 }
 
 impl<V: VendorApi> CloudAdapter<V> {
@@ -96,24 +96,24 @@ impl<V: VendorApi> CloudAdapter<V> {
         let ResourceSpec::Machine { region, zone, .. } = &machine.spec else {
             panic!("{} is a machine", machine.id);
         };
-        let known = self.offered_zones().get(region, choice.machine_type);
-        let known = known.unwrap_or_default();
+        let offering_zones = self.offered_zones().get(region, choice.machine_type);
+        let offering_zones = offering_zones.unwrap_or_default();
         let can_change_zone = || {
             let kind = self.instance.provider.kind;
             choice.zone == zone && super::has_planned_zone(kind, machine)
         };
-        known.is_empty() || known.contains(choice.zone) || can_change_zone()
+        offering_zones.is_empty() || offering_zones.contains(choice.zone) || can_change_zone()
     }
 
     /// Returns the zones in a machine's list that offer none of its types.
     pub(super) fn unusable_zones<'a>(&self, machine: &'a Resource) -> Vec<&'a String> {
         let all = all_choices(machine);
-        let offers = |zone: &String| {
+        let is_usable = |zone: &String| {
             let mut in_zone = all.iter().filter(|choice| choice.zone == zone);
             in_zone.any(|choice| self.is_offered(machine, *choice))
         };
         let listed = machine.spec.creation().into_iter().flat_map(|it| &it.zones);
-        listed.filter(|zone| !offers(zone)).collect()
+        listed.filter(|zone| !is_usable(zone)).collect()
     }
 }
 

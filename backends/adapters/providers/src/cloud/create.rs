@@ -91,11 +91,11 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// resource with the same name.
     async fn earlier_result(&self, call: &Call, kind: Kind) -> Result<Option<Reply>, ApiError> {
         let (collection, name) = (collection_of::<V>(kind), labels::object_name(&call.target));
-        let (ours, named) = tokio::try_join!(
+        let (ours, same_name) = tokio::try_join!(
             self.find(kind, &call.target),
             self.search(&collection, ObjectFilter::Name(&name)),
         )?;
-        let Some(object) = ours.or_else(|| named.into_iter().next()) else {
+        let Some(object) = ours.or_else(|| same_name.into_iter().next()) else {
             return Ok(None);
         };
         let labels = self
@@ -178,9 +178,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         let (network, firewall) = self.network_and_firewall(&resource.id, region).await?;
         let extra_labels = self.extra_ownership(region, call.key).to_map();
         let extra_labels = self.with_tags(&V::MACHINES, extra_labels);
-        let key = HostKey::generate();
+        let host_key = HostKey::generate();
         let mut label_map = desired.labels.clone();
-        label_map.insert(HOST_KEY.to_owned(), key.label());
+        label_map.insert(HOST_KEY.to_owned(), host_key.label());
         if let Some(firewall) = &firewall.ownership {
             label_map.insert(FIREWALL.to_owned(), labels::object_name(&firewall.id));
         }
@@ -199,20 +199,20 @@ impl<V: VendorApi> CloudAdapter<V> {
             firewall,
             keys: self.ensure_ssh_keys(&extra_labels).await?,
             extra_labels,
-            user_data: self.first_boot(&key, creation),
+            user_data: self.first_boot(&host_key, creation),
             ..MachineOrder::from_spec(self.provider(), machine)
         };
         V::machine_body(self, &order).await
     }
 
-    fn first_boot(&self, key: &HostKey, creation: &CreationOptions) -> Secret {
+    fn first_boot(&self, host_key: &HostKey, creation: &CreationOptions) -> Secret {
         let (user, keys) = (&self.instance.ssh_user, &self.instance.ssh_keys);
         let commands = first_boot::commands(V::BOOT_SCRIPT, creation.longhorn_bytes());
         if has_networks::<V>() {
-            return first_boot::user_data(user, keys, key, &commands);
+            return first_boot::user_data(user, keys, host_key, &commands);
         }
         let ssh = creation.ssh.clone().unwrap_or_else(OpenPort::ssh);
-        first_boot::script(user, keys, key, &ssh, &commands)
+        first_boot::script(user, keys, host_key, &ssh, &commands)
     }
 
     /// Finds the network and the firewall for a new machine.
@@ -274,15 +274,15 @@ pub(super) fn created_object<V: VendorApi>(
     })
 }
 
-/// Returns whether this error of a creation may be persistent. If so, the creation must leave nothing behind: an
-/// address, for example, would cost money although its machine is never created.
+/// Returns whether a creation's error may be persistent. If so, the creation must leave nothing behind: an address, for
+/// example, would cost money although its machine is never created.
 #[must_use]
 pub fn is_final_creation_error(error: &ApiError) -> bool {
     use ErrorClass::{Capacity, Invalid, Policy, Quota};
     matches!(error.class, Capacity | Invalid | Policy | Quota)
 }
 
-/// An SSH key may be deleted with its network between its lookup and its use. The next attempt recreates it.
+/// An SSH key may be deleted, with its region's network, between lookup and use. The next attempt recreates the key.
 fn is_missing_key_error(error: &ApiError) -> bool {
     let refused = matches!(error.class, ErrorClass::Invalid | ErrorClass::NotFound);
     refused

@@ -1,5 +1,5 @@
-//! Deletes resources. A resource in use is kept, and a missing one counts as deleted. A network's extras are deleted
-//! before the network, so that nothing is left that no list shows.
+//! Deletes resources. A resource in use is kept, and a missing one counts as deleted. A network's extras (auxiliary
+//! objects such as SSH keys) are deleted before the network, so that no unlisted object remains.
 
 use super::{ApiCollection, CloudAdapter, CloudObject, ObjectFilter, VendorApi, collection_of};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};

@@ -95,8 +95,8 @@ impl FirewallRule {
     }
 }
 
-/// Returns the desired rules without the traffic that somebody else has blocked since they were set. Deleted rules are
-/// dropped, and rules with narrowed peers stay narrow.
+/// Returns the desired rules without the traffic that somebody has blocked by hand. A rule that is missing from
+/// `existing` is dropped, and a rule whose peers were narrowed stays narrow.
 #[must_use]
 pub fn without_closed(
     desired: BTreeSet<FirewallRule>,

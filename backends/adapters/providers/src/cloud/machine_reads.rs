@@ -51,9 +51,9 @@ impl SharedList {
 }
 
 impl MachineReads {
-    pub(super) fn set_machine_count(&self, machines: usize) {
+    pub(super) fn set_machine_count(&self, count: usize) {
         let mut polled = self.polled.lock().unwrap_or_else(PoisonError::into_inner);
-        polled.machine_count = machines;
+        polled.machine_count = count;
     }
 
     /// Records that `id` is being polled, and returns whether one list costs less than a request per polled machine.
@@ -82,10 +82,10 @@ impl<V: VendorApi> CloudAdapter<V> {
         if let Some(list) = last.as_ref().filter(|list| list.sent_at >= started_at) {
             return list.find(id);
         }
-        let next = last
+        let earliest = last
             .as_ref()
             .map_or(started_at, |list| list.sent_at + MIN_LIST_INTERVAL);
-        sleep_until(next.max(started_at + BATCH_DELAY)).await;
+        sleep_until(earliest.max(started_at + BATCH_DELAY)).await;
         let sent_at = Instant::now();
         let found = self.search(&V::MACHINES, ObjectFilter::Ours).await;
         let list = last.insert(SharedList {

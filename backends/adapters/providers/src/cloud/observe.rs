@@ -36,9 +36,9 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub async fn search(
         &self,
         collection: &ApiCollection,
-        search: ObjectFilter<'_>,
+        filter: ObjectFilter<'_>,
     ) -> Result<Vec<CloudObject>, ApiError> {
-        let is_match = |object: &CloudObject| match search {
+        let is_match = |object: &CloudObject| match filter {
             ObjectFilter::Id(id) => self
                 .our_labels(object)
                 .is_some_and(|labels| labels.id == *id),
@@ -48,7 +48,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             ObjectFilter::All => true,
         };
         let mut found = Vec::new();
-        for query in V::queries(collection, &self.instance.owner, search) {
+        for query in V::queries(collection, &self.instance.owner, filter) {
             found = self.list_collection(collection, &query).await?;
             found.retain(is_match);
             if !found.is_empty() {
@@ -76,8 +76,8 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn read(&self, kind: Kind, id: &ResourceId) -> CallResult {
         let found = match kind {
             Kind::Firewall => {
-                let mut all = self.list_of(kind).await?.into_iter();
-                all.find(|firewall| firewall.id == *id)
+                let mut firewalls = self.list_of(kind).await?.into_iter();
+                firewalls.find(|firewall| firewall.id == *id)
             }
             _ => {
                 let object = match kind {
@@ -125,23 +125,23 @@ impl<V: VendorApi> CloudAdapter<V> {
             self.extras(ObjectFilter::Ours),
         )?;
         self.reads.set_machine_count(machines.len());
-        let known: BTreeSet<_> = networks
+        let existing_ids: BTreeSet<_> = networks
             .iter()
             .chain(&firewalls)
             .map(|observed| observed.id.clone())
             .collect();
-        let mut all = networks;
-        all.extend(self.leftover_placeholders(&extras, known));
-        all.extend(firewalls);
-        all.extend(machines);
-        V::add_disk_fields(&extras, &mut all)?;
-        Ok(Reply::List(all))
+        let mut resources = networks;
+        resources.extend(self.leftover_placeholders(&extras, existing_ids));
+        resources.extend(firewalls);
+        resources.extend(machines);
+        V::add_disk_fields(&extras, &mut resources)?;
+        Ok(Reply::List(resources))
     }
 
     pub(super) async fn all_owners(&self) -> Result<Vec<Owner>, ApiError> {
         let mut owners = BTreeSet::new();
-        let kinds = [V::MACHINES, V::NETWORKS, V::FIREWALLS];
-        for collection in kinds.iter().chain(V::REGION_EXTRAS) {
+        let collections = [V::MACHINES, V::NETWORKS, V::FIREWALLS];
+        for collection in collections.iter().chain(V::REGION_EXTRAS) {
             let objects = self.search(collection, ObjectFilter::Owned).await?;
             let labels = objects.into_iter().filter_map(|object| object.ownership);
             owners.extend(labels.map(|labels| labels.owner));

@@ -1,5 +1,5 @@
-//! Caches the zones that offer each machine type. If the manifest names no zone, the plan has chosen one, and another
-//! zone may replace it if it does not offer the type.
+//! Caches the zones that offer each machine type. If the manifest names no zone for a machine, the planner chooses one:
+//! the planned zone. Another zone may replace a planned zone that does not offer the machine's type.
 //!
 //! This module sends no requests.
 
@@ -36,8 +36,8 @@ pub(super) fn number_in_pool(machine: &Resource) -> u32 {
     number.and_then(|number| number.parse().ok()).unwrap_or(1)
 }
 
-/// Returns whether the plan, not the manifest, chose a machine's zone. If a region's zones are unknown, its name stands
-/// for any zone.
+/// Returns whether the planner, not the manifest, chose a machine's zone. If a region's zones are unknown, the region's
+/// name stands for any zone.
 #[must_use]
 pub fn has_planned_zone(kind: ProviderKind, machine: &Resource) -> bool {
     let [region, zone, machine_type] = region_zone_type(machine);

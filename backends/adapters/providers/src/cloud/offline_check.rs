@@ -38,22 +38,22 @@ pub(crate) fn offline_problems<V: VendorApi>(desired: &[Arc<Resource>]) -> Vec<P
         types: Some(types.into_iter().map(offer).collect()),
         names: BTreeMap::new(),
         networks: BTreeMap::new(),
-        machines: BTreeMap::new(),
+        machine_regions: BTreeMap::new(),
         vendor: PhantomData,
     };
-    let mut found = account.network_size_problems(desired);
+    let mut problems = account.network_size_problems(desired);
     // The machines of a pool have the same problems.
     let mut pools = BTreeSet::new();
     let distinct = desired.iter().filter(|it| {
         !matches!(it.spec, ResourceSpec::Machine { .. }) || pools.insert(it.id.pool())
     });
-    found.extend(distinct.flat_map(|it| account.problems_of(it)));
+    problems.extend(distinct.flat_map(|it| account.problems_of(it)));
     for image in images.into_iter().filter(|it| !V::supports_image(it)) {
         let what = format!(
             "image {image}: Quorate cannot use it at {}",
             V::DIALECT.vendor
         );
-        found.push(problem(what, V::IMAGE_FIX));
+        problems.push(problem(what, V::IMAGE_FIX));
     }
-    found
+    problems
 }

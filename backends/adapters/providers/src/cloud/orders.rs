@@ -53,7 +53,7 @@ pub struct MachineOrder<'a> {
     pub firewall: CloudObject,
     /// The SSH keys that may log in.
     pub keys: Vec<CloudObject>,
-    /// Labels for extras that are created with the machine.
+    /// The labels for auxiliary objects, such as placement groups, that are created with the machine.
     pub extra_labels: LabelMap,
     /// The configuration for cloud-init, or a shell script if the vendor has no networks.
     pub user_data: Secret,
@@ -103,7 +103,7 @@ impl<'a> MachineOrder<'a> {
         matches!(spec, ResourceSpec::Machine { zone, .. } if zone != self.zone)
     }
 
-    /// Returns the order's zone. A zone that only the plan has chosen may be replaced by one that is `available`.
+    /// Returns the order's zone. If the planner chose it, not the manifest, an `available` zone may replace it.
     pub(crate) fn effective_zone(
         &self,
         kind: ProviderKind,
@@ -119,12 +119,13 @@ impl<'a> MachineOrder<'a> {
     /// Returns the IDs of the firewalls for the machine's roles, whether or not they exist.
     pub(crate) fn role_firewalls(&self) -> Vec<ResourceId> {
         let spec = &self.machine.resource.spec;
-        let (ResourceSpec::Machine { roles, .. }, Some(region)) = (spec, &self.firewall.ownership)
+        let (ResourceSpec::Machine { roles, .. }, Some(ownership)) =
+            (spec, &self.firewall.ownership)
         else {
             return Vec::new();
         };
         let roles = roles.iter().filter(|role| **role != Role::Worker);
-        let firewalls = roles.map(|role| role_firewall(&region.id, *role));
+        let firewalls = roles.map(|role| role_firewall(&ownership.id, *role));
         firewalls.collect()
     }
 }

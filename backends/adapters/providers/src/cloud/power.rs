@@ -11,12 +11,12 @@ use quorate_model::resource::{Kind, ResourceId};
 impl<V: VendorApi> CloudAdapter<V> {
     /// Executes [`Verb::Start`] or [`Verb::Restart`]. Both start a machine that is off.
     pub(super) async fn start_or_restart(&self, verb: Verb, id: &ResourceId) -> CallResult {
-        let refused = |class, why: &str| Err(ApiError::new(class, format!("{id} {why}")));
+        let fail = |class, why: &str| Err(ApiError::new(class, format!("{id} {why}")));
         let Some(machine) = self.find(Kind::Machine, id).await? else {
-            return refused(ErrorClass::NotFound, "does not exist");
+            return fail(ErrorClass::NotFound, "does not exist");
         };
         if V::machine(&machine)?.deleting {
-            return refused(ErrorClass::NotFound, "is being deleted");
+            return fail(ErrorClass::NotFound, "is being deleted");
         }
         let request = match V::power(&machine)? {
             PowerOptions::Starting => return Ok(Reply::Done),
@@ -24,22 +24,22 @@ impl<V: VendorApi> CloudAdapter<V> {
             PowerOptions::On(request) | PowerOptions::Off(request) => request,
             PowerOptions::Changing(state) => {
                 let why = format!("is in the state `{state}` at {}", V::DIALECT.vendor);
-                return refused(ErrorClass::Busy, &why);
+                return fail(ErrorClass::Busy, &why);
             }
             PowerOptions::Blocked(why) => {
-                return refused(ErrorClass::Invalid, &format!("was not changed: {why}"));
+                return fail(ErrorClass::Invalid, &format!("was not changed: {why}"));
             }
         };
         match self.send_change(&request.change).await {
             Ok(()) => Ok(Reply::Done),
             Err(error) if error.class == ErrorClass::Auth => {
-                // The advice to get credentials would be wrong: these have just read the machine.
+                // Omit the advice to get credentials, because the current ones have just read the machine.
                 let (permission, refusal) = (request.permission, error.without_advice());
                 let why = format!(
                     "was not changed: to {verb} it, the credentials need `{permission}`; add \
                      that permission, and run again ({refusal})"
                 );
-                refused(ErrorClass::Auth, &why)
+                fail(ErrorClass::Auth, &why)
             }
             Err(error) => Err(error),
         }

@@ -76,13 +76,13 @@ impl<V: VendorApi> CloudAdapter<V> {
             report.note_unchecked("the quotas", &error.detail);
         }
         let subnet_problems = self.subnet_problems(&account, desired).await?;
-        let mut new = desired.to_vec();
-        new.retain(|it| it.spec.kind().at_provider() && !account.owns(it));
+        let mut to_create = desired.to_vec();
+        to_create.retain(|it| it.spec.kind().at_provider() && !account.owns(it));
         // A dry run of an invalid request would only repeat these problems.
         if found.is_empty()
             && subnet_problems.is_empty()
-            && !new.is_empty()
-            && let Err(error) = V::check_policies(self, &new, &mut report).await
+            && !to_create.is_empty()
+            && let Err(error) = V::check_policies(self, &to_create, &mut report).await
         {
             report.note_unchecked("the account's policies", &error.detail);
         }
@@ -111,23 +111,23 @@ impl<V: VendorApi> CloudAdapter<V> {
             _ => None,
         });
         let regions: BTreeSet<_> = regions.filter(|it| account.regions.contains(it)).collect();
-        let mut found = Vec::new();
+        let mut problems = Vec::new();
         for region in regions {
             match self.existing_subnets(&region).await {
                 Err(error) if error.class == ErrorClass::Invalid => {
                     let fix = "ask the network's administrators for the IDs of the subnets";
-                    found.push(problem(error.detail, fix));
+                    problems.push(problem(error.detail, fix));
                 }
                 subnets => {
                     let ranges = &self.instance.cluster_ranges;
-                    found.extend(subnets?.iter().flat_map(|it| it.overlaps(ranges)));
+                    problems.extend(subnets?.iter().flat_map(|it| it.overlaps(ranges)));
                 }
             }
         }
-        Ok(found)
+        Ok(problems)
     }
 
-    /// Returns `None` if the account may create machines without being allowed to list their types.
+    /// Returns `None` if the account may not list machine types, and creating a machine does not require that.
     async fn read_types(
         &self,
         desired: &[Arc<Resource>],
@@ -170,7 +170,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             regions,
             types,
             names,
-            machines: ours.collect(),
+            machine_regions: ours.collect(),
             networks: networks
                 .filter_map(|network| Some((network.name.clone(), V::network_cidr(&network).ok()?)))
                 .collect(),
@@ -187,9 +187,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         for object in objects {
             let ours = self.our_labels(object);
             let ours = ours.is_some_and(|labels| labels::object_name(&labels.id) == object.name);
-            // If two objects have the same name, the other owner's object decides.
-            let name = names.entry((kind, object.name.clone())).or_insert(true);
-            *name &= ours;
+            // If two objects have the same name, it counts as ours only if both are ours.
+            let is_ours = names.entry((kind, object.name.clone())).or_insert(true);
+            *is_ours &= ours;
         }
     }
 
@@ -205,12 +205,12 @@ impl<V: VendorApi> CloudAdapter<V> {
                 images.entry(image).or_default().insert(region.clone());
             }
         }
-        let mut found = Vec::new();
+        let mut problems = Vec::new();
         for ((image, architecture), regions) in images {
             let architecture = architecture.as_deref();
-            found.extend(self.image_problem(image, &regions, architecture).await?);
+            problems.extend(self.image_problem(image, &regions, architecture).await?);
         }
-        Ok(found)
+        Ok(problems)
     }
 
     /// `image` is a name or an id.
@@ -220,23 +220,23 @@ impl<V: VendorApi> CloudAdapter<V> {
         regions: &BTreeSet<String>,
         architecture: Option<&str>,
     ) -> Result<Option<PreflightProblem>, ApiError> {
-        let found = V::images(self, image, regions).await?;
-        let named = format!("image {image}");
-        if found.is_empty() {
-            let what = format!("{named}: {} has no such image", V::DIALECT.vendor);
+        let offers = V::images(self, image, regions).await?;
+        let prefix = format!("image {image}");
+        if offers.is_empty() {
+            let what = format!("{prefix}: {} has no such image", V::DIALECT.vendor);
             return Ok(Some(problem(what, V::IMAGE_FIX)));
         }
         let fits = |image: &ImageOffer| match (image.architecture.as_deref(), architecture) {
             (Some(actual), Some(required)) => actual == required,
             _ => true,
         };
-        let missing = if found.iter().filter(|image| image.ready).any(fits) {
+        let missing = if offers.iter().filter(|image| image.ready).any(fits) {
             return Ok(None);
         } else {
             architecture.unwrap_or("any")
         };
         let what =
-            format!("{named}: not available for the architecture of the machine type, {missing}");
+            format!("{prefix}: not available for the architecture of the machine type, {missing}");
         Ok(Some(problem(what, V::IMAGE_FIX)))
     }
 }

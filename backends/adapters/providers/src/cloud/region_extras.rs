@@ -39,26 +39,26 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// All extras that match, each with its collection.
     pub(super) async fn extras(
         &self,
-        search: ObjectFilter<'_>,
+        filter: ObjectFilter<'_>,
     ) -> Result<Vec<(ApiCollection, CloudObject)>, ApiError> {
-        let mut all = Vec::new();
+        let mut extras = Vec::new();
         for collection in V::REGION_EXTRAS {
-            let found = self.search(collection, search).await?;
-            all.extend(found.into_iter().map(|extra| (*collection, extra)));
+            let found = self.search(collection, filter).await?;
+            extras.extend(found.into_iter().map(|extra| (*collection, extra)));
         }
-        Ok(all)
+        Ok(extras)
     }
 
-    /// Returns a placeholder for each deleted network or firewall whose extras remain. `known` are the IDs that exist.
+    /// Returns a placeholder for each deleted network or firewall whose extras remain.
     pub(super) fn leftover_placeholders(
         &self,
         extras: &[(ApiCollection, CloudObject)],
-        mut known: BTreeSet<ResourceId>,
+        mut existing_ids: BTreeSet<ResourceId>,
     ) -> Vec<ProviderResource> {
         let mut placeholders = Vec::new();
         for (collection, extra) in extras {
             if let Some(labels) = self.our_labels(extra)
-                && known.insert(labels.id.clone())
+                && existing_ids.insert(labels.id.clone())
             {
                 let provider_id = format!("{}/{}", collection.plural, extra.id);
                 placeholders.push(leftover(&labels.id, labels.kind, provider_id));
@@ -77,7 +77,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
         let desired = self.instance.ssh_keys.iter();
         let mut missing: Vec<String> = desired.filter_map(|line| plain_key(line)).collect();
-        let (mut keys, mut refused) = (Vec::new(), None);
+        let (mut keys, mut conflict) = (Vec::new(), None);
         // Try twice, because another process may create the same key at the same time.
         for _ in 0..2 {
             if missing.is_empty() {
@@ -102,7 +102,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 match self.create_extra(&V::KEYS, &body).await {
                     Ok(extra) => keys.push(extra),
                     Err(error) if error.class == ErrorClass::Exists => {
-                        refused = Some(error);
+                        conflict = Some(error);
                         still_missing.push(key);
                     }
                     Err(error) => return Err(error),
@@ -110,7 +110,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             }
             missing = still_missing;
         }
-        match refused.filter(|_| !missing.is_empty()) {
+        match conflict.filter(|_| !missing.is_empty()) {
             Some(error) => Err(error),
             None => Ok(keys),
         }
@@ -123,7 +123,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         name: &str,
         body: &Value,
     ) -> Result<CloudObject, ApiError> {
-        let mut refused = None;
+        let mut conflict = None;
         for _ in 0..2 {
             let found = self.search(collection, ObjectFilter::Name(name)).await?;
             if let Some(extra) = found.into_iter().next() {
@@ -139,11 +139,11 @@ impl<V: VendorApi> CloudAdapter<V> {
                 };
             }
             match self.create_extra(collection, body).await {
-                Err(error) if error.class == ErrorClass::Exists => refused = Some(error),
+                Err(error) if error.class == ErrorClass::Exists => conflict = Some(error),
                 outcome => return outcome,
             }
         }
-        Err(refused.expect("both rounds were refused"))
+        Err(conflict.expect("both rounds were refused"))
     }
 
     async fn create_extra(

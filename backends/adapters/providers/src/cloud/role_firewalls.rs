@@ -22,21 +22,21 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn put_role_firewalls(
         &self,
         call: &Call,
-        parent: &Resource,
+        region_firewall: &Resource,
     ) -> Result<bool, ApiError> {
-        let ResourceSpec::Firewall { region, roles, .. } = &parent.spec else {
-            panic!("{} is a firewall", parent.id);
+        let ResourceSpec::Firewall { region, roles, .. } = &region_firewall.spec else {
+            panic!("{} is a firewall", region_firewall.id);
         };
         let mut changed = false;
         if !V::ROLE_FIREWALLS {
             for role_ports in roles {
-                let id = role_firewall(&parent.id, role_ports.role);
+                let id = role_firewall(&region_firewall.id, role_ports.role);
                 changed |= self.sync_role_members(&id, region, role_ports).await?;
             }
             return Ok(changed);
         }
         for role in ROLES {
-            let id = role_firewall(&parent.id, role);
+            let id = role_firewall(&region_firewall.id, role);
             let existing = self.find(Kind::Firewall, &id).await?;
             let Some(role_ports) = roles.iter().find(|role_ports| role_ports.role == role) else {
                 if let Some(object) = existing {
@@ -47,7 +47,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             };
             let resource = Resource {
                 id,
-                ..parent.clone()
+                ..region_firewall.clone()
             };
             changed |= self
                 .put_role_firewall(call, &resource, role_ports, existing)
@@ -59,7 +59,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(changed)
     }
 
-    /// Creates or updates the firewall of one role.
+    /// Creates or updates the firewall of one role. Returns whether anything changed.
     async fn put_role_firewall(
         &self,
         call: &Call,
@@ -103,8 +103,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(!changes.is_empty())
     }
 
-    /// Attaches a role's firewall to the machines that predate it or whose pool has gained the role, and detaches it
-    /// from machines that have lost the role.
+    /// Attaches a role's firewall to the role's machines that are missing it, and detaches it from machines that have
+    /// lost the role. Returns whether anything changed.
     async fn sync_role_members(
         &self,
         firewall: &ResourceId,
@@ -131,9 +131,12 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// Removes all role firewalls that belong to a region's firewall.
-    pub(super) async fn remove_role_firewalls(&self, parent: &ResourceId) -> Result<(), ApiError> {
+    pub(super) async fn remove_role_firewalls(
+        &self,
+        region_firewall: &ResourceId,
+    ) -> Result<(), ApiError> {
         for role in ROLES.into_iter().filter(|_| V::ROLE_FIREWALLS) {
-            let id = role_firewall(parent, role);
+            let id = role_firewall(region_firewall, role);
             if let Some(object) = self.find(Kind::Firewall, &id).await? {
                 self.remove_firewall(&object).await?;
             }
@@ -142,9 +145,12 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// Returns whether a region whose own firewall is gone still has a role firewall.
-    pub(super) async fn has_role_firewalls(&self, parent: &ResourceId) -> Result<bool, ApiError> {
+    pub(super) async fn has_role_firewalls(
+        &self,
+        region_firewall: &ResourceId,
+    ) -> Result<bool, ApiError> {
         for role in ROLES.into_iter().filter(|_| V::ROLE_FIREWALLS) {
-            let id = role_firewall(parent, role);
+            let id = role_firewall(region_firewall, role);
             if self.find(Kind::Firewall, &id).await?.is_some() {
                 return Ok(true);
             }
@@ -161,9 +167,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         for object in objects {
             let labels = object.ownership.as_ref();
             let id = &labels.expect("it was found by its labels").id;
-            let part = role_of_firewall(id);
-            let role = part.as_ref().map(|(_, role)| *role);
-            let id = part.map_or_else(|| id.clone(), |(parent, _)| parent);
+            let parent_and_role = role_of_firewall(id);
+            let role = parent_and_role.as_ref().map(|(_, role)| *role);
+            let id = parent_and_role.map_or_else(|| id.clone(), |(parent, _)| parent);
             let (parent, rules) = regions.entry(id).or_default();
             add_observed_rules(rules, role, &V::rules(&object)?);
             for (role, role_rules) in V::role_rules(&object)? {
@@ -173,15 +179,15 @@ impl<V: VendorApi> CloudAdapter<V> {
                 *parent = Some(object);
             }
         }
-        let mut all = Vec::new();
+        let mut resources = Vec::new();
         for (id, (parent, rules)) in regions {
             let mut observed = match parent {
                 Some(object) => self.to_resource(Kind::Firewall, &object)?,
                 None => leftover(&id, Kind::Firewall, String::new()),
             };
             observed.fields.insert(RULES.to_owned(), rules.to_text());
-            all.push(observed);
+            resources.push(observed);
         }
-        Ok(all)
+        Ok(resources)
     }
 }

@@ -27,15 +27,15 @@ impl FirewallRule {
     }
 
     /// Merges the rules that differ only in their peers.
-    pub(crate) fn with_merged_peers(mut all: Vec<Self>) -> BTreeSet<Self> {
-        all.sort();
-        all.dedup_by(|next, kept| {
-            let same = next.same_traffic(kept);
+    pub(crate) fn with_merged_peers(mut rules: Vec<Self>) -> BTreeSet<Self> {
+        rules.sort();
+        rules.dedup_by(|next, previous| {
+            let same = next.same_traffic(previous);
             if same {
-                kept.peers.append(&mut next.peers);
+                previous.peers.append(&mut next.peers);
             }
             same
         });
-        all.into_iter().collect()
+        rules.into_iter().collect()
     }
 }

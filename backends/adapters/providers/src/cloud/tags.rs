@@ -1,7 +1,7 @@
 //! Sets the manifest's `tags` on objects, and leaves the tags of other programs alone.
 //!
-//! Each object records which keys Quorate has set, so a removed tag can be distinguished from another program's tag
-//! without the state. The record holds hashes, because label values are short and allow few characters.
+//! Special labels on each object record which keys Quorate has set, so a removed tag can be distinguished from another
+//! program's tag without the state. They hold hashes, because label values are short and allow few characters.
 
 use super::{
     ApiCollection, CloudAdapter, CloudObject, LabelMap, ObjectFilter, TagChange, VendorApi,
@@ -108,12 +108,12 @@ impl<V: VendorApi> CloudAdapter<V> {
         if self.tag_change(&collection, object).is_none() {
             return Ok(());
         }
-        let mut objects = Vec::new();
+        let mut parts = Vec::new();
         if kind != Kind::Machine {
-            objects = self.extras(ObjectFilter::Id(id)).await?;
+            parts = self.extras(ObjectFilter::Id(id)).await?;
         }
         if kind == Kind::Firewall {
-            let has_role = |it: &CloudObject| {
+            let is_role_firewall = |it: &CloudObject| {
                 let role = it
                     .ownership
                     .as_ref()
@@ -124,9 +124,13 @@ impl<V: VendorApi> CloudAdapter<V> {
                 .search(&collection, ObjectFilter::Ours)
                 .await?
                 .into_iter();
-            objects.extend(firewalls.filter(has_role).map(|it| (collection, it)));
+            parts.extend(
+                firewalls
+                    .filter(is_role_firewall)
+                    .map(|it| (collection, it)),
+            );
         }
-        for (collection, part) in &objects {
+        for (collection, part) in &parts {
             // A volume may be deleted with its machine in the meantime.
             unless_missing(self.retag(collection, part).await)?;
         }

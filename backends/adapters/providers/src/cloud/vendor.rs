@@ -49,12 +49,12 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     const IN_FLIGHT: u32 = 50;
     /// The largest page size; empty if requests do not set one.
     const PER_PAGE: &'static str = "";
-    /// After this time, a search is certain to find a new object.
+    /// The time after which a search is certain to find a new object.
     const SETTLE: Span = Span::from_secs(10);
     /// A shell script that adapts the vendor's images at the first boot.
     const BOOT_SCRIPT: Option<&'static str> = None;
-    /// Whether the API rejects a second object with the same name, for every kind. If not, the adapter searches before
-    /// it creates.
+    /// Whether the API rejects a second object with the same name, for every kind. If not, the adapter searches for the
+    /// name before it creates an object.
     const UNIQUE_NAMES: bool;
 
     /// The maximum number of machines in one network.
@@ -85,8 +85,8 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     const FIREWALLS: ApiCollection = ApiCollection::NONE;
     /// The account's public SSH keys. If machines do not refer to any, only the first boot installs the keys.
     const KEYS: ApiCollection = ApiCollection::NONE;
-    /// Extras that machines need in a region, including SSH keys. They are created on demand and deleted with the
-    /// region's network.
+    /// Extras: auxiliary objects that machines need in a region, including SSH keys. They are created on demand and
+    /// deleted with the region's network.
     const REGION_EXTRAS: &'static [ApiCollection] = &[];
     /// Regions, in the order in which messages list them.
     const REGIONS: ApiCollection;
@@ -195,7 +195,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// A disk lacks a required field.
     fn add_disk_fields(
         _extras: &[(ApiCollection, CloudObject)],
-        _listed: &mut [ProviderResource],
+        _resources: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
         Ok(())
     }
@@ -276,7 +276,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     fn queries(
         _collection: &ApiCollection,
         _owner: &Owner,
-        _search: ObjectFilter<'_>,
+        _filter: ObjectFilter<'_>,
     ) -> Vec<QueryPairs> {
         vec![Vec::new()]
     }
@@ -335,7 +335,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         None
     }
 
-    /// Whether an image may be usable, based only on its name. [`Self::images`] finds no other images.
+    /// Whether an image may be usable, based only on its name. [`Self::images`] never finds an image that fails this.
     #[must_use]
     fn supports_image(_image: &str) -> bool {
         true

@@ -2,8 +2,8 @@
 //!
 //! Volumes are created before their server, so that its first boot finds them, and deleted after it. Only the call that
 //! deletes a server deletes its volumes. Any other volume may hold data whose loss no plan has shown, so it is listed
-//! with its network, and blocks the deletion of that network until the user has decided. Volumes without the cluster's
-//! labels, such as a CSI driver's, are never changed.
+//! with its network, and blocks that network's deletion until the user deletes the volume or removes its label. Volumes
+//! without the cluster's labels, such as a CSI driver's, are never changed.
 
 use super::{
     ApiChange, ApiCollection, CloudAdapter, CloudObject, LabelMap, MachineOrder, ObjectFilter,
@@ -25,7 +25,7 @@ const DELETION_LABEL: &str = "quorate.dev/deletion";
 
 /// A volume as the API shows it.
 pub(crate) struct VolumeView {
-    /// Only warnings use the size.
+    /// The size in GiB. Only warnings use it.
     pub(crate) gib: Option<u64>,
     /// The ID of the server to which it is attached.
     pub(crate) server: Option<String>,
@@ -41,7 +41,7 @@ impl VolumeView {
     }
 }
 
-/// The volumes in a vendor's API. They have to be among its [`VendorApi::REGION_EXTRAS`].
+/// The volume operations of a vendor's API. [`Self::VOLUMES`] must be one of its [`VendorApi::REGION_EXTRAS`].
 pub(crate) trait VolumeApi: VendorApi {
     const VOLUMES: ApiCollection;
     /// The field that names the region of a new volume.
@@ -104,7 +104,7 @@ pub(crate) async fn ensure<V: VolumeApi>(
 /// Adds each machine's volume sizes to its fields. Volumes that no machine uses are added to their network's fields.
 pub(crate) fn add_fields<V: VolumeApi>(
     extras: &[(ApiCollection, CloudObject)],
-    listed: &mut [ProviderResource],
+    resources: &mut [ProviderResource],
 ) -> Result<(), FieldError> {
     let mut unclaimed = Vec::new();
     for (_, object) in extras
@@ -113,7 +113,7 @@ pub(crate) fn add_fields<V: VolumeApi>(
     {
         unclaimed.push((object, V::volume(object)?));
     }
-    for machine in listed.iter_mut().filter(|it| it.kind == Kind::Machine) {
+    for machine in resources.iter_mut().filter(|it| it.kind == Kind::Machine) {
         let is_own = |volume: &VolumeView| volume.is_attached_to(&machine.provider_id);
         let own = unclaimed.iter().filter(|(_, volume)| is_own(volume));
         let sizes: Option<Vec<u64>> = own.map(|(_, volume)| volume.gib).collect();
@@ -123,7 +123,7 @@ pub(crate) fn add_fields<V: VolumeApi>(
             .fields
             .extend(sizes.map(|it| (field, json!(it).to_string())));
     }
-    for network in listed.iter_mut().filter(|it| it.kind == Kind::Network) {
+    for network in resources.iter_mut().filter(|it| it.kind == Kind::Network) {
         let is_in_network = |it: &OwnershipLabels| it.id == network.id;
         let names: Vec<String> = unclaimed
             .iter()
@@ -204,10 +204,10 @@ pub(crate) async fn delete<V: VolumeApi>(
 async fn is_another_server<V: VolumeApi>(
     cloud: &CloudAdapter<V>,
     volume: &CloudObject,
-    server: &str,
+    server_id: &str,
     machine: &ResourceId,
 ) -> Result<bool, ApiError> {
-    let Some(found) = V::read_in_same_region(cloud, volume, &V::MACHINES, server).await? else {
+    let Some(found) = V::read_in_same_region(cloud, volume, &V::MACHINES, server_id).await? else {
         return Ok(false);
     };
     let label_map: LabelMap = typed_field(&found, "labels")?;

@@ -99,7 +99,7 @@ impl Instance {
         })
     }
 
-    /// Explains why the machine cannot become a node.
+    /// Returns a warning if the machine cannot become a node.
     pub(super) fn warning(&self, name: &str) -> Option<String> {
         if let Some(Failure { user_message }) = &self.failure {
             return Some(format!("CloudRift failed to create {name}: {user_message}"));

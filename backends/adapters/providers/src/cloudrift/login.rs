@@ -17,7 +17,7 @@ struct Credentials {
     teamid: Option<String>,
 }
 
-/// Reads the variables of the vendor's tools and of the Terraform provider.
+/// Reads credentials from the environment variables of the vendor's tools and of the Terraform provider.
 pub(super) fn from_environment(user: &UserEnvironment) -> Option<String> {
     let token = user.first_var(&["CLOUDRIFT_API_KEY", "CLOUDRIFT_TOKEN"])?;
     let team = user.first_var(&["CLOUDRIFT_TEAM_ID"]);
@@ -61,7 +61,7 @@ pub(super) fn connect(
     let authorization = WithHeader {
         name: HeaderName::from_static("x-api-key"),
         value,
-        // This keeps the key out of logs and errors.
+        // `SecretsInBody` keeps the key out of logs and errors.
         inner: Arc::new(SecretsInBody(vec![Secret::new(token)])),
     };
     let endpoint = endpoint.as_deref().unwrap_or(ENDPOINT);

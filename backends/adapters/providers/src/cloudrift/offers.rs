@@ -66,10 +66,10 @@ impl Offers {
         names.iter().map(|name| json!({ "name": name })).collect()
     }
 
-    /// Returns the data centers in which some variant's offer of a dedicated public address equals `public_ips`.
-    fn regions(&self, public_ips: bool) -> BTreeSet<&str> {
+    /// Returns the data centers where some variant has a dedicated public address (`true`), or has none (`false`).
+    fn regions(&self, is_dedicated: bool) -> BTreeSet<&str> {
         let all = self.0.iter().flat_map(|it| &it.ip_availability_per_dc);
-        let matching = all.filter(|(_, it)| it.public_ips == public_ips);
+        let matching = all.filter(|(_, it)| it.public_ips == is_dedicated);
         matching.map(|(name, _)| name.as_str()).collect()
     }
 
@@ -104,16 +104,16 @@ impl Offers {
     }
 
     pub(super) fn address_problems(&self, machines: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-        let others = Vec::from_iter(self.regions(true)).join(", ");
+        let alternatives = Vec::from_iter(self.regions(true)).join(", ");
         let problem = |region: &str| PreflightProblem {
             what: format!(
                 "region {region}: CloudRift offers no dedicated public address there, and \
                  Quorate cannot use machines that share an address"
             ),
-            fix: if others.is_empty() {
+            fix: if alternatives.is_empty() {
                 "try again later, because no data center has one now".to_owned()
             } else {
-                format!("use one of {others}")
+                format!("use one of {alternatives}")
             },
         };
         self.shared_regions(machines)
@@ -122,17 +122,23 @@ impl Offers {
             .collect()
     }
 
-    /// A data center can run out of addresses after the preflight check.
-    pub(super) fn require_public_address(&self, name: &str, region: &str) -> Result<(), ApiError> {
-        match self.variant(name) {
+    /// Fails unless the type has a dedicated address in the region. Addresses can run out after the preflight check.
+    pub(super) fn require_public_address(
+        &self,
+        machine_type: &str,
+        region: &str,
+    ) -> Result<(), ApiError> {
+        match self.variant(machine_type) {
             Some(variant) if variant.has_public_address(region) => Ok(()),
             Some(_) => Err(ApiError::new(
                 ErrorClass::Capacity,
-                format!("CloudRift offers no {name} with a dedicated public address in {region}"),
+                format!(
+                    "CloudRift offers no {machine_type} with a dedicated public address in {region}"
+                ),
             )),
             None => Err(ApiError::new(
                 ErrorClass::Invalid,
-                format!("CloudRift has no machine type {name}"),
+                format!("CloudRift has no machine type {machine_type}"),
             )),
         }
     }
@@ -180,10 +186,10 @@ pub(crate) async fn list_prices(
     let (api, _) = login::connect(instance, endpoint, ApiTimeouts::default())?;
     let offers = Offers::read(&api).await;
     let offers = offers.map_err(to_problem(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices::new("CloudRift API");
+    let mut prices = ListedPrices::new("CloudRift API");
     for item in &query.machines {
         let variant = offers.variant(&item.machine_type);
-        listed.add_machine(item, variant.map(|it| it.cost_per_hour / 100.0), None);
+        prices.add_machine(item, variant.map(|it| it.cost_per_hour / 100.0), None);
     }
-    Ok(listed)
+    Ok(prices)
 }

@@ -15,7 +15,7 @@ use std::sync::LazyLock;
 
 pub(super) const ENDPOINT: &str = "https://api.cloudrift.ai";
 
-/// A dated version makes an incompatible server reject requests. With `~upcoming`, their meaning could change.
+/// A dated version makes an incompatible server reject requests. The alias `~upcoming` could change their meaning.
 const DEFAULT_VERSION: &str = "2026-10-12";
 
 /// The protocol version of this process.
@@ -50,7 +50,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     reset: RateLimitReset::OldestExpires,
 };
 
-/// Errors are plain text. A long word may be the encoded boot script, which contains the host key.
+/// Parses an error, which is plain text. Drops long words, which may be the encoded boot script with the host key.
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let words = body.as_str()?.split_whitespace();
     let words: Vec<_> = words.filter(|word| word.len() < 300).collect();

@@ -109,8 +109,8 @@ fn is_sold_out(error: &ApiError) -> bool {
     error.origin == ErrorOrigin::HttpStatus(503) && !error.detail.contains("<html")
 }
 
-/// A terminated machine can stay `Deactivating` indefinitely. It may still run if its host does not
-/// respond.
+/// Returns whether a machine is terminated. It can stay `Deactivating` indefinitely, so that counts too, unless its
+/// host does not respond: then it may still be running.
 fn is_gone(machine: &Value) -> bool {
     let status = machine["status"].as_str().unwrap_or_default();
     status == "Inactive" || (status == "Deactivating" && machine["node_status"] != "NotResponding")

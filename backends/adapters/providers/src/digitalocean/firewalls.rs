@@ -69,12 +69,13 @@ fn rule_for_all_ports(inbound: bool, protocol: &str) -> FirewallRule {
 }
 
 fn rule(api_rule: &Rule, inbound: bool) -> FirewallRule {
-    let peers = api_rule.sources.iter().flat_map(|(kind, all)| {
-        all.iter()
+    let peers = api_rule.sources.iter().flat_map(|(kind, members)| {
+        members
+            .iter()
             .flatten()
-            .map(move |one| match (kind.as_str(), one.as_str()) {
+            .map(move |peer| match (kind.as_str(), peer.as_str()) {
                 ("addresses", Some(address)) => address.to_owned(),
-                _ => format!("{kind} {one}"),
+                _ => format!("{kind} {peer}"),
             })
     });
     FirewallRule {

@@ -23,7 +23,7 @@ pub(crate) async fn list_prices(
         .list(TYPES.path, &[("per_page", "200")], "sizes")
         .await;
     let sizes: Vec<Size> = response.map_err(to_problem(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices {
+    let mut prices = ListedPrices {
         machine_unit: "month",
         ..ListedPrices::new("DigitalOcean API")
     };
@@ -31,7 +31,7 @@ pub(crate) async fn list_prices(
         let size = sizes
             .iter()
             .find(|it| it.slug.eq_ignore_ascii_case(&item.machine_type));
-        listed.add_machine(item, size.map(|it| it.price_monthly), None);
+        prices.add_machine(item, size.map(|it| it.price_monthly), None);
     }
-    Ok(listed)
+    Ok(prices)
 }

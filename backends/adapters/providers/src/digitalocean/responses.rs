@@ -87,8 +87,8 @@ pub(super) fn view(droplet: &CloudObject) -> Result<MachineView, FieldError> {
     })
 }
 
-/// GPU sizes are reported as unavailable. Their droplets are in a separate list, so the adapter would not find them and
-/// would create them repeatedly.
+/// Converts a droplet size. GPU sizes are reported as unavailable: their droplets are in a separate list, so the
+/// adapter would not find them and would create them repeatedly.
 pub(super) fn machine_type(size: Size) -> MachineTypeOffer {
     let is_available = size.available && !size.slug.starts_with("gpu-");
     MachineTypeOffer {
@@ -111,13 +111,13 @@ pub(super) async fn limit_problem(
         .api()
         .get_as("/v2/account", &[], Some("account"))
         .await?;
-    let all = cloud.search(&DigitalOceanApi::MACHINES, ObjectFilter::All);
+    let droplets = cloud.search(&DigitalOceanApi::MACHINES, ObjectFilter::All);
     let need = QuotaNeed {
         region: None,
         quota: "droplet_limit",
         unit: "instances",
         needed: new_droplets as u64,
-        used: all.await?.len() as u64,
+        used: droplets.await?.len() as u64,
         limit: account.droplet_limit,
     };
     Ok(need.problem("ask for a higher limit in the settings of the team"))

@@ -36,7 +36,7 @@ pub(super) fn firewall_tag(owner: &Owner, firewall: &ResourceId) -> String {
     labels::encode_word(&labels.to_map())
 }
 
-/// Returns the labels of a tag, which belongs to its region's network regardless of which object has it.
+/// Converts the labels in a tag's name to those of the tag object, which always belongs to its region's network.
 pub(super) fn network_labels(label_map: LabelMap) -> LabelMap {
     let Some(mut labels) = OwnershipLabels::from_map(&label_map) else {
         return label_map;

@@ -31,10 +31,10 @@ pub(super) fn labels(group: &Value) -> Option<LabelMap> {
     Some(labels)
 }
 
-fn read(rule: &Value) -> Result<FirewallRule, FieldError> {
+fn parse_rule(rule: &Value) -> Result<FirewallRule, FieldError> {
     let inbound = typed_field::<&str>(rule, "flow-direction")? == "ingress";
     let protocol = match rule["icmp"]["type"].as_u64() {
-        Some(only) => format!("icmp type {only}"),
+        Some(icmp_type) => format!("icmp type {icmp_type}"),
         None => typed_field::<&str>(rule, "protocol")?.replace("icmpv6", "icmp"),
     };
     let peer = match &rule["security-group"] {
@@ -46,12 +46,12 @@ fn read(rule: &Value) -> Result<FirewallRule, FieldError> {
 }
 
 pub(super) fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
-    let all = rules_of(&group.body).iter();
-    let all: Result<_, _> = all
+    let rules = rules_of(&group.body).iter();
+    let rules: Result<_, _> = rules
         .filter(|it| fingerprint(it).is_none())
-        .map(read)
+        .map(parse_rule)
         .collect();
-    all.map(FirewallRule::with_merged_peers)
+    rules.map(FirewallRule::with_merged_peers)
 }
 
 fn rule_body(protocol: &str, ports: Option<[u16; 2]>, peer: &str, description: &str) -> Value {
@@ -70,24 +70,24 @@ fn rule_body(protocol: &str, ports: Option<[u16; 2]>, peer: &str, description: &
 
 /// Returns the desired group with all its rules.
 pub(super) fn body(desired: DesiredObject<'_>, rules: &BTreeSet<FirewallRule>) -> Value {
-    let mut all = Vec::new();
+    let mut bodies = Vec::new();
     for rule in rules {
         let (protocol, ports) = (&rule.protocol, rule.port_bounds());
         let peers = rule.peers.iter();
-        all.extend(peers.map(|peer| rule_body(protocol, ports, peer, rule.purpose())));
+        bodies.extend(peers.map(|peer| rule_body(protocol, ports, peer, rule.purpose())));
     }
     let marker = format!("{MARKER_PREFIX}{}", desired.labels[FINGERPRINT]);
-    all.push(rule_body("tcp", Some([9, 9]), MARKER_SOURCE, &marker));
-    json!({"name": desired.name, "description": encode_word(desired.labels), "rules": all})
+    bodies.push(rule_body("tcp", Some([9, 9]), MARKER_SOURCE, &marker));
+    json!({"name": desired.name, "description": encode_word(desired.labels), "rules": bodies})
 }
 
 /// Returns the rules of `group` that are missing from `other`.
 fn only_in<'a>(group: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldError> {
-    let key = |rule: &Value| read(rule).map(|it| (it, fingerprint(rule).map(str::to_owned)));
-    let known: Result<BTreeSet<_>, _> = rules_of(other).iter().map(key).collect();
-    let (known, mut found) = (known?, Vec::new());
+    let key = |rule: &Value| parse_rule(rule).map(|it| (it, fingerprint(rule).map(str::to_owned)));
+    let other_keys: Result<BTreeSet<_>, _> = rules_of(other).iter().map(key).collect();
+    let (other_keys, mut found) = (other_keys?, Vec::new());
     for rule in rules_of(group) {
-        if !known.contains(&key(rule)?) {
+        if !other_keys.contains(&key(rule)?) {
             found.push(rule);
         }
     }

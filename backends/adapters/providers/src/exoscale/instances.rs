@@ -18,9 +18,9 @@ use std::collections::btree_map::Entry;
 
 /// Lists instances. Ours also get `type-name`, `private-ip` and `firewalls`, which are read from other objects.
 pub(super) async fn list(cloud: &Cloud, with_firewalls: bool) -> ApiResult<Vec<Value>> {
-    let mut all = zones::list(cloud, &INSTANCES).await?;
+    let mut instances = zones::list(cloud, &INSTANCES).await?;
     let (mut networks, mut firewalls) = (BTreeMap::<String, Value>::new(), Value::Null);
-    for instance in &mut all {
+    for instance in &mut instances {
         if zones::our_id(cloud, instance).is_none() {
             continue;
         }
@@ -44,7 +44,7 @@ pub(super) async fn list(cloud: &Cloud, with_firewalls: bool) -> ApiResult<Vec<V
             }
         }
     }
-    Ok(all)
+    Ok(instances)
 }
 
 pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {

@@ -37,8 +37,8 @@ impl InstanceType {
 
 /// Returns the types that the organization may use.
 pub(super) async fn types(cloud: &Cloud) -> ApiResult<Vec<InstanceType>> {
-    let listed = cloud.api().list("/instance-type", &[], "instance-types");
-    let mut all: Vec<InstanceType> = listed.await?;
+    let response = cloud.api().list("/instance-type", &[], "instance-types");
+    let mut all: Vec<InstanceType> = response.await?;
     all.retain(|it| it.authorized != Some(false));
     Ok(all)
 }
@@ -65,8 +65,8 @@ pub(super) async fn template(cloud: &Cloud, zone: &str, image: &str) -> ApiResul
     }
     for visibility in ["public", "private"] {
         let query = [("visibility", visibility)];
-        let all: Vec<Value> = api.list("/template", &query, "templates").await?;
-        let named = all.iter().filter(|it| it["name"] == image);
+        let templates: Vec<Value> = api.list("/template", &query, "templates").await?;
+        let named = templates.iter().filter(|it| it["name"] == image);
         if let Some(newest) = named.max_by_key(|it| it["created-at"].to_string()) {
             return Ok(Some(typed_field(newest, "id")?));
         }

@@ -17,14 +17,14 @@ pub(crate) async fn list_prices(
     let problem = to_problem(instance, PreflightProblem::NO_RESPONSE_FIX);
     let table: BTreeMap<String, String> = response.await.map_err(problem)?;
     let hourly = |key: &str| table.get(key)?.parse::<f64>().ok();
-    let mut listed = ListedPrices::new("Exoscale price list");
+    let mut prices = ListedPrices::new("Exoscale price list");
     for item in &query.machines {
         let name = item.machine_type.trim_start_matches("standard.");
         let key = format!("running_{}", name.replace(['.', '-'], "_"));
-        listed.add_machine(item, hourly(&key), None);
+        prices.add_machine(item, hourly(&key), None);
     }
     for item in &query.disks {
-        listed.add_disk(item, hourly("volume").map(|it| it * MONTH_HOURS));
+        prices.add_disk(item, hourly("volume").map(|it| it * MONTH_HOURS));
     }
-    Ok(listed)
+    Ok(prices)
 }

@@ -68,12 +68,12 @@ async fn zones(cloud: &Cloud) -> ApiResult<&BTreeMap<String, Zone>> {
     cloud.vendor().zones.get_or_try_init(read).await
 }
 
-pub(super) async fn api<'a>(cloud: &'a Cloud, name: &str) -> ApiResult<&'a ApiClient> {
-    if name.is_empty() {
+pub(super) async fn api<'a>(cloud: &'a Cloud, zone_name: &str) -> ApiResult<&'a ApiClient> {
+    if zone_name.is_empty() {
         return Ok(cloud.api());
     }
-    let zone = zones(cloud).await?.get(name);
-    let zone = zone.ok_or_else(|| invalid(format!("Exoscale has no zone {name}")))?;
+    let zone = zones(cloud).await?.get(zone_name);
+    let zone = zone.ok_or_else(|| invalid(format!("Exoscale has no zone {zone_name}")))?;
     let (key, timeouts) = (cloud.vendor().key.clone(), cloud.vendor().timeouts);
     let open = || async move { ApiClient::authorized(&zone.endpoint, key, DIALECT, timeouts) };
     let opened = zone.api.get_or_try_init(open).await;
@@ -92,9 +92,9 @@ pub(super) fn our_id(cloud: &Cloud, body: &Value) -> Option<ResourceId> {
 
 /// Returns the vendor's ID for each of our security groups.
 pub(super) async fn our_groups(cloud: &Cloud) -> ApiResult<BTreeMap<ResourceId, Value>> {
-    let all: Vec<Value> = cloud.api().list(GROUPS.path, &[], GROUPS.plural).await?;
+    let groups: Vec<Value> = cloud.api().list(GROUPS.path, &[], GROUPS.plural).await?;
     let entry = |it: &Value| Some((our_id(cloud, it)?, it["id"].clone()));
-    Ok(all.iter().filter_map(entry).collect())
+    Ok(groups.iter().filter_map(entry).collect())
 }
 
 /// Adds the zone, and the fields that the API omits when they are empty.
@@ -117,12 +117,15 @@ pub(super) async fn list_in(
     zone: &str,
     collection: &ApiCollection,
 ) -> ApiResult<Vec<Value>> {
-    let mut all: Vec<Value> = api(cloud, zone)
+    let mut objects: Vec<Value> = api(cloud, zone)
         .await?
         .list(collection.path, &[], collection.plural)
         .await?;
-    all.retain(|it| it["state"] != "destroyed" && it["state"] != "deleted");
-    all.into_iter().map(|it| Ok(normalize(it, zone)?)).collect()
+    objects.retain(|it| it["state"] != "destroyed" && it["state"] != "deleted");
+    objects
+        .into_iter()
+        .map(|it| Ok(normalize(it, zone)?))
+        .collect()
 }
 
 /// Lists a collection in the cluster's zones, and in any zone to which a request has been sent.
@@ -177,9 +180,9 @@ pub(super) async fn find_earlier(
     let identity = |it: &Value| {
         OwnershipLabels::from_map(&ExoscaleApi::labels_of(it)).map(|it| (it.owner, it.id, it.key))
     };
-    let all = list_in(cloud, body["zone"].as_str().unwrap_or_default(), collection).await?;
+    let objects = list_in(cloud, body["zone"].as_str().unwrap_or_default(), collection).await?;
     let desired = identity(body).expect("a new object has ownership labels");
-    let found = all
+    let found = objects
         .into_iter()
         .find(|it| identity(it).as_ref() == Some(&desired));
     Ok(found.map(CloudObject::parse::<ExoscaleApi>).transpose()?)
@@ -216,7 +219,7 @@ pub(super) fn delete(path: String) -> ApiChange {
     ApiChange { method, path, body }
 }
 
-/// Returns the request that attaches an instance to an object, or detaches it.
+/// Returns the request that attaches an instance to the object `id`, or detaches it. `verb` is `attach` or `detach`.
 pub(super) fn link(
     machine: &CloudObject,
     verb: &str,

@@ -27,7 +27,7 @@ fn ssh_rule(ssh: &OpenPort) -> String {
 pub fn script(
     user: &str,
     authorized_keys: &[String],
-    key: &HostKey,
+    host_key: &HostKey,
     ssh: &OpenPort,
     commands: &[BootCommand],
 ) -> Secret {
@@ -41,8 +41,8 @@ pub fn script(
         ("Q_COMMANDS", commands.join("\n")),
         ("Q_USER", user.to_owned()),
         ("Q_KEYS", authorized_keys.join("\n")),
-        ("Q_PRIVATE", key.private.reveal().to_owned()),
-        ("Q_PUBLIC", key.public.clone()),
+        ("Q_PRIVATE", host_key.private.reveal().to_owned()),
+        ("Q_PUBLIC", host_key.public.clone()),
     ];
     let variables = variables.map(|(name, value)| format!("{name}={}\n", quoted(&value)));
     Secret::new(format!("#!/bin/sh\n{}{STEPS}", variables.concat()))

@@ -157,15 +157,15 @@ pub(super) fn vendor_rules(
     network: &str,
     rules: &BTreeSet<FirewallRule>,
 ) -> Vec<Rule> {
-    let word = unfinished_word(desired.labels);
+    let encoded = encode_unfinished(desired.labels);
     let id = &desired.resource.id;
-    let (base_name, unique) = if is_own_network(owner, region(desired), network) {
+    let (base_name, own_tag) = if is_own_network(owner, region(desired), network) {
         (desired.name.to_owned(), None)
     } else {
         (unique_name(owner.uid, id), Some(unique_tag(owner.uid, id)))
     };
     let role = labels::role_of_firewall(id).map(|(_, role)| role_tag(role));
-    let tag = unique.clone().or(role);
+    let tag = own_tag.clone().or(role);
     let main = Rule {
         name: vendor_name(&base_name),
         description: labels::encode_word(desired.labels),
@@ -177,7 +177,7 @@ pub(super) fn vendor_rules(
         }],
         source_ranges: vec!["0.0.0.0/0".to_owned()],
         source_tags: Vec::new(),
-        target_tags: Vec::from_iter(unique.clone()),
+        target_tags: Vec::from_iter(own_tag.clone()),
         disabled: true,
     };
     let to_vendor_rule = |rule: &FirewallRule| {
@@ -198,22 +198,22 @@ pub(super) fn vendor_rules(
         let sources = if ipv4.is_empty() { ipv6 } else { ipv4 };
         Rule {
             name: vendor_name(&name.join("-")),
-            description: format!("{word} {}{ipv6_note}", rule.purpose()),
+            description: format!("{encoded} {}{ipv6_note}", rule.purpose()),
             allowed: vec![Allowed {
                 protocol: rule.protocol.clone(),
                 ports: Vec::from_iter(rule.port.clone()),
             }],
             source_ranges: sources.into_iter().map(str::to_owned).collect(),
             // A jump node connects from its private address, which `firewall.ssh` need not list.
-            source_tags: Vec::from_iter(unique.clone().filter(|_| is_ssh(desired, rule))),
+            source_tags: Vec::from_iter(own_tag.clone().filter(|_| is_ssh(desired, rule))),
             target_tags: Vec::from_iter(tag.clone()),
             disabled: false,
             ..main.clone()
         }
     };
-    let mut all: Vec<Rule> = rules.iter().map(to_vendor_rule).collect();
-    all.push(main);
-    all
+    let mut converted: Vec<Rule> = rules.iter().map(to_vendor_rule).collect();
+    converted.push(main);
+    converted
 }
 
 fn is_ssh(desired: DesiredObject<'_>, rule: &FirewallRule) -> bool {
@@ -231,7 +231,7 @@ pub(super) fn region(desired: DesiredObject<'_>) -> &str {
 }
 
 /// Encodes labels with fingerprint 0, which marks an object as incomplete.
-pub(super) fn unfinished_word(label_map: &LabelMap) -> String {
+pub(super) fn encode_unfinished(label_map: &LabelMap) -> String {
     let mut label_map = label_map.clone();
     label_map.insert(labels::FINGERPRINT.to_owned(), format!("{:016x}", 0));
     labels::encode_word(&label_map)

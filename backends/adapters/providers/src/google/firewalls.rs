@@ -1,11 +1,11 @@
 //! Requests for firewalls, each of which consists of several Compute Engine rules: see `firewall_rules.rs`.
 //!
 //! The main rule, which has the labels, is created last and deleted last. Rules without a main rule are left over from
-//! an unfinished operation. A repeated creation completes them; otherwise they are deleted as extras of their region.
+//! an unfinished operation. A repeated creation completes them; otherwise `leftovers.rs` lists them for deletion.
 
 use super::GoogleAdapter;
 use super::firewall_rules::{
-    GoogleFirewall, PATH, Rule, firewall_of, region, unfinished_word, vendor_rules,
+    GoogleFirewall, PATH, Rule, encode_unfinished, firewall_of, region, vendor_rules,
 };
 use super::names::described_labels;
 use super::networks::{ensure_vpc, is_own_network};
@@ -117,10 +117,11 @@ pub(super) async fn create_firewall(
             check_firewall_network(cloud, region, &rule.network, &main.network)?;
         }
     }
-    let old = |new: &Rule| existing.iter().find(|old| old.name == new.name);
-    let owner = |rule: &Rule| described_labels(&rule.description)?.remove(labels::UID);
-    let is_foreign = |new: &&Rule| old(new).is_some_and(|old| owner(old) != owner(new));
-    if let Some(taken) = old(main).or_else(|| parts.iter().find(is_foreign)) {
+    let find_old = |new: &Rule| existing.iter().find(|find_old| find_old.name == new.name);
+    let uid_of = |rule: &Rule| described_labels(&rule.description)?.remove(labels::UID);
+    let is_foreign =
+        |new: &&Rule| find_old(new).is_some_and(|find_old| uid_of(find_old) != uid_of(new));
+    if let Some(taken) = find_old(main).or_else(|| parts.iter().find(is_foreign)) {
         let detail = format!("Google Cloud: the firewall rule {} exists", taken.name);
         return Err(ApiError::new(ErrorClass::Exists, detail));
     }
@@ -129,7 +130,7 @@ pub(super) async fn create_firewall(
     }
     let mut operations = Vec::new();
     for new in parts {
-        operations.extend(put_part(cloud, old(new), new).await?);
+        operations.extend(put_part(cloud, find_old(new), new).await?);
     }
     // Wait for each rule, because one that fails later would look as if somebody had closed its port.
     for operation in &operations {
@@ -175,26 +176,26 @@ pub(super) async fn firewall_changes(
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, ApiError> {
     let network = desired_network(cloud, region(desired)).await?;
-    let mut new = vendor_rules(cloud.owner(), desired, &network, rules);
-    let main = new.pop().expect("the last rule has the labels");
+    let mut new_parts = vendor_rules(cloud.owner(), desired, &network, rules);
+    let main = new_parts.pop().expect("the last rule has the labels");
     let GoogleFirewall {
         main: old_main,
         parts,
         ..
     } = firewall.read()?;
     check_firewall_network(cloud, region(desired), &old_main.network, &network)?;
-    let opened = new.iter().filter_map(|rule| {
+    let opened = new_parts.iter().filter_map(|rule| {
         let old = parts.iter().find(|old| old.name == rule.name);
         rule_change(old, rule)
     });
-    let is_gone = |old: &&Rule| new.iter().all(|rule| rule.name != old.name);
+    let is_gone = |old: &&Rule| new_parts.iter().all(|rule| rule.name != old.name);
     let closed = parts.iter().filter(is_gone).map(|old| ApiChange {
         method: Method::DELETE,
         path: old.path(),
         body: Value::Null,
     });
-    let labels = rule_change(Some(&old_main), &main);
-    Ok(opened.chain(closed).chain(labels).collect())
+    let label_change = rule_change(Some(&old_main), &main);
+    Ok(opened.chain(closed).chain(label_change).collect())
 }
 
 /// Deletes all rules of a firewall. The firewall is first marked as incomplete, so that if the deletion is interrupted,
@@ -204,10 +205,10 @@ pub(super) async fn delete_firewall(
     firewall: &CloudObject,
 ) -> Result<Value, ApiError> {
     let GoogleFirewall { main, parts, .. } = firewall.read()?;
-    let word = unfinished_word(&firewall.all_labels);
+    let encoded = encode_unfinished(&firewall.all_labels);
     let path = main.path();
-    if main.description != word {
-        let body = json!({"name": main.name, "description": word});
+    if main.description != encoded {
+        let body = json!({"name": main.name, "description": encoded});
         let marked = send(cloud, Method::PATCH, &path, &body).await;
         unless_missing(marked)?;
     }

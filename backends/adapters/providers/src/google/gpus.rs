@@ -70,21 +70,21 @@ pub(super) async fn problems(
             && let Some(gpus) = &creation.gpus
         {
             let key = (region.clone(), machine_type.clone(), gpus.clone());
-            let named = named_zones.entry(key).or_default();
-            named.extend(creation.zones.iter().cloned());
+            let requested = named_zones.entry(key).or_default();
+            requested.extend(creation.zones.iter().cloned());
             if !has_planned_zone(ProviderKind::Gcp, machine) {
-                named.insert(zone.clone());
+                requested.insert(zone.clone());
             }
         }
     }
     let mut problems = Vec::new();
-    for ((region, machine_type, gpus), named) in named_zones {
+    for ((region, machine_type, gpus), requested) in named_zones {
         let available = zones_offering(cloud, &region, &machine_type, &gpus).await?;
         let (location, fix) = if available.is_empty() {
             let fix = "choose a region, a GPU type and a count that \
                        `gcloud compute accelerator-types list` shows";
             (&region, fix.to_owned())
-        } else if let Some(zone) = named.difference(&available).next() {
+        } else if let Some(zone) = requested.difference(&available).next() {
             let available: Vec<&str> = available.iter().map(String::as_str).collect();
             (
                 zone,

@@ -35,7 +35,7 @@ pub(super) async fn change_labels(
     set_labels(cloud, &machine.body, change).await
 }
 
-/// The request replaces all labels, and its fingerprint makes it fail if they have changed since they were read.
+/// Replaces all labels of an object. `labelFingerprint` makes the request fail if they have changed since the read.
 async fn set_labels(
     cloud: &GoogleAdapter,
     object: &Value,

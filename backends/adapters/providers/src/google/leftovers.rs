@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 /// Lists our incomplete objects: VPC networks without a subnet, and rules of incomplete firewalls. Each is labeled with
 /// the resource with which it is deleted: the region's network, or its firewall if the region uses an existing network.
-/// That is derived from the rule, because the manifest may no longer have the region.
+/// The rule's own network decides which, because the manifest may no longer have the region.
 pub(super) async fn unfinished(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
@@ -22,14 +22,14 @@ pub(super) async fn unfinished(
         list(cloud.api(), UNFINISHED.path, query, "items"),
     )?;
     let rules = rules.iter().filter_map(|rule| {
-        let ours = rule.ownership()?;
-        let (owner, region) = (&ours.owner, labels::region_of(&ours.id));
+        let ownership = rule.ownership()?;
+        let (owner, region) = (&ownership.owner, labels::region_of(&ownership.id));
         let mut vpcs = labels::network_part_labels(owner, region, IdempotencyKey(0));
         if !is_own_network(owner, region, &rule.network) {
             (vpcs.id, vpcs.kind) = (labels::firewall_id(owner, region), Kind::Firewall);
         }
-        let word = labels::encode_word(&vpcs.to_map());
-        Some(json!({"name": rule.name, "description": word, "network": last_part(&rule.network), "path": rule.path()}))
+        let encoded = labels::encode_word(&vpcs.to_map());
+        Some(json!({"name": rule.name, "description": encoded, "network": last_part(&rule.network), "path": rule.path()}))
     });
     let is_unfinished =
         |vpc: &&Vpc| vpc.subnetworks.is_empty() && described_labels(&vpc.description).is_some();

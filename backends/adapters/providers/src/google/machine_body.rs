@@ -26,9 +26,9 @@ fn network_tags(owner: &Owner, order: &MachineOrder<'_>) -> Vec<String> {
     if order.subnets.is_empty() {
         return roles.map(role_tag).collect();
     }
-    let region = labels::firewall_id(owner, order.region);
-    let roles = roles.map(|role| labels::role_firewall(&region, role));
-    let firewalls = roles.chain([region.clone()]);
+    let region_firewall = labels::firewall_id(owner, order.region);
+    let roles = roles.map(|role| labels::role_firewall(&region_firewall, role));
+    let firewalls = roles.chain([region_firewall.clone()]);
     firewalls.map(|id| unique_tag(owner.uid, &id)).collect()
 }
 
@@ -67,12 +67,12 @@ fn metadata(order: &MachineOrder<'_>, allows_os_login: bool) -> Vec<Value> {
 
 /// Returns the boot disk and the additional disks. Google's "GB" means GiB.
 fn disks(order: &MachineOrder<'_>, zone: &str, tags: &LabelMap) -> Vec<Value> {
-    let kind = format!(
+    let disk_type = format!(
         "zones/{zone}/diskTypes/{}",
         gcp_disk_type(order.machine_type)
     );
     let disk = |size: &str| {
-        let parameters = json!({"diskSizeGb": size, "diskType": kind});
+        let parameters = json!({"diskSizeGb": size, "diskType": disk_type});
         let mut disk = json!({"autoDelete": true, "initializeParams": parameters});
         // Labels require the permission `compute.disks.setLabels`, which clusters without tags do not need.
         if !tags.is_empty() {

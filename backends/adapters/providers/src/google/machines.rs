@@ -1,7 +1,7 @@
 //! Instances of Compute Engine: their creation, their state and their network tags.
 
 use super::GoogleAdapter;
-use super::names::{known_name, labels_of, last_part, path_of, region_of, role_tag, unique_tag};
+use super::names::{labels_of, last_part, path_of, region_of, restore_name, role_tag, unique_tag};
 use super::networks::network_name;
 use super::requests::{self, NewObject, list_everywhere};
 use crate::cloud::{ApiChange, CloudObject, MachineView};
@@ -22,13 +22,13 @@ pub(super) async fn machines(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
-    let mut all: Vec<Value> = list_everywhere(cloud, "instances", query).await?;
-    for machine in &mut all {
+    let mut instances: Vec<Value> = list_everywhere(cloud, "instances", query).await?;
+    for machine in &mut instances {
         let Named { name } = typed(machine)?;
-        let known = known_name(&name, &labels_of(machine));
-        machine["name"] = json!(known);
+        let full_name = restore_name(&name, &labels_of(machine));
+        machine["name"] = json!(full_name);
     }
-    Ok(all)
+    Ok(instances)
 }
 
 /// The instance fields that Quorate uses. An instance that is not running may have no addresses.
@@ -43,13 +43,13 @@ pub(super) struct Instance {
 }
 
 impl Instance {
-    /// Returns the region. It determines the instance's firewall, so the link is a fallback if the zone is missing.
+    /// Returns the region from the zone or else from the self link. It is needed to find the instance's firewall.
     fn region(&self) -> Option<&str> {
-        let linked = || path_of(self.self_link.as_deref()?).split('/').nth(2);
+        let zone_in_link = || path_of(self.self_link.as_deref()?).split('/').nth(2);
         self.zone
             .as_deref()
             .map(last_part)
-            .or_else(linked)
+            .or_else(zone_in_link)
             .map(region_of)
     }
 }

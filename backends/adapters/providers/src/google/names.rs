@@ -12,7 +12,7 @@ use serde_json::Value;
 
 const NAME_MAX: usize = 63;
 
-/// The labels that are stored on machines. Roles are network tags instead, and the host key contains capital letters.
+/// The labels stored on machines. Roles are network tags, and the host key, which has capital letters, is metadata.
 const MACHINE_LABELS: [&str; 7] = [
     labels::CLUSTER,
     labels::UID,
@@ -54,7 +54,7 @@ pub(super) fn full_name(label_map: &LabelMap) -> Option<String> {
 }
 
 /// Returns the [`full_name`] of one of our objects, or `name` if that does not match the labels.
-pub(super) fn known_name(name: &str, label_map: &LabelMap) -> String {
+pub(super) fn restore_name(name: &str, label_map: &LabelMap) -> String {
     let full = full_name(label_map).filter(|full| vendor_name(full) == name);
     full.unwrap_or_else(|| name.to_owned())
 }
@@ -171,8 +171,8 @@ mod tests {
         assert_ne!(short, vendor_name(&format!("{long}0")));
         let id = (labels::ID.to_owned(), long.replace("-gcp-", ".gcp_"));
         let ours = LabelMap::from([id]);
-        assert_eq!(known_name(&short, &ours), long);
-        assert_eq!(known_name("web", &ours), "web");
+        assert_eq!(restore_name(&short, &ours), long);
+        assert_eq!(restore_name("web", &ours), "web");
     }
 
     #[test]

@@ -1,11 +1,11 @@
 //! A region's network: a VPC network with one subnet, both with the same name.
 //!
 //! The subnet is the main part, because it is created last: its description has the labels of the call. A firewall also
-//! needs the VPC network, so whichever comes first creates it. A VPC network without a subnet is an extra of its
-//! region, and is deleted with the other extras.
+//! needs the VPC network, so whichever comes first creates it. A VPC network without a subnet counts as one of the
+//! region's `REGION_EXTRAS`, and is deleted with them.
 
 use super::GoogleAdapter;
-use super::names::{described_labels, known_name, last_part, path_of, vendor_name};
+use super::names::{described_labels, last_part, path_of, restore_name, vendor_name};
 use super::requests::{self, NewObject, client_for, list_everywhere, read, wait_for_operation};
 use crate::cloud::{ApiCollection, CloudObject, DesiredObject};
 use ipnet::Ipv4Net;
@@ -79,7 +79,7 @@ pub(super) async fn networks(
 }
 
 /// Returns the encoded labels for the parts of a region's network.
-fn network_word(owner: &Owner, region: &str) -> String {
+fn encoded_labels(owner: &Owner, region: &str) -> String {
     let labels = labels::network_part_labels(owner, region, IdempotencyKey(0));
     labels::encode_word(&labels.to_map())
 }
@@ -88,7 +88,7 @@ fn network_word(owner: &Owner, region: &str) -> String {
 fn subnet_as_network(subnet: &Subnet) -> Value {
     let label_map = described_labels(&subnet.description).unwrap_or_default();
     let mut object = json!(subnet);
-    object["name"] = json!(known_name(&subnet.name, &label_map));
+    object["name"] = json!(restore_name(&subnet.name, &label_map));
     object["network"] = json!(last_part(&subnet.network));
     object["region"] = json!(last_part(&subnet.region));
     object
@@ -129,14 +129,14 @@ pub(super) async fn create_network(cloud: &GoogleAdapter, body: &Value) -> Resul
 pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<String, ApiError> {
     let owner = cloud.owner();
     let name = network_name(owner, region);
-    let word = network_word(owner, region);
-    let body = json!({"name": name, "description": word, "autoCreateSubnetworks": false});
+    let encoded = encoded_labels(owner, region);
+    let body = json!({"name": name, "description": encoded, "autoCreateSubnetworks": false});
     let new = NewObject {
         collection: UNFINISHED.path,
         name: &name,
         body: &body,
         // Calls for the network and for the firewall wait for the same operation.
-        key: &word,
+        key: &encoded,
     };
     let created = match requests::create(cloud, new).await {
         Err(error) if error.class == ErrorClass::Exists => {

@@ -69,13 +69,14 @@ struct PolicyValues {
 }
 
 impl Policy {
-    /// `value` is matched as a suffix of the listed values, because an instance's zone is not known before its
-    /// creation.
+    /// Returns whether the policy denies `value`. It is matched as a suffix of the listed values, because an instance's
+    /// zone is not known before its creation.
     fn denies(&self, value: &str) -> bool {
         let rules = &self.spec.rules;
-        let lists = |values: &[String]| values.iter().any(|it| it.ends_with(value));
-        let denies = |it: &PolicyRule| it.enforce || it.deny_all || lists(&it.values.denied_values);
-        let allows = |it: &PolicyRule| it.allow_all || lists(&it.values.allowed_values);
+        let is_listed = |values: &[String]| values.iter().any(|it| it.ends_with(value));
+        let denies =
+            |it: &PolicyRule| it.enforce || it.deny_all || is_listed(&it.values.denied_values);
+        let allows = |it: &PolicyRule| it.allow_all || is_listed(&it.values.allowed_values);
         let has_allow_list = rules.iter().any(|it| !it.values.allowed_values.is_empty());
         rules.iter().any(denies) || has_allow_list && !rules.iter().any(allows)
     }
@@ -95,7 +96,7 @@ fn constraints_of(provider: &Provider, machine: &Resource) -> Vec<(&'static str,
         "/instances/{}",
         vendor_name(&labels::object_name(&machine.id))
     );
-    let all = [
+    let constraints = [
         (
             creation.private,
             "compute.vmExternalIpAccess",
@@ -109,7 +110,9 @@ fn constraints_of(provider: &Provider, machine: &Resource) -> Vec<(&'static str,
             "compute.googleapis.com",
         ),
     ];
-    let unsatisfied = all.into_iter().filter(|(is_satisfied, ..)| !is_satisfied);
+    let unsatisfied = constraints
+        .into_iter()
+        .filter(|(is_satisfied, ..)| !is_satisfied);
     unsatisfied
         .map(|(_, name, value)| (name, value.to_owned()))
         .collect()

@@ -35,7 +35,7 @@ pub(super) fn is_request(change: &ApiChange) -> bool {
     change.method == Method::POST && change.body.is_null()
 }
 
-/// Waits for the operation, because only its result shows whether there was enough quota and capacity.
+/// Sends a power request and waits for its operation, whose result shows whether there was enough quota and capacity.
 pub(super) async fn send(cloud: &GoogleAdapter, change: &ApiChange) -> Result<Value, ApiError> {
     let operation = cloud.api().send(empty_post(&change.path)).await?.body;
     wait_for_operation(cloud, &operation).await?;

@@ -114,8 +114,8 @@ pub(crate) async fn list_prices(
     let base = simulated.map_or(ENDPOINT, host);
     let catalog = ApiClient::authorized(base, account.authorization, DIALECT, timeouts)?;
     let cloud = GoogleAdapter::new(instance.clone(), endpoint)?;
-    let listed = query_prices(&catalog, &cloud, price_query).await;
-    listed.map_err(to_problem(instance, ACCESS_FIX))
+    let prices = query_prices(&catalog, &cloud, price_query).await;
+    prices.map_err(to_problem(instance, ACCESS_FIX))
 }
 
 async fn query_prices(
@@ -125,19 +125,19 @@ async fn query_prices(
 ) -> Result<ListedPrices, ApiError> {
     let query = [("currencyCode", "USD"), ("pageSize", "5000")];
     let skus: Vec<Sku> = catalog.list(SKUS, &query, "skus").await?;
-    let mut listed = ListedPrices::new("Google Cloud Billing Catalog API");
+    let mut prices = ListedPrices::new("Google Cloud Billing Catalog API");
     for item in &price_query.machines {
         if let Some(shape) = shape(cloud, item).await? {
             let price = |usage| machine_price(&skus, item, &shape, usage);
-            listed.add_machine(item, price("OnDemand"), price("Preemptible"));
+            prices.add_machine(item, price("OnDemand"), price("Preemptible"));
         }
     }
     for item in &price_query.disks {
         let name = item.disk_type.as_deref().and_then(catalog_name);
         let price = |name| rate(&skus, &item.region, "OnDemand", &[name]);
-        listed.add_disk(item, name.and_then(price));
+        prices.add_disk(item, name.and_then(price));
     }
-    Ok(listed)
+    Ok(prices)
 }
 
 /// Reads a machine type from the first zone that offers it.
@@ -166,7 +166,7 @@ fn machine_price(
     skus: &[Sku],
     item: &MachineItem,
     shape: &MachineShape,
-    usage: &str,
+    usage_type: &str,
 ) -> Option<f64> {
     let name = item.machine_type.as_str();
     // Custom types and local disks are priced separately.
@@ -174,36 +174,38 @@ fn machine_price(
         return None;
     }
     let series = name.split('-').next()?.to_ascii_uppercase();
-    let part = |part: &str| {
+    let price_of = |price_of: &str| {
         let names: Vec<String> = match series.as_str() {
             "C2" => ["", "Instance "]
-                .map(|it| format!("Compute optimized {it}{part}"))
+                .map(|it| format!("Compute optimized {it}{price_of}"))
                 .into(),
             _ => ["", "AMD ", "Arm ", "Predefined "]
-                .map(|it| format!("{series} {it}Instance {part}"))
+                .map(|it| format!("{series} {it}Instance {price_of}"))
                 .into(),
         };
-        rate(skus, &item.region, usage, &names)
+        rate(skus, &item.region, usage_type, &names)
     };
     let cores = if shape.is_shared_cpu {
         SHARED_CORES.into_iter().find(|(it, _)| *it == name)?.1
     } else {
         shape.guest_cpus
     };
-    let mut sum = cores * part("Core")? + shape.memory_mb / 1_024.0 * part("Ram")?;
+    let mut sum = cores * price_of("Core")? + shape.memory_mb / 1_024.0 * price_of("Ram")?;
     for gpu in &shape.accelerators {
         let name = catalog_name(&gpu.guest_accelerator_type)?;
-        sum += gpu.guest_accelerator_count * rate(skus, &item.region, usage, &[name])?;
+        sum += gpu.guest_accelerator_count * rate(skus, &item.region, usage_type, &[name])?;
     }
     Some(sum)
 }
 
 /// Returns the unit price of the SKU with one of these names. If several match in the region, returns the highest.
-fn rate(skus: &[Sku], region: &str, usage: &str, names: &[String]) -> Option<f64> {
+fn rate(skus: &[Sku], region: &str, usage_type: &str, names: &[String]) -> Option<f64> {
     let fits = |sku: &&Sku| {
-        sku.category.usage_type == usage
+        sku.category.usage_type == usage_type
             && sku.service_regions.iter().any(|it| it == region)
-            && names.iter().any(|name| name == subject(&sku.description))
+            && names
+                .iter()
+                .any(|name| name == product_name(&sku.description))
     };
     let price = |sku: &Sku| {
         let tier = sku
@@ -217,9 +219,9 @@ fn rate(skus: &[Sku], region: &str, usage: &str, names: &[String]) -> Option<f64
     skus.iter().filter(fits).filter_map(price).reduce(f64::max)
 }
 
-/// Returns what a description is about: `N2 Instance Core` for `Spot Preemptible N2 Instance Core running in
+/// Returns the product in a SKU's description: `N2 Instance Core` for `Spot Preemptible N2 Instance Core running in
 /// Frankfurt`.
-fn subject(description: &str) -> &str {
+fn product_name(description: &str) -> &str {
     let name = description.trim_start_matches("Spot Preemptible ");
     let ends = [" attached to Spot", " running in ", " in "];
     let end = ends.into_iter().filter_map(|end| name.find(end)).min();

@@ -31,7 +31,7 @@ struct WithQuotas {
     quotas: Vec<Quota>,
 }
 
-/// The API writes integers as floating-point numbers.
+/// One quota. The API writes its integers as floating-point numbers.
 #[derive(Deserialize)]
 struct Quota {
     metric: String,
@@ -77,12 +77,12 @@ fn note_unknown_cores(quotas: &[Quota], machines: &[&ResourceSpec], report: &mut
         let ResourceSpec::Machine { machine_type, .. } = machine else {
             continue;
         };
-        let subject = format!("the vCPU quota for {machine_type}");
+        let what = format!("the vCPU quota for {machine_type}");
         let metric = cores_metric(machine_type, false);
         if catalog::machine(ProviderKind::Gcp, machine_type).is_none() {
-            report.note_unchecked(&subject, "Quorate does not know the size of this type");
+            report.note_unchecked(&what, "Quorate does not know the size of this type");
         } else if quotas.iter().all(|it| it.metric != metric) {
-            report.note_unchecked(&subject, "the Compute Engine API does not list it");
+            report.note_unchecked(&what, "the Compute Engine API does not list it");
         }
     }
 }
@@ -134,11 +134,11 @@ fn problems_in(
             need(&metric, "GPUs", gpus.count.get().into());
             need("GPUS_ALL_REGIONS", "GPUs", gpus.count.get().into());
         }
-        if let Some(known) = catalog::machine(ProviderKind::Gcp, machine_type) {
+        if let Some(size) = catalog::machine(ProviderKind::Gcp, machine_type) {
             let metric = cores_metric(machine_type, *spot && is_granted(SPOT_QUOTA));
-            need(&metric, "cores", known.cpu.0 / 1_000);
+            need(&metric, "cores", size.cpu.0 / 1_000);
             if !spot {
-                need("CPUS_ALL_REGIONS", "cores", known.cpu.0 / 1_000);
+                need("CPUS_ALL_REGIONS", "cores", size.cpu.0 / 1_000);
             }
         }
     }

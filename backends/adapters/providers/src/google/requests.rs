@@ -32,9 +32,9 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
     query: &[(String, String)],
 ) -> Result<Vec<T>, ApiError> {
     let path = format!("/aggregated/{collection}");
-    let mut all = Vec::new();
+    let mut objects = Vec::new();
     // `scope` looks like `zones/europe-west3-a` or `regions/europe-west3`.
-    let matters = |scope: &str| {
+    let is_used = |scope: &str| {
         let region = match scope.split_once('/') {
             Some(("zones", zone)) => region_of(zone),
             Some(("regions", region)) => region,
@@ -45,14 +45,14 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
     let unreadable = |error| cloud.api().unreadable(&path, error);
     for page in pages(cloud.api(), &path, query).await? {
         for (scope, part) in typed::<AggregatedPage>(&page).map_err(unreadable)?.items {
-            if part["warning"]["code"] == "UNREACHABLE" && matters(&scope) {
+            if part["warning"]["code"] == "UNREACHABLE" && is_used(&scope) {
                 let detail = format!("Google Cloud: GET {path}: {scope} does not respond");
                 return Err(ApiError::new(ErrorClass::Retryable, detail));
             }
-            all.extend(entries(&part, collection).map_err(unreadable)?);
+            objects.extend(entries(&part, collection).map_err(unreadable)?);
         }
     }
-    Ok(all)
+    Ok(objects)
 }
 
 /// Returns the client for a path, which either includes its project or is relative to the provider's project.

@@ -1,7 +1,7 @@
 //! Finds this cluster's firewall rules in the host project of a Shared VPC.
 //!
-//! A project has at most one host project, and Compute Engine names it. Therefore, the rules are still found after
-//! their subnet was removed from the manifest.
+//! A project has at most one host project, which Compute Engine reports. So the rules are still found after their
+//! subnet was removed from the manifest.
 
 use super::firewall_rules::Rule;
 use super::names::project_of;
@@ -51,13 +51,13 @@ async fn rules_in(cloud: &GoogleAdapter, host: &str) -> Result<Vec<Rule>, ApiErr
 }
 
 /// Returns the host project if an earlier manifest has left rules there. Most clusters do not use the host project and
-/// have no permission in it, so a denied request is an error only if the cluster has a machine in its networks.
+/// may not read it, so a denied request is an error only if the cluster has a machine in the host's networks.
 async fn former_host(cloud: &GoogleAdapter) -> Result<Option<String>, ApiError> {
-    let linked = match cloud.api().get("/getXpnHost", &[]).await {
+    let response = match cloud.api().get("/getXpnHost", &[]).await {
         Err(error) if is_refusal(&error) => return Ok(None),
-        linked => linked?,
+        response => response?,
     };
-    let Some(host) = linked["name"].as_str() else {
+    let Some(host) = response["name"].as_str() else {
         return Ok(None);
     };
     let error = match rules_in(cloud, host).await {

@@ -49,8 +49,8 @@ pub(super) async fn machine_types(
         if let Some(region) = regions.first()
             && let Some(zone) = zones(cloud, region).await?.first()
         {
-            let types = format!("/zones/{zone}/machineTypes");
-            offers.extend(similar(cloud, name, &types).await?);
+            let path = format!("/zones/{zone}/machineTypes");
+            offers.extend(similar(cloud, name, &path).await?);
         }
     }
     Ok(offers)
@@ -62,12 +62,13 @@ async fn similar(
     name: &str,
     types_path: &str,
 ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-    let mut all: Vec<MachineType> = list(cloud.api(), types_path, &[], "items").await?;
-    let is_of = |found: &MachineType, series: &str| found.name.split('-').next() == Some(series);
+    let mut types: Vec<MachineType> = list(cloud.api(), types_path, &[], "items").await?;
+    let in_series =
+        |found: &MachineType, series: &str| found.name.split('-').next() == Some(series);
     let series = name.split('-').next().unwrap_or_default();
-    let known = all.iter().any(|found| is_of(found, series));
-    all.retain(|found| is_of(found, if known { series } else { "e2" }));
-    Ok(all.into_iter().map(offer).collect())
+    let has_series = types.iter().any(|found| in_series(found, series));
+    types.retain(|found| in_series(found, if has_series { series } else { "e2" }));
+    Ok(types.into_iter().map(offer).collect())
 }
 
 fn offer(found: MachineType) -> MachineTypeOffer {

@@ -58,7 +58,7 @@ pub(super) async fn zone_of(
         return Ok(order.zone.to_owned());
     }
     let mut available = match cloud.offered_zones().get(region, order.machine_type) {
-        Some(known) => known,
+        Some(cached) => cached,
         None => {
             let found = types_in(cloud, region, order.machine_type).await?;
             found.into_keys().collect()

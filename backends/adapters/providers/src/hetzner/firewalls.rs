@@ -13,11 +13,13 @@ use std::collections::BTreeSet;
 /// Returns the label selector for a firewall's servers, whose labels name their region's firewall. A role's firewall
 /// also requires the role label.
 fn server_selector(owner: &Owner, firewall: &ResourceId) -> String {
-    let of_role = labels::role_of_firewall(firewall);
-    let region = of_role.as_ref().map_or(firewall, |(region, _)| region);
-    let name = labels::object_name(region);
+    let parent_and_role = labels::role_of_firewall(firewall);
+    let parent = parent_and_role
+        .as_ref()
+        .map_or(firewall, |(parent, _)| parent);
+    let name = labels::object_name(parent);
     let selector = format!("{},{FIREWALL}=={name}", cluster_selector(owner));
-    match of_role {
+    match parent_and_role {
         Some((_, role)) => format!("{selector},{}", labels::role_label(role)),
         None => selector,
     }

@@ -27,7 +27,7 @@ pub(super) fn range_problem(cidr: Ipv4Net) -> Option<&'static str> {
     }
 }
 
-/// Returns the range of the subnet from which servers get their addresses. Without that subnet, they get none.
+/// Returns the range of the subnet from which servers get their addresses, or `no subnet` if it is missing.
 pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network.read::<Network>()?.subnets.into_iter();
     match subnets.find(|subnet| subnet.kind == "cloud") {
@@ -43,7 +43,11 @@ struct Location {
     network_zone: String,
 }
 
-async fn subnet(cloud: &HetznerAdapter, region: &str, cidr: Ipv4Net) -> Result<Value, ApiError> {
+async fn subnet_body(
+    cloud: &HetznerAdapter,
+    region: &str,
+    cidr: Ipv4Net,
+) -> Result<Value, ApiError> {
     let regions = HetznerApi::REGIONS;
     let query = [("name", region)];
     let found: Vec<Location> = cloud
@@ -67,7 +71,7 @@ pub(super) async fn body(
         "name": desired.name,
         "labels": desired.labels,
         "ip_range": cidr,
-        "subnets": [subnet(cloud, region, cidr).await?],
+        "subnets": [subnet_body(cloud, region, cidr).await?],
     }))
 }
 
@@ -81,7 +85,7 @@ pub(super) async fn changes(
 ) -> Result<Vec<ApiChange>, ApiError> {
     let mut changes = Vec::new();
     if subnet_range(network)? != cidr.to_string() {
-        let body = subnet(cloud, region, cidr).await?;
+        let body = subnet_body(cloud, region, cidr).await?;
         changes.push(action(&HetznerApi::NETWORKS, network, "add_subnet", body));
     }
     changes.extend(label_change(&HetznerApi::NETWORKS, network, desired));

@@ -45,7 +45,7 @@ pub(crate) async fn list_prices(
     let cloud = HetznerAdapter::new(instance.clone(), endpoint)?;
     let response = cloud.api().get_as("/pricing", &[], Some("pricing")).await;
     let pricing: Pricing = response.map_err(to_problem(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices {
+    let mut prices = ListedPrices {
         currency: pricing.currency,
         machine_unit: "month",
         // Hetzner writes GB for GiB.
@@ -54,14 +54,14 @@ pub(crate) async fn list_prices(
     };
     for item in &query.machines {
         let types = pricing.server_types.iter();
-        let same = types.filter(|it| it.name.eq_ignore_ascii_case(&item.machine_type));
-        let price = same
+        let matching = types.filter(|it| it.name.eq_ignore_ascii_case(&item.machine_type));
+        let price = matching
             .flat_map(|it| &it.prices)
             .find(|it| it.location == item.region);
-        listed.add_machine(item, price.map(|it| it.price_monthly.net), None);
+        prices.add_machine(item, price.map(|it| it.price_monthly.net), None);
     }
     for item in &query.disks {
-        listed.add_disk(item, Some(pricing.volume.price_per_gb_month.net));
+        prices.add_disk(item, Some(pricing.volume.price_per_gb_month.net));
     }
-    Ok(listed)
+    Ok(prices)
 }

@@ -56,10 +56,10 @@ pub(super) async fn any_in(cloud: &HetznerAdapter, network: &ResourceId) -> Resu
     Ok(false)
 }
 
-fn state(status: &str, locked: bool, attached: bool) -> MachineState {
+fn state(status: &str, locked: bool, in_network: bool) -> MachineState {
     match status {
         // The last actions of a creation lock the server while they attach it to the network.
-        "running" if locked && !attached => MachineState::Building,
+        "running" if locked && !in_network => MachineState::Building,
         "running" => MachineState::Running,
         // The server is off between its creation and its start, while an action still locks it.
         "off" | "stopping" if locked => MachineState::Building,

@@ -40,10 +40,10 @@ impl VolumeApi for HetznerApi {
     const REGION_FIELD: &'static str = "location";
 
     fn volume(object: &CloudObject) -> Result<VolumeView, FieldError> {
-        let (body, named) = (&object.body, |error: FieldError| error.within(&object.name));
-        let server = attachment(body).map_err(named)?;
-        let status = typed_field::<&str>(body, "status").map_err(named);
-        let protection = typed_field::<Protection>(body, "protection").map_err(named);
+        let (body, with_name) = (&object.body, |error: FieldError| error.within(&object.name));
+        let server = attachment(body).map_err(with_name)?;
+        let status = typed_field::<&str>(body, "status").map_err(with_name);
+        let protection = typed_field::<Protection>(body, "protection").map_err(with_name);
         Ok(VolumeView {
             // The size is in GiB, although Hetzner calls the unit GB.
             gib: body["size"].as_u64(),

@@ -1,6 +1,4 @@
-//! Chooses a machine's address, which is always the same as long as it is free.
-//!
-//! A pure function of the machine's id and the used addresses.
+//! Chooses a machine's address deterministically, from its ID and the addresses that are in use.
 
 use super::domain::gateway;
 use ipnet::Ipv4Net;

@@ -5,8 +5,8 @@
 //! router in a network namespace translates it (`networks.sh`). Machines without a public address share one outbound
 //! address of that router. A cloud's own firewall is not simulated, but the machines' packet filters are real.
 //!
-//! All names share one prefix. Any object that has this prefix when a host is opened is left over from an earlier
-//! process, and is removed.
+//! All names of libvirt objects share one prefix. When a [`ContainerHost`] is opened, any object with this prefix is
+//! left over from an earlier process, and is removed.
 
 mod boot;
 mod document;
@@ -73,6 +73,7 @@ pub struct ContainerHost {
     target: LibvirtUri,
     image: PathBuf,
     prefix: String,
+    /// The range of the public addresses.
     range: Ipv4Net,
     /// The private networks that have an outbound address.
     outbound_networks: Mutex<Vec<String>>,
@@ -236,7 +237,7 @@ impl ContainerHost {
         self.prefixed(&format!("net-{:016x}", hash_name(&net.network)))
     }
 
-    /// Creates a network unless it exists. If it has a range, this host routes it.
+    /// Creates a network unless it exists. This host routes the range `routed`; without one, the network is a switch.
     async fn ensure_network(
         &self,
         session: &HypervisorSession,
@@ -244,8 +245,8 @@ impl ContainerHost {
         routed: Option<Ipv4Net>,
     ) -> Result<(), ApiError> {
         let action = format!("creating the network {name}");
-        let known = session.network(name).await.map_err(error_while(&action))?;
-        if known.is_some() {
+        let existing = session.network(name).await.map_err(error_while(&action))?;
+        if existing.is_some() {
             return Ok(());
         }
         let document = network_document(name, routed).write();
@@ -281,8 +282,8 @@ impl ContainerHost {
         if !networks.contains(&net.network) {
             networks.push(net.network.clone());
         }
-        let earlier = networks.iter().take_while(|it| **it != net.network).count();
-        Ipv4Addr::from(u32::from(self.range.broadcast()) - 1 - earlier as u32)
+        let index = networks.iter().take_while(|it| **it != net.network).count();
+        Ipv4Addr::from(u32::from(self.range.broadcast()) - 1 - index as u32)
     }
 
     /// Maps a public address to a machine in a private network. Without an address, the machine gets only outbound NAT.
@@ -296,7 +297,7 @@ impl ContainerHost {
             None => ("snat", self.outbound_address(net)),
         };
         let name = self.private_network_name(net);
-        let inside = format!("{}/{}", gateway(net.range), net.range.prefix_len());
+        let router_address = format!("{}/{}", gateway(net.range), net.range.prefix_len());
         self.run_networks_script(&[
             verb,
             &self.prefix,
@@ -304,7 +305,7 @@ impl ContainerHost {
             &bridge(&self.prefix),
             &bridge(&name),
             &gateway(self.range).to_string(),
-            &inside,
+            &router_address,
             &public.to_string(),
             &net.address.to_string(),
         ])

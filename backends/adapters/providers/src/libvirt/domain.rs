@@ -19,7 +19,7 @@ use std::net::Ipv4Addr;
 #[derive(Debug, Clone)]
 pub(super) struct DomainSpec {
     pub(super) driver: HypervisorDriver,
-    pub(super) record: LibvirtMetadata,
+    pub(super) metadata: LibvirtMetadata,
     pub(super) size: MachineSize,
     /// libvirt's name of the network.
     pub(super) network: String,
@@ -36,7 +36,7 @@ pub(super) struct DomainSpec {
 pub(super) enum DomainStorage {
     /// A root file system, and the program that runs as PID 1.
     Root { dir: String, init: String },
-    /// Two volumes of a pool.
+    /// Two volumes of a storage pool: the boot disk, and the seed image with cloud-init's configuration.
     Volumes {
         pool: String,
         disk: String,
@@ -63,7 +63,7 @@ pub(super) fn mac(address: Ipv4Addr) -> String {
 
 impl DomainSpec {
     pub(super) fn write(&self) -> String {
-        let labels = &self.record.labels;
+        let labels = &self.metadata.labels;
         let kind = match &self.storage {
             DomainStorage::Root { .. } => "lxc",
             DomainStorage::Volumes { accelerator, .. } => accelerator,
@@ -74,7 +74,7 @@ impl DomainSpec {
             .with_children([
                 element("name").with_text(labels::object_name(&labels.id)),
                 element("uuid").with_text(uuid_text(uuid(&labels.owner, &labels.id))),
-                self.record.to_element(),
+                self.metadata.to_element(),
                 element("memory")
                     .with_attribute("unit", "KiB")
                     .with_text(self.size.memory_kib),
@@ -148,7 +148,7 @@ impl DomainSpec {
     }
 
     fn interface(&self) -> XmlElement {
-        let labels = &self.record.labels;
+        let labels = &self.metadata.labels;
         let mut parts = vec![
             element("mac").with_attribute("address", mac(self.address)),
             element("source").with_attribute("network", &self.network),

@@ -31,7 +31,7 @@ const MESSAGE_CLASSES: [(&str, ErrorClass); 9] = [
     ("cannot acquire state change lock", ErrorClass::Busy),
 ];
 
-pub(super) fn class(error: &LibvirtError) -> ErrorClass {
+pub(super) fn classify(error: &LibvirtError) -> ErrorClass {
     let message = error.message.to_lowercase();
     if let Some((_, class)) = MESSAGE_CLASSES
         .iter()
@@ -67,7 +67,7 @@ pub(super) fn class(error: &LibvirtError) -> ErrorClass {
 /// Converts an RPC error. `action` describes the operation that failed.
 pub(super) fn api_error(action: &str, error: &RpcError) -> ApiError {
     let class = match error {
-        RpcError::Remote(error) => class(error),
+        RpcError::Remote(error) => classify(error),
         RpcError::Connect(error) if error.denied => ErrorClass::Auth,
         RpcError::Connect(_) | RpcError::Unsent(_) => ErrorClass::Retryable,
         // The call was sent, but it is unknown whether it was executed.

@@ -11,7 +11,7 @@ use super::network::not_found;
 use super::session::{HypervisorSession, LibvirtObject};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, name_taken};
-use document::{filter_document, ports, record_network_document, record_of};
+use document::{filter_document, metadata_network_xml, metadata_of, ports};
 use quorate_adapter_contract::labels;
 use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
@@ -28,7 +28,7 @@ pub(super) enum FirewallStorage {
 
 pub(super) struct LibvirtFirewall {
     pub(super) storage: FirewallStorage,
-    pub(super) record: LibvirtMetadata,
+    pub(super) metadata: LibvirtMetadata,
     mesh_port: Option<String>,
     public_ports: Option<String>,
 }
@@ -38,19 +38,19 @@ impl LibvirtFirewall {
         let (mesh_port, public_ports) = ports(xml);
         Some(Self {
             storage: FirewallStorage::Filter(handle),
-            record: record_of(xml)?,
+            metadata: metadata_of(xml)?,
             mesh_port,
             public_ports,
         })
     }
 
-    pub(super) fn from_network(handle: LibvirtObject, record: LibvirtMetadata) -> Self {
-        let noted = |name| record.get(name).map(str::to_owned);
+    pub(super) fn from_network(handle: LibvirtObject, metadata: LibvirtMetadata) -> Self {
+        let read_note = |name| metadata.get(name).map(str::to_owned);
         Self {
             storage: FirewallStorage::Network(handle),
-            mesh_port: noted(note::MESH_PORT),
-            public_ports: noted(note::PUBLIC_PORTS),
-            record,
+            mesh_port: read_note(note::MESH_PORT),
+            public_ports: read_note(note::PUBLIC_PORTS),
+            metadata,
         }
     }
 
@@ -63,10 +63,10 @@ impl LibvirtFirewall {
     }
 
     pub(super) fn to_resource(&self) -> ProviderResource {
-        let labels = &self.record.labels;
+        let labels = &self.metadata.labels;
         let (FirewallStorage::Filter(handle) | FirewallStorage::Network(handle)) = &self.storage;
         let fields = [
-            ("region", self.record.get(note::REGION).map(str::to_owned)),
+            ("region", self.metadata.get(note::REGION).map(str::to_owned)),
             ("mesh_port", self.mesh_port.clone()),
             ("public_ports", self.public_ports.clone()),
         ];
@@ -91,11 +91,11 @@ impl LibvirtFirewall {
 impl LibvirtAdapter {
     /// Returns whether packet filters are both enabled and supported.
     pub(super) async fn uses_filters(&self, session: &HypervisorSession) -> Result<bool, ApiError> {
-        if !self.target()?.filters {
+        if !self.target()?.use_filters {
             return Ok(false);
         }
-        let all = session.filters().await;
-        Ok(all
+        let filters = session.filters().await;
+        Ok(filters
             .map_err(error_while("listing packet filters"))?
             .is_some())
     }
@@ -123,7 +123,7 @@ impl LibvirtAdapter {
                 return Ok(None);
             };
             let firewall = LibvirtFirewall::from_filter(handle, &xml);
-            let firewall = firewall.filter(|firewall| firewall.record.belongs_to(owner, id));
+            let firewall = firewall.filter(|firewall| firewall.metadata.belongs_to(owner, id));
             return firewall
                 .map(Some)
                 .ok_or_else(|| name_taken(&name, "filter"));
@@ -138,10 +138,10 @@ impl LibvirtAdapter {
         let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
-        let record =
-            LibvirtMetadata::from_element(&xml).filter(|record| record.belongs_to(owner, id));
-        let record = record.ok_or_else(|| name_taken(&name, "network"))?;
-        Ok(Some(LibvirtFirewall::from_network(handle, record)))
+        let metadata =
+            LibvirtMetadata::from_element(&xml).filter(|metadata| metadata.belongs_to(owner, id));
+        let metadata = metadata.ok_or_else(|| name_taken(&name, "network"))?;
+        Ok(Some(LibvirtFirewall::from_network(handle, metadata)))
     }
 
     pub(super) async fn put_firewall(
@@ -169,13 +169,13 @@ impl LibvirtAdapter {
         } else {
             self.ignore_foreign(found)?
         };
-        let record = self
-            .record_of(resource, key)
+        let metadata = self
+            .metadata_of(resource, key)
             .with_note(note::REGION, region);
         match &found {
             None if !is_create => return Err(not_found(id)),
             Some(firewall) if is_create => {
-                if firewall.record.labels.fingerprint != record.labels.fingerprint {
+                if firewall.metadata.labels.fingerprint != metadata.labels.fingerprint {
                     let message = format!("{id} exists with another spec");
                     return Err(ApiError::new(ErrorClass::Exists, message));
                 }
@@ -189,17 +189,17 @@ impl LibvirtAdapter {
         };
         let action = format!("defining {id}");
         if use_filter {
-            let xml = filter_document(&record, &resource.spec);
+            let xml = filter_document(&metadata, &resource.spec);
             session
                 .define_filter(&xml)
                 .await
                 .map_err(error_while(&action))?;
         } else {
             let ports = serde_json::to_string(public_ports).expect("numbers are plain data");
-            let record = record
+            let metadata = metadata
                 .with_note(note::MESH_PORT, mesh_port)
                 .with_note(note::PUBLIC_PORTS, ports);
-            let xml = record_network_document(&record);
+            let xml = metadata_network_xml(&metadata);
             session
                 .define_network(&xml)
                 .await
@@ -234,12 +234,12 @@ impl LibvirtAdapter {
                     let message = format!("{id} is in use by the domain {user}");
                     return Err(ApiError::new(ErrorClass::Busy, message));
                 }
-                let gone = session.undefine_filter(&handle).await;
-                gone.map_err(error_while(&action))?;
+                let result = session.undefine_filter(&handle).await;
+                result.map_err(error_while(&action))?;
             }
             FirewallStorage::Network(handle) => {
-                let gone = session.undefine_network(&handle).await;
-                gone.map_err(error_while(&action))?;
+                let result = session.undefine_network(&handle).await;
+                result.map_err(error_while(&action))?;
             }
         }
         Ok(Reply::Done)

@@ -1,4 +1,4 @@
-//! Lists all our resources, whether complete or not, and all owners on the host.
+//! Lists this cluster's resources, whether complete or not, and the owners of all Quorate resources on the host.
 
 use super::domain::leftover_machine;
 use super::firewall::LibvirtFirewall;
@@ -29,7 +29,7 @@ impl LibvirtAdapter {
         Ok(predicate.map(|(name, _)| name).collect())
     }
 
-    /// All domains with their XML.
+    /// Returns the name and XML of every domain.
     pub(super) async fn domain_documents(
         &self,
         session: &HypervisorSession,
@@ -51,13 +51,13 @@ impl LibvirtAdapter {
         let session = self.session().await?;
         let mut list = self.list_networks(&session).await?;
         let machines = self.list_machines(&session).await?;
-        let known: BTreeSet<_> = machines
+        let domain_ids: BTreeSet<_> = machines
             .iter()
             .map(|observed| observed.id.clone())
             .collect();
         list.extend(machines);
-        for (id, path) in self.leftovers(&session).await? {
-            if !known.contains(&id) {
+        for (id, path) in self.machine_files(&session).await? {
+            if !domain_ids.contains(&id) {
                 list.push(leftover_machine(id, &path));
             }
         }
@@ -69,8 +69,8 @@ impl LibvirtAdapter {
     /// Returns the XML of a network or a domain with its metadata, if the object belongs to this cluster.
     fn parse_if_ours(&self, xml: Option<&str>) -> Option<(XmlElement, LibvirtMetadata)> {
         let xml = XmlElement::parse(xml?)?;
-        let record = LibvirtMetadata::from_element(&xml)?;
-        (record.labels.owner == self.instance.owner).then_some((xml, record))
+        let metadata = LibvirtMetadata::from_element(&xml)?;
+        (metadata.labels.owner == self.instance.owner).then_some((xml, metadata))
     }
 
     /// Lists networks and firewalls.
@@ -80,7 +80,7 @@ impl LibvirtAdapter {
     ) -> Result<Vec<ProviderResource>, ApiError> {
         let mut list = Vec::new();
         for firewall in self.all_filters(session).await? {
-            if firewall.record.labels.owner == self.instance.owner {
+            if firewall.metadata.labels.owner == self.instance.owner {
                 list.push(firewall.to_resource());
             }
         }
@@ -89,18 +89,18 @@ impl LibvirtAdapter {
                 .network_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
-            let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
+            let Some((xml, metadata)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
-            if record.labels.kind == Kind::Firewall {
-                list.push(LibvirtFirewall::from_network(handle, record).to_resource());
+            if metadata.labels.kind == Kind::Firewall {
+                list.push(LibvirtFirewall::from_network(handle, metadata).to_resource());
                 continue;
             }
             let active = session.is_network_active(&handle).await;
             let net = LibvirtNetwork {
                 is_active: active.map_err(error_while(LISTING))?,
                 handle,
-                record,
+                metadata,
                 xml,
             };
             list.push(net.to_resource());
@@ -135,10 +135,10 @@ impl LibvirtAdapter {
                 .domain_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
-            let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
+            let Some((xml, metadata)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
-            let domain = LibvirtDomain::observe(session, handle, xml, record).await?;
+            let domain = LibvirtDomain::observe(session, handle, xml, metadata).await?;
             let state = if domain.is_complete() {
                 domain.state()
             } else {
@@ -150,7 +150,7 @@ impl LibvirtAdapter {
     }
 
     /// Lists the files of our machines, as machine IDs with paths. Most of these machines also have a domain.
-    async fn leftovers(
+    async fn machine_files(
         &self,
         session: &HypervisorSession,
     ) -> Result<Vec<(ResourceId, String)>, ApiError> {
@@ -159,7 +159,7 @@ impl LibvirtAdapter {
         match target.driver {
             HypervisorDriver::Lxc => {
                 let dir = Path::new(&target.roots_dir).join(prefix);
-                rootfs::leftover_machines(&dir)
+                rootfs::list_machines(&dir)
             }
             HypervisorDriver::Qemu => {
                 let pool = session
@@ -169,9 +169,9 @@ impl LibvirtAdapter {
                 let Some(pool) = pool else {
                     return Ok(Vec::new());
                 };
-                let all = session.volumes(&pool).await;
-                let all = all.map_err(error_while(LISTING))?;
-                let ours = all.into_iter().filter_map(|volume| {
+                let pool_volumes = session.volumes(&pool).await;
+                let pool_volumes = pool_volumes.map_err(error_while(LISTING))?;
+                let ours = pool_volumes.into_iter().filter_map(|volume| {
                     let machine = volumes::machine_dir_of(&prefix, &volume.name)?;
                     Some((id_from_dir_name(machine), volume.key))
                 });
@@ -185,7 +185,7 @@ impl LibvirtAdapter {
         let session = self.session().await?;
         let mut owners = BTreeSet::new();
         for firewall in self.all_filters(&session).await? {
-            owners.insert(firewall.record.labels.owner);
+            owners.insert(firewall.metadata.labels.owner);
         }
         for handle in session.networks().await.map_err(error_while(LISTING))? {
             let xml = session
@@ -198,7 +198,8 @@ impl LibvirtAdapter {
             );
         }
         for (_, xml) in self.domain_documents(&session).await? {
-            owners.extend(LibvirtMetadata::from_element(&xml).map(|record| record.labels.owner));
+            owners
+                .extend(LibvirtMetadata::from_element(&xml).map(|metadata| metadata.labels.owner));
         }
         Ok(owners.into_iter().collect())
     }

@@ -1,9 +1,9 @@
 //! Machines: domains and their files.
 //!
 //! The order matters. A creation defines the domain with the "unfinished" marker (which reserves the address), creates
-//! the files, starts it, enables autostart, and removes the marker. A deletion sets the marker, disables autostart,
-//! stops the domain, and removes the files and then the definition. A domain that is running, has autostart or has no
-//! marker is complete; any other is created again.
+//! the files, starts the domain, enables autostart, and removes the marker. A deletion sets the marker, disables
+//! autostart, stops the domain, and removes the files and then the definition. A domain that is running, has autostart
+//! or has no marker is complete; any other is created again.
 
 mod desired;
 mod observed;
@@ -20,7 +20,7 @@ use super::uri::{HypervisorDriver, LibvirtHost};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, rootfs, volumes};
 use crate::host_key::HostKey;
-use observed::with_record;
+use observed::with_metadata;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
 use quorate_model::resource::{Resource, ResourceId};
 use std::path::{Path, PathBuf};
@@ -40,10 +40,10 @@ impl LibvirtAdapter {
         let lock = self.lock_for(id);
         let _guard = lock.lock().await;
         let session = self.session().await?;
-        let record = self.record_of(resource, key);
+        let metadata = self.metadata_of(resource, key);
         let found = self.find_domain(&session, id).await?;
         if let Some(domain) = found.as_ref().filter(|domain| domain.is_complete()) {
-            if domain.record.labels.fingerprint != record.labels.fingerprint {
+            if domain.metadata.labels.fingerprint != metadata.labels.fingerprint {
                 let message = format!("{id} exists with another spec");
                 return Err(ApiError::new(ErrorClass::Exists, message));
             }
@@ -56,7 +56,7 @@ impl LibvirtAdapter {
         let host_key = HostKey::generate();
         let previous_xml = found.as_ref().map(|domain| &domain.xml);
         let domain_spec =
-            self.define_machine(&session, &desired, &net, record, previous_xml, &host_key);
+            self.define_machine(&session, &desired, &net, metadata, previous_xml, &host_key);
         let domain_spec = domain_spec.await?;
         self.create_files(&session, &desired, &domain_spec, host_key)
             .await?;
@@ -104,16 +104,16 @@ impl LibvirtAdapter {
             (note::IMAGE, desired.image),
             (note::MACHINE_TYPE, desired.machine_type),
         ];
-        if let Some((what, _)) = immutable
+        if let Some((field, _)) = immutable
             .into_iter()
-            .find(|(name, value)| domain.record.get(name) != Some(value))
+            .find(|(name, value)| domain.metadata.get(name) != Some(value))
         {
-            let message = format!("the {what} of {id} cannot be changed in place");
+            let message = format!("the {field} of {id} cannot be changed in place");
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
-        let mut record = domain.record.clone();
-        record.labels = self.record_of(resource, key).labels;
-        let xml = resized(&domain.xml, &record, desired.size);
+        let mut metadata = domain.metadata.clone();
+        metadata.labels = self.metadata_of(resource, key).labels;
+        let xml = resized(&domain.xml, &metadata, desired.size);
         let defined = session.define_domain(&xml.write()).await;
         defined.map_err(error_while(&format!("updating {id}")))?;
         self.ensure_running(&session, id).await?;
@@ -141,8 +141,8 @@ impl LibvirtAdapter {
                 Ok(()) | Err(_) => {}
             }
             // From here on the domain counts as incomplete, so an interrupted deletion is repeated.
-            let marked = session.set_autostart(&domain.handle, false).await;
-            marked.map_err(error_while(&action))?;
+            let result = session.set_autostart(&domain.handle, false).await;
+            result.map_err(error_while(&action))?;
             let stopped = session.destroy_domain(&domain.handle).await;
             stopped.map_err(error_while(&action))?;
         }
@@ -176,8 +176,8 @@ impl LibvirtAdapter {
 }
 
 /// Returns the domain's XML with the given metadata and size.
-fn resized(domain: &XmlElement, record: &LibvirtMetadata, size: MachineSize) -> XmlElement {
-    let mut domain = with_record(domain, record);
+fn resized(domain: &XmlElement, metadata: &LibvirtMetadata, size: MachineSize) -> XmlElement {
+    let mut domain = with_metadata(domain, metadata);
     for child in &mut domain.children {
         match child.name.as_str() {
             "memory" | "currentMemory" => {
@@ -203,7 +203,7 @@ mod tests {
              <currentMemory unit='MiB'>9</currentMemory><vcpu>7</vcpu><devices/></domain>",
         )
         .unwrap();
-        let record = LibvirtMetadata::new(labels::OwnershipLabels {
+        let metadata = LibvirtMetadata::new(labels::OwnershipLabels {
             owner: quorate_adapter_contract::Owner {
                 cluster: "shop".to_owned(),
                 uid: 1,
@@ -214,8 +214,8 @@ mod tests {
             fingerprint: 5,
             key: IdempotencyKey(6),
         });
-        let after = resized(&domain, &record, MachineSize::parse("2x1GiB").unwrap());
-        assert_eq!(LibvirtMetadata::from_element(&after), Some(record));
+        let after = resized(&domain, &metadata, MachineSize::parse("2x1GiB").unwrap());
+        assert_eq!(LibvirtMetadata::from_element(&after), Some(metadata));
         assert_eq!(after.at("memory").unwrap().text, "1048576");
         assert_eq!(after.at("memory").unwrap().get("unit"), Some("KiB"));
         assert_eq!(after.at("currentMemory").unwrap().text, "1048576");

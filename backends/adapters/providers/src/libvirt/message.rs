@@ -5,9 +5,9 @@
 
 use super::xdr::{XdrDecoder, XdrEncoder, XdrError};
 
-/// The program for all calls.
+/// The RPC program number of all procedure calls.
 pub(super) const REMOTE: u32 = 0x2000_8086;
-/// The program for keepalive messages, which both sides may send.
+/// The RPC program number of keepalive messages, which both sides may send.
 pub(super) const KEEPALIVE: u32 = 0x6b65_6570;
 pub(super) const PING: i32 = 1;
 pub(super) const PONG: i32 = 2;
@@ -78,9 +78,9 @@ impl RpcMessage {
         bytes
     }
 
-    /// The length of a message that starts with these bytes; `None` if it is out of bounds.
-    pub(super) fn length(first: [u8; 4]) -> Option<usize> {
-        let length = u32::from_be_bytes(first) as usize;
+    /// Decodes a message's length prefix. Returns `None` if the length is out of bounds.
+    pub(super) fn length(prefix: [u8; 4]) -> Option<usize> {
+        let length = u32::from_be_bytes(prefix) as usize;
         (HEADER_BYTES..=MESSAGE_BYTES_MAX)
             .contains(&length)
             .then_some(length)
@@ -130,9 +130,9 @@ pub(super) struct LibvirtError {
 
 impl LibvirtError {
     pub(super) fn decode(payload: &[u8]) -> Result<Self, XdrError> {
-        let mut from = XdrDecoder::new(payload);
-        let (code, domain) = (from.i32()?, from.i32()?);
-        let message = from.option(XdrDecoder::text)?.unwrap_or_default();
+        let mut decoder = XdrDecoder::new(payload);
+        let (code, domain) = (decoder.i32()?, decoder.i32()?);
+        let message = decoder.option(XdrDecoder::text)?.unwrap_or_default();
         Ok(Self {
             code,
             domain,
@@ -148,8 +148,11 @@ impl LibvirtError {
             .i32(self.domain)
             .some_text(&self.message);
         // Level, domain, three strings, two numbers, network.
-        let rest = [2, 0, 0, 0, 0, 0, 0, 0];
-        rest.into_iter().fold(fields, XdrEncoder::i32).into_bytes()
+        let other_fields = [2, 0, 0, 0, 0, 0, 0, 0];
+        other_fields
+            .into_iter()
+            .fold(fields, XdrEncoder::i32)
+            .into_bytes()
     }
 }
 

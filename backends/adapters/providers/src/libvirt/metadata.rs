@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// The XML namespace of our elements.
 pub(super) const NAMESPACE: &str = "https://quorate.dev/libvirt/1";
 
-/// The names of the values that are stored alongside the labels.
+/// The keys of notes, which are the values that the metadata stores besides the ownership labels.
 pub(super) mod note {
     pub(crate) const ADDRESS: &str = "address";
     pub(crate) const HOST_KEY: &str = "host-key";
@@ -78,11 +78,11 @@ impl LibvirtMetadata {
         };
         let labels = self.labels.to_map().into_iter();
         let notes = self.notes.clone().into_iter();
-        let record = element(name)
+        let ours = element(name)
             .with_attribute("xmlns:q", NAMESPACE)
             .with_children(labels.map(|label| pair("q:label", label)))
             .with_children(notes.map(|note| pair("q:note", note)));
-        element("metadata").with_children([record])
+        element("metadata").with_children([ours])
     }
 
     /// Reads the metadata of a domain or network. Returns `None` if it is not Quorate's or is incomplete.
@@ -94,9 +94,9 @@ impl LibvirtMetadata {
                 child.get(&namespace_attribute) == Some(NAMESPACE)
             })
         };
-        let record = object.at("metadata")?.children.iter().find(is_ours)?;
+        let ours = object.at("metadata")?.children.iter().find(is_ours)?;
         let pairs = |tag: &str| -> BTreeMap<String, String> {
-            let matching = record.children.iter().filter(|child| {
+            let matching = ours.children.iter().filter(|child| {
                 let local = child.name.rsplit(':').next();
                 local == Some(tag)
             });

@@ -1,4 +1,4 @@
-//! Networks: a bridge that has the range's first address, and libvirt's forwarding.
+//! Networks. Each is a bridge with the first address of its range, and libvirt forwards its traffic.
 
 use super::domain::{gateway, networks as networks_of};
 use super::metadata::{LibvirtMetadata, interface_name, note, uuid, uuid_text};
@@ -17,7 +17,7 @@ use std::net::Ipv4Addr;
 /// A network that belongs to this cluster.
 pub(super) struct LibvirtNetwork {
     pub(super) handle: LibvirtObject,
-    pub(super) record: LibvirtMetadata,
+    pub(super) metadata: LibvirtMetadata,
     pub(super) xml: XmlElement,
     pub(super) is_active: bool,
 }
@@ -34,15 +34,15 @@ pub(super) fn cidr(network: &XmlElement) -> Option<Ipv4Net> {
     Some(net.trunc())
 }
 
-fn network_document(record: &LibvirtMetadata, cidr: Ipv4Net, forward: &str) -> String {
-    let labels = &record.labels;
+fn network_document(metadata: &LibvirtMetadata, cidr: Ipv4Net, forward: &str) -> String {
+    let labels = &metadata.labels;
     let forward =
         (forward != "isolated").then(|| element("forward").with_attribute("mode", forward));
     element("network")
         .with_children([
             element("name").with_text(labels::object_name(&labels.id)),
             element("uuid").with_text(uuid_text(uuid(&labels.owner, &labels.id))),
-            record.to_element(),
+            metadata.to_element(),
         ])
         .with_children(forward)
         .with_children([
@@ -59,9 +59,9 @@ fn network_document(record: &LibvirtMetadata, cidr: Ipv4Net, forward: &str) -> S
 
 impl LibvirtNetwork {
     pub(super) fn to_resource(&self) -> ProviderResource {
-        let labels = &self.record.labels;
+        let labels = &self.metadata.labels;
         let mut fields = BTreeMap::new();
-        if let Some(region) = self.record.get(note::REGION) {
+        if let Some(region) = self.metadata.get(note::REGION) {
             fields.insert("region".to_owned(), region.to_owned());
         }
         if let Some(cidr) = cidr(&self.xml) {
@@ -87,7 +87,7 @@ impl LibvirtNetwork {
 }
 
 impl LibvirtAdapter {
-    pub(super) fn record_of(&self, resource: &Resource, key: IdempotencyKey) -> LibvirtMetadata {
+    pub(super) fn metadata_of(&self, resource: &Resource, key: IdempotencyKey) -> LibvirtMetadata {
         LibvirtMetadata::new(OwnershipLabels {
             owner: self.instance.owner.clone(),
             id: resource.id.clone(),
@@ -116,16 +116,16 @@ impl LibvirtAdapter {
         let Some(xml) = document.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
-        let record = LibvirtMetadata::from_element(&xml)
-            .filter(|record| record.belongs_to(&self.instance.owner, id));
-        let Some(record) = record else {
+        let metadata = LibvirtMetadata::from_element(&xml)
+            .filter(|metadata| metadata.belongs_to(&self.instance.owner, id));
+        let Some(metadata) = metadata else {
             return Err(name_taken(&handle.name, "network"));
         };
         let active = session.is_network_active(&handle).await;
         Ok(Some(LibvirtNetwork {
             is_active: active.map_err(error_while(&action()))?,
             handle,
-            record,
+            metadata,
             xml,
         }))
     }
@@ -142,17 +142,17 @@ impl LibvirtAdapter {
         let lock = self.lock_for(id);
         let _guard = lock.lock().await;
         let session = self.session().await?;
-        let record = self
-            .record_of(resource, key)
+        let metadata = self
+            .metadata_of(resource, key)
             .with_note(note::REGION, region);
         match self.find_network(&session, id).await? {
-            Some(net) if net.record.labels.fingerprint != record.labels.fingerprint => {
+            Some(net) if net.metadata.labels.fingerprint != metadata.labels.fingerprint => {
                 let message = format!("{id} exists with another spec");
                 return Err(ApiError::new(ErrorClass::Exists, message));
             }
             Some(_) => {}
             None => {
-                let xml = network_document(&record, *cidr, &self.target()?.forward);
+                let xml = network_document(&metadata, *cidr, &self.target()?.forward_mode);
                 let defined = session.define_network(&xml).await;
                 defined.map_err(error_while(&format!("defining {id}")))?;
             }
@@ -187,10 +187,10 @@ impl LibvirtAdapter {
             let message = format!("the addresses of {id} cannot be changed in place");
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
-        let record = self
-            .record_of(resource, key)
+        let metadata = self
+            .metadata_of(resource, key)
             .with_note(note::REGION, region);
-        let xml = network_document(&record, *desired, &self.target()?.forward);
+        let xml = network_document(&metadata, *desired, &self.target()?.forward_mode);
         let defined = session.define_network(&xml).await;
         defined.map_err(error_while(&format!("updating {id}")))?;
         start_network(&session, &mut net).await?;
@@ -224,8 +224,8 @@ impl LibvirtAdapter {
         let action = format!("deleting {id}");
         let stopped = session.destroy_network(&net.handle).await;
         stopped.map_err(error_while(&action))?;
-        let gone = session.undefine_network(&net.handle).await;
-        gone.map_err(error_while(&action))?;
+        let result = session.undefine_network(&net.handle).await;
+        result.map_err(error_while(&action))?;
         Ok(Reply::Done)
     }
 }
@@ -239,7 +239,7 @@ pub(super) async fn start_network(
     session: &HypervisorSession,
     net: &mut LibvirtNetwork,
 ) -> Result<(), ApiError> {
-    let action = format!("starting {}", net.record.labels.id);
+    let action = format!("starting {}", net.metadata.labels.id);
     if !net.is_active {
         let started = session.start_network(&net.handle).await;
         started.map_err(error_while(&action))?;
@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn network_document_survives_a_round_trip() {
-        let record = LibvirtMetadata::new(OwnershipLabels {
+        let metadata = LibvirtMetadata::new(OwnershipLabels {
             owner: Owner {
                 cluster: "shop".to_owned(),
                 uid: 7,
@@ -268,14 +268,14 @@ mod tests {
             key: IdempotencyKey(2),
         });
         let desired: Ipv4Net = "10.5.0.0/24".parse().unwrap();
-        let xml = XmlElement::parse(&network_document(&record, desired, "nat")).unwrap();
+        let xml = XmlElement::parse(&network_document(&metadata, desired, "nat")).unwrap();
         assert_eq!(xml.at("name").unwrap().text, "shop-network-a-r1");
         assert_eq!(xml.at("forward").unwrap().get("mode"), Some("nat"));
         assert_eq!(xml.at("ip").unwrap().get("address"), Some("10.5.0.1"));
         assert!(xml.at("bridge").unwrap().get("name").unwrap().len() <= 15);
         assert_eq!(cidr(&xml), Some(desired));
-        assert_eq!(LibvirtMetadata::from_element(&xml), Some(record.clone()));
-        let alone = XmlElement::parse(&network_document(&record, desired, "isolated")).unwrap();
+        assert_eq!(LibvirtMetadata::from_element(&xml), Some(metadata.clone()));
+        let alone = XmlElement::parse(&network_document(&metadata, desired, "isolated")).unwrap();
         assert!(alone.at("forward").is_none());
         let by_prefix = "<network><ip address='10.5.0.1' prefix='24'/></network>";
         assert_eq!(cidr(&XmlElement::parse(by_prefix).unwrap()), Some(desired));

@@ -49,8 +49,8 @@ impl LibvirtAdapter {
         let name = &self.instance.provider.name;
         let target = match &self.target {
             Ok(target) => target,
-            Err(bad) => {
-                let what = format!("provider {name}: invalid endpoint: {bad}");
+            Err(error) => {
+                let what = format!("provider {name}: invalid endpoint: {error}");
                 return vec![problem(what, "correct `endpoint` in the manifest")];
             }
         };
@@ -103,11 +103,11 @@ impl LibvirtAdapter {
 
     fn connection_problem(&self, target: &LibvirtUri, error: &RpcError) -> PreflightProblem {
         let name = &self.instance.provider.name;
-        let doing = format!("provider {name}: connecting to {}", target.uri);
+        let action = format!("provider {name}: connecting to {}", target.uri);
         if let RpcError::Connect(error) = error {
-            return problem(format!("{doing}: {}", error.message), error.fix.as_str());
+            return problem(format!("{action}: {}", error.message), error.fix.as_str());
         }
-        let error = api_error(&doing, error);
+        let error = api_error(&action, error);
         let fix = match (&target.host, error.class) {
             (LibvirtHost::Ssh { host, port }, _) => format!(
                 "`ssh {}{host} virsh -c {} list` must work without a prompt",
@@ -222,33 +222,35 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
-        let mut ours = BTreeMap::new();
+        let mut desired_cidrs = BTreeMap::new();
         for resource in desired {
             if let ResourceSpec::Network { cidr, .. } = &resource.spec {
-                ours.insert(resource.id.clone(), cidr.trunc());
+                desired_cidrs.insert(resource.id.clone(), cidr.trunc());
             }
         }
         let mut problems = Vec::new();
         let action = "listing networks";
-        let all = session
+        let networks = session
             .networks()
             .await
             .map_err(super::error_while(action))?;
-        for handle in all {
+        for handle in networks {
             let xml = session.network_xml(&handle).await;
             let xml = xml.map_err(super::error_while(action))?;
             let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
                 continue;
             };
-            let record = LibvirtMetadata::from_element(&xml);
-            let Some(theirs) = cidr(&xml) else { continue };
-            for (id, mine) in &ours {
-                let itself = record
+            let metadata = LibvirtMetadata::from_element(&xml);
+            let Some(other_cidr) = cidr(&xml) else {
+                continue;
+            };
+            for (id, our_cidr) in &desired_cidrs {
+                let is_same = metadata
                     .as_ref()
-                    .is_some_and(|record| record.belongs_to(&self.instance.owner, id));
-                if !itself && overlap(mine, &theirs) {
+                    .is_some_and(|metadata| metadata.belongs_to(&self.instance.owner, id));
+                if !is_same && overlap(our_cidr, &other_cidr) {
                     let what = format!(
-                        "{id}: its addresses {mine} overlap with those of the network {} ({theirs})",
+                        "{id}: its addresses {our_cidr} overlap with those of the network {} ({other_cidr})",
                         handle.name
                     );
                     problems.push(problem(what, "give the provider another `networkCidr`"));
@@ -271,15 +273,15 @@ fn pool_fix(LibvirtUri { uri, pool, .. }: &LibvirtUri) -> String {
 
 /// Reports machine types that are not a valid size.
 fn type_problems(desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-    let wrong = machines(desired).filter(|(_, text, _)| MachineSize::parse(text).is_none());
-    let wrong: BTreeMap<_, _> = wrong
-        .map(|(machine, text, _)| (text, &machine.id))
+    let invalid = machines(desired).filter(|(_, name, _)| MachineSize::parse(name).is_none());
+    let invalid: BTreeMap<_, _> = invalid
+        .map(|(machine, name, _)| (name, &machine.id))
         .collect();
-    let wrong = wrong.into_iter();
-    wrong
-        .map(|(text, id)| {
+    let invalid = invalid.into_iter();
+    invalid
+        .map(|(name, id)| {
             problem(
-                format!("{id}: `{text}` is not a machine type"),
+                format!("{id}: `{name}` is not a machine type"),
                 TYPE_FORMAT_FIX,
             )
         })

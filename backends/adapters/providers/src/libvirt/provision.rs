@@ -32,7 +32,7 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         desired: &DesiredMachine<'_>,
     ) -> Result<LibvirtNetwork, ApiError> {
-        let id = desired.region_resource("network", &self.instance.provider.name);
+        let id = desired.regional_id("network", &self.instance.provider.name);
         let found = self.find_network(session, &id).await?;
         found.ok_or_else(|| not_found(&id))
     }
@@ -43,7 +43,7 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         desired: &DesiredMachine<'_>,
         net: &LibvirtNetwork,
-        record: LibvirtMetadata,
+        metadata: LibvirtMetadata,
         previous_xml: Option<&XmlElement>,
         host_key: &HostKey,
     ) -> Result<DomainSpec, ApiError> {
@@ -55,19 +55,19 @@ impl LibvirtAdapter {
         let storage = self.storage(session, desired).await?;
         let filter = self.filter_of(session, desired).await?;
         let _guard = self.address_lock.lock().await;
-        let name = &net.handle.name;
+        let network = &net.handle.name;
         let address = self
-            .allocate_address(session, id, name, cidr, previous_xml)
+            .allocate_address(session, id, network, cidr, previous_xml)
             .await?;
-        let record = record
+        let metadata = metadata
             .with_note(note::UNFINISHED, true)
             .with_note(note::ADDRESS, address)
             .with_note(note::HOST_KEY, &host_key.public);
         let domain_spec = DomainSpec {
             driver: self.target()?.driver,
-            record: with_machine_notes(record, desired),
+            metadata: with_machine_notes(metadata, desired),
             size: desired.size,
-            network: name.clone(),
+            network: network.clone(),
             cidr,
             address,
             filter,
@@ -87,7 +87,7 @@ impl LibvirtAdapter {
         if !self.uses_filters(session).await? {
             return Ok(None);
         }
-        let id = desired.region_resource("firewall", &self.instance.provider.name);
+        let id = desired.regional_id("firewall", &self.instance.provider.name);
         match self.find_firewall(session, &id).await? {
             Some(firewall) => Ok(firewall.filter_name()),
             None => Err(not_found(&id)),
@@ -106,7 +106,7 @@ impl LibvirtAdapter {
         let name = labels::object_name(id);
         let mut taken = BTreeSet::new();
         for (other, xml) in self.domain_documents(session).await? {
-            if other != name && networks(&xml).any(|of| of == network) {
+            if other != name && networks(&xml).any(|it| it == network) {
                 taken.extend(addresses(&xml));
             }
         }
@@ -134,30 +134,31 @@ impl LibvirtAdapter {
         match target.driver {
             HypervisorDriver::Test => Ok(DomainStorage::Mock),
             HypervisorDriver::Lxc => {
-                let message = match target.host {
+                let problem = match target.host {
                     LibvirtHost::Local => {
                         rootfs::image_problem(Path::new(desired.image), &self.instance.ssh_user)
                     }
                     LibvirtHost::Ssh { .. } => Some(REMOTE_LXC.to_owned()),
                 };
                 let image = Path::new(desired.image);
-                match (message, rootfs::init_program(image)) {
+                match (problem, rootfs::init_program(image)) {
                     (None, Some(init)) => Ok(DomainStorage::Root {
                         dir: self.root_dir(desired.id)?.display().to_string(),
                         init,
                     }),
-                    (message, _) => {
-                        let message = message.unwrap_or_else(|| "the image has no init".to_owned());
-                        Err(ApiError::new(ErrorClass::Invalid, message))
+                    (problem, _) => {
+                        let problem = problem.unwrap_or_else(|| "the image has no init".to_owned());
+                        Err(ApiError::new(ErrorClass::Invalid, problem))
                     }
                 }
             }
             HypervisorDriver::Qemu => {
                 let pool = self.pool(session).await?;
                 volumes::find_image(session, &pool, desired.image, &target.host).await?;
-                let host = session.capabilities().await;
-                let host = host.map_err(error_while("reading the host's capabilities"))?;
-                let (accelerator, arch) = hypervisor(&host, target.emulated);
+                let capabilities = session.capabilities().await;
+                let capabilities =
+                    capabilities.map_err(error_while("reading the host's capabilities"))?;
+                let (accelerator, arch) = hypervisor(&capabilities, target.emulated);
                 let (disk, seed) = volumes::names(&self.instance.owner, desired.id);
                 Ok(DomainStorage::Volumes {
                     pool: target.pool.clone(),
@@ -229,8 +230,8 @@ impl LibvirtAdapter {
     }
 }
 
-fn with_machine_notes(record: LibvirtMetadata, desired: &DesiredMachine<'_>) -> LibvirtMetadata {
-    record
+fn with_machine_notes(metadata: LibvirtMetadata, desired: &DesiredMachine<'_>) -> LibvirtMetadata {
+    metadata
         .with_note(note::REGION, desired.region)
         .with_note(note::IMAGE, desired.image)
         .with_note(note::MACHINE_TYPE, desired.machine_type)

@@ -58,20 +58,20 @@ fn passwd_entry(root: &Path, user: &str) -> io::Result<Option<PasswdEntry>> {
 
 /// Returns a sentence that describes what is wrong with an image, or `None` if it is valid.
 pub(super) fn image_problem(image: &Path, user: &str) -> Option<String> {
-    let shown = image.display();
+    let path = image.display();
     if !image.is_dir() {
-        return Some(format!("the image {shown} is not a directory on this host"));
+        return Some(format!("the image {path} is not a directory on this host"));
     }
     if init_program(image).is_none() {
         return Some(format!(
-            "the image {shown} has neither /sbin/init nor /init-wrap"
+            "the image {path} has neither /sbin/init nor /init-wrap"
         ));
     }
     match passwd_entry(image, user) {
         Ok(Some(_)) => None,
-        Ok(None) => Some(format!("the image {shown} has no user {user}")),
+        Ok(None) => Some(format!("the image {path} has no user {user}")),
         Err(error) => Some(format!(
-            "the image {shown} has no readable /etc/passwd: {error}"
+            "the image {path} has no readable /etc/passwd: {error}"
         )),
     }
 }
@@ -88,18 +88,18 @@ pub(super) fn init_program(image: &Path) -> Option<String> {
 
 /// Creates a directory inside a root file system. Rejects symbolic links, which could lead outside it.
 fn create_dir_inside(root: &Path, dir: &Path) -> io::Result<PathBuf> {
-    let mut at = root.to_path_buf();
+    let mut path = root.to_path_buf();
     for part in dir.components() {
-        at.push(part);
-        if at.is_symlink() {
+        path.push(part);
+        if path.is_symlink() {
             let message = format!("/{} in the image is a link", dir.display());
             return Err(io::Error::other(message));
         }
-        if !at.exists() {
-            fs::create_dir(&at)?;
+        if !path.exists() {
+            fs::create_dir(&path)?;
         }
     }
-    Ok(at)
+    Ok(path)
 }
 
 /// Replaces a file without writing into the old one, which may be shared with the image.
@@ -193,11 +193,11 @@ pub(super) async fn run(program: &str, arguments: &[&Path], doing: &str) -> Resu
         }
         () => ErrorClass::Retryable,
     };
-    let last = message
+    let last_line = message
         .lines()
         .last()
         .unwrap_or("it failed without a message");
-    Err(ApiError::new(class, format!("{doing}: {last}")))
+    Err(ApiError::new(class, format!("{doing}: {last_line}")))
 }
 
 fn sibling(root: &Path, suffix: &str) -> PathBuf {
@@ -227,7 +227,7 @@ pub(super) async fn create(root: &Path, image: &Path, files: &RootfsFiles) -> Re
     fs::set_permissions(&temp_root, fs::Permissions::from_mode(meta.mode() & 0o7777))
         .map_err(failed)?;
     let device = fs::metadata(&temp_root).map_err(failed)?.dev();
-    let mut copied = Vec::new();
+    let mut to_copy = Vec::new();
     for entry in fs::read_dir(image).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         let is_dir = !path.is_symlink() && path.is_dir();
@@ -241,12 +241,12 @@ pub(super) async fn create(root: &Path, image: &Path, files: &RootfsFiles) -> Re
             )
             .await?;
         } else {
-            copied.push(path);
+            to_copy.push(path);
         }
     }
-    if !copied.is_empty() {
+    if !to_copy.is_empty() {
         let mut arguments = vec![Path::new("-a"), Path::new("--")];
-        arguments.extend(copied.iter().map(PathBuf::as_path));
+        arguments.extend(to_copy.iter().map(PathBuf::as_path));
         arguments.push(&temp_root);
         run("cp", &arguments, &action).await?;
     }
@@ -275,9 +275,9 @@ pub(super) async fn remove(root: &Path) -> Result<(), ApiError> {
 }
 
 /// Lists the machines that have files in an owner's directory, whether complete or not, each with its path.
-pub(super) fn leftover_machines(parent: &Path) -> Result<Vec<(ResourceId, String)>, ApiError> {
-    let action = format!("listing {}", parent.display());
-    let entries = match fs::read_dir(parent) {
+pub(super) fn list_machines(owner_dir: &Path) -> Result<Vec<(ResourceId, String)>, ApiError> {
+    let action = format!("listing {}", owner_dir.display());
+    let entries = match fs::read_dir(owner_dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.map_err(|error| disk_error(&action, &error))?,
     };

@@ -69,9 +69,9 @@ impl From<io::Error> for ReceiveError {
 }
 
 pub(super) struct RpcConnection {
-    out: UnboundedSender<Vec<u8>>,
+    outgoing: UnboundedSender<Vec<u8>>,
     shared: Arc<RpcConnectionState>,
-    serial: AtomicU32,
+    next_serial: AtomicU32,
     tasks: [JoinHandle<()>; 2],
     /// Kills the ssh process, if there is one, when dropped.
     _process: super::transport::TransportProcess,
@@ -80,13 +80,13 @@ pub(super) struct RpcConnection {
 #[derive(Default)]
 struct RpcConnectionState {
     calls: Mutex<RpcCalls>,
+    /// Whether a call was dropped before its reply arrived.
     abandoned: AtomicBool,
 }
 
 #[derive(Default)]
 struct RpcCalls {
     waiting: BTreeMap<u32, UnboundedSender<RpcMessage>>,
-    /// Why the connection closed.
     close_reason: Option<String>,
 }
 
@@ -157,21 +157,26 @@ impl RpcCall<'_> {
             payload: payload.to_vec(),
         };
         // If the writer has exited, the next reply reports why.
-        let _gone = self.connection.out.send(message.encode());
+        let _gone = self.connection.outgoing.send(message.encode());
     }
 }
 
 impl RpcConnection {
     pub(super) fn new(transport: LibvirtTransport) -> Self {
         let shared = Arc::new(RpcConnectionState::default());
-        let (out, queue) = unbounded_channel();
+        let (outgoing, queue) = unbounded_channel();
         let stderr = transport.stderr;
-        let reader = read(transport.input, stderr, Arc::clone(&shared), out.clone());
+        let reader = read(
+            transport.input,
+            stderr,
+            Arc::clone(&shared),
+            outgoing.clone(),
+        );
         let writer = write(transport.output, Arc::clone(&shared), queue);
         Self {
-            out,
+            outgoing,
             shared,
-            serial: AtomicU32::new(1),
+            next_serial: AtomicU32::new(1),
             tasks: [tokio::spawn(reader), tokio::spawn(writer)],
             _process: transport.process,
         }
@@ -183,14 +188,14 @@ impl RpcConnection {
     }
 
     fn start_call(&self, procedure: i32, payload: Vec<u8>) -> Result<RpcCall<'_>, RpcError> {
-        let serial = self.serial.fetch_add(1, Ordering::Relaxed);
-        let (send, replies) = unbounded_channel();
+        let serial = self.next_serial.fetch_add(1, Ordering::Relaxed);
+        let (sender, replies) = unbounded_channel();
         {
             let mut calls = self.shared.calls();
             if let Some(why) = &calls.close_reason {
                 return Err(RpcError::Unsent(why.clone()));
             }
-            calls.waiting.insert(serial, send);
+            calls.waiting.insert(serial, sender);
         }
         let message = RpcMessage {
             program: REMOTE,
@@ -207,7 +212,7 @@ impl RpcConnection {
             replies,
             is_finished: false,
         };
-        if self.out.send(message.encode()).is_err() {
+        if self.outgoing.send(message.encode()).is_err() {
             call.is_finished = true;
             let why = "the connection to libvirt has ended".to_owned();
             return Err(RpcError::Unsent(why));
@@ -243,11 +248,11 @@ async fn write(
     mut queue: UnboundedReceiver<Vec<u8>>,
 ) {
     while let Some(bytes) = queue.recv().await {
-        let mut sent = output.write_all(&bytes).await;
-        if sent.is_ok() {
-            sent = output.flush().await;
+        let mut result = output.write_all(&bytes).await;
+        if result.is_ok() {
+            result = output.flush().await;
         }
-        if let Err(error) = sent {
+        if let Err(error) = result {
             // The other end closed the connection. The reader knows the reason, so let it report first.
             sleep(2 * STDERR_TIMEOUT).await;
             return shared.close(error.to_string());
@@ -259,7 +264,7 @@ async fn read(
     mut input: Box<dyn AsyncRead + Send + Unpin>,
     stderr: Option<ChildStderr>,
     shared: Arc<RpcConnectionState>,
-    out: UnboundedSender<Vec<u8>>,
+    outgoing: UnboundedSender<Vec<u8>>,
 ) {
     loop {
         let message = match receive(&mut input).await {
@@ -274,7 +279,7 @@ async fn read(
                     ..message
                 };
                 // If the writer has exited, it has already reported why.
-                let _gone = out.send(pong.encode());
+                let _gone = outgoing.send(pong.encode());
             }
             (REMOTE, MessageType::Reply | MessageType::Stream) => {
                 let calls = shared.calls();
@@ -318,9 +323,9 @@ async fn explain(why: ReceiveError, stderr: Option<ChildStderr>) -> String {
 async fn receive(
     input: &mut (dyn AsyncRead + Send + Unpin),
 ) -> Result<Option<RpcMessage>, ReceiveError> {
-    let mut first = [0; 4];
-    input.read_exact(&mut first).await?;
-    let Some(length) = RpcMessage::length(first) else {
+    let mut prefix = [0; 4];
+    input.read_exact(&mut prefix).await?;
+    let Some(length) = RpcMessage::length(prefix) else {
         return Err(ReceiveError::OtherProtocol);
     };
     let mut rest = vec![0; length - 4];

@@ -10,7 +10,7 @@ use serde_json::json;
 use std::io::{self, Cursor, Write as _};
 use std::net::Ipv4Addr;
 
-/// Enough for a few kilobytes of files and for FAT's own sectors.
+/// The volume's size in bytes: enough for a few kilobytes of files and for FAT's own sectors.
 const SIZE: usize = 1 << 20;
 
 /// The content of a seed volume.

@@ -32,16 +32,16 @@ pub(super) struct LibvirtObject {
     runtime_id: i32,
 }
 
-fn decode_domain(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
-    let mut object = decode_object(from)?;
-    object.runtime_id = from.i32()?;
+fn decode_domain(decoder: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
+    let mut object = decode_object(decoder)?;
+    object.runtime_id = decoder.i32()?;
     Ok(object)
 }
 
-fn decode_object(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
+fn decode_object(decoder: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
     Ok(LibvirtObject {
-        name: from.text()?,
-        uuid: from.fixed()?,
+        name: decoder.text()?,
+        uuid: decoder.fixed()?,
         runtime_id: -1,
     })
 }
@@ -58,16 +58,16 @@ impl LibvirtObject {
 
 fn decode<'a, T>(
     payload: &'a [u8],
-    value: impl FnOnce(&mut XdrDecoder<'a>) -> Result<T, XdrError>,
+    decode_value: impl FnOnce(&mut XdrDecoder<'a>) -> Result<T, XdrError>,
 ) -> Result<T, RpcError> {
-    Ok(value(&mut XdrDecoder::new(payload))?)
+    Ok(decode_value(&mut XdrDecoder::new(payload))?)
 }
 
 /// Returns the name of a call's object, for the log. That name is the first argument of most procedures.
 fn object_name_in(arguments: &[u8]) -> Option<String> {
     let name = XdrDecoder::new(arguments).text().ok()?;
-    let plain = |c: char| !c.is_control() && !c.is_whitespace();
-    (!name.is_empty() && name.len() <= 255 && name.chars().all(plain)).then_some(name)
+    let is_visible = |c: char| !c.is_control() && !c.is_whitespace();
+    (!name.is_empty() && name.len() <= 255 && name.chars().all(is_visible)).then_some(name)
 }
 
 fn log(procedure: Procedure, object: Option<&str>, started: Instant, error: Option<&RpcError>) {
@@ -112,20 +112,20 @@ impl HypervisorSession {
             },
         };
         session.authenticate().await?;
-        let name = XdrEncoder::new().some_text(&target.uri).u32(0);
-        session.read(Procedure::Open, name).await?;
+        let arguments = XdrEncoder::new().some_text(&target.uri).u32(0);
+        session.read(Procedure::Open, arguments).await?;
         Ok(session)
     }
 
-    /// `remote_auth_type`: 0 is none, 1 SASL, 2 polkit. If all users can open the socket, the
-    /// daemon asks polkit about this process.
+    /// Authenticates if the daemon requires it. In `remote_auth_type`, 0 is none, 1 SASL, 2 polkit. If all users can
+    /// open the socket, the daemon asks polkit about this process.
     async fn authenticate(&self) -> Result<(), RpcError> {
         let list = self.read(Procedure::AuthList, XdrEncoder::new()).await?;
-        let types = decode(&list, |from| from.list(XdrDecoder::i32))?;
-        if types.contains(&0) || types.is_empty() {
+        let auth_types = decode(&list, |from| from.list(XdrDecoder::i32))?;
+        if auth_types.contains(&0) || auth_types.is_empty() {
             return Ok(());
         }
-        if !types.contains(&2) {
+        if !auth_types.contains(&2) {
             let message =
                 "libvirt asks for a user and a password (SASL), which Quorate does not support";
             return Err(RpcError::Connect(transport::LibvirtConnectError {
@@ -197,10 +197,10 @@ impl HypervisorSession {
         &self,
         procedure: Procedure,
         arguments: XdrEncoder,
-        item: impl FnMut(&mut XdrDecoder<'_>) -> Result<T, XdrError>,
+        decode_item: impl FnMut(&mut XdrDecoder<'_>) -> Result<T, XdrError>,
     ) -> Result<Vec<T>, RpcError> {
         let payload = self.read(procedure, arguments.i32(1).u32(0)).await?;
-        decode(&payload, |from| from.list(item))
+        decode(&payload, |from| from.list(decode_item))
     }
 
     pub(super) async fn capabilities(&self) -> Result<String, RpcError> {

@@ -42,9 +42,9 @@ pub(super) struct LibvirtUri {
     /// The directory for the root file systems of containers.
     pub(super) roots_dir: String,
     /// The `mode` of `<forward>` in networks.
-    pub(super) forward: String,
+    pub(super) forward_mode: String,
     /// Whether to use packet filters if the driver supports them.
-    pub(super) filters: bool,
+    pub(super) use_filters: bool,
     /// Whether to emulate virtual machines even if the host reports KVM. Inside some virtual machines KVM exists, but
     /// its guests never start.
     pub(super) emulated: bool,
@@ -93,8 +93,8 @@ impl LibvirtUri {
         if !endpoint.chars().all(is_allowed) {
             return Err(UriErrorKind::Character);
         }
-        let (front, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
-        let (scheme, rest) = front.split_once("://").ok_or(UriErrorKind::NoScheme)?;
+        let (base, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
+        let (scheme, rest) = base.split_once("://").ok_or(UriErrorKind::NoScheme)?;
         let (driver, transport) = match scheme.split_once('+') {
             Some((driver, transport)) => (driver, Some(transport)),
             None => (scheme, None),
@@ -106,7 +106,7 @@ impl LibvirtUri {
             other => return Err(UriErrorKind::Driver(other.to_owned())),
         };
         let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let place = match (transport, host) {
+        let location = match (transport, host) {
             (None | Some("unix"), "") => LibvirtHost::Local,
             (Some("ssh"), host) if !host.is_empty() => match SshAddress::parse(host) {
                 Some(SshAddress { host, port }) => LibvirtHost::Ssh { host, port },
@@ -119,14 +119,14 @@ impl LibvirtUri {
         let path = if path.is_empty() { "/" } else { path };
         let mut target = Self {
             driver: kind,
-            host: place,
+            host: location,
             uri: String::new(),
             socket: None,
             session: path == "/session",
             pool: "default".to_owned(),
             roots_dir: "/var/lib/quorate/roots".to_owned(),
-            forward: "nat".to_owned(),
-            filters: true,
+            forward_mode: "nat".to_owned(),
+            use_filters: true,
             emulated: false,
         };
         let libvirt_query = target.apply_parameters(query)?;
@@ -143,10 +143,10 @@ impl LibvirtUri {
                 ("pool", value) if !value.is_empty() => value.clone_into(&mut self.pool),
                 ("roots", value) if value.starts_with('/') => value.clone_into(&mut self.roots_dir),
                 ("forward", "nat" | "open" | "route" | "isolated") => {
-                    value.clone_into(&mut self.forward);
+                    value.clone_into(&mut self.forward_mode);
                 }
-                ("firewall", "nwfilter") => self.filters = true,
-                ("firewall", "none") => self.filters = false,
+                ("firewall", "nwfilter") => self.use_filters = true,
+                ("firewall", "none") => self.use_filters = false,
                 // These are QEMU's names.
                 ("accel", "kvm") => self.emulated = false,
                 ("accel", "tcg") => self.emulated = true,
@@ -178,14 +178,14 @@ mod tests {
         assert_eq!(target.uri, "lxc:///system?no_verify=1");
         assert_eq!(target.driver, HypervisorDriver::Lxc);
         assert_eq!(target.host, LibvirtHost::Local);
-        let ours = [&*target.pool, &target.roots_dir, &target.forward];
+        let ours = [&*target.pool, &target.roots_dir, &target.forward_mode];
         assert_eq!(ours, ["fast", "/srv/q", "open"]);
-        assert!(!target.filters);
+        assert!(!target.use_filters);
         let plain = LibvirtUri::parse("test:///default").unwrap();
-        let ours = [&*plain.pool, &plain.roots_dir, &plain.forward];
+        let ours = [&*plain.pool, &plain.roots_dir, &plain.forward_mode];
         assert_eq!(ours, ["default", "/var/lib/quorate/roots", "nat"]);
         assert_eq!(plain.uri, "test:///default");
-        assert!(plain.filters && !plain.session);
+        assert!(plain.use_filters && !plain.session);
         assert!(LibvirtUri::parse("qemu:///session").unwrap().session);
     }
 

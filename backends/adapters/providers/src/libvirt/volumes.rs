@@ -149,7 +149,7 @@ pub(super) async fn create(
     disk: &str,
     seed: &str,
     image: &VolumeImage,
-    content: &[u8],
+    seed_data: &[u8],
 ) -> Result<(), ApiError> {
     remove(session, pool, disk, seed).await?;
     let action = format!("creating the volume {disk}");
@@ -159,11 +159,11 @@ pub(super) async fn create(
     created.map_err(error_while(&action))?;
     let action = format!("creating the volume {seed}");
     let created = session
-        .create_volume(pool, &seed_document(seed, content.len()))
+        .create_volume(pool, &seed_document(seed, seed_data.len()))
         .await;
     let created = created.map_err(error_while(&action))?;
     session
-        .upload(&created, content)
+        .upload(&created, seed_data)
         .await
         .map_err(error_while(&action))
 }

@@ -106,22 +106,22 @@ impl<'a> XdrDecoder<'a> {
 
     pub(super) fn option<T>(
         &mut self,
-        value: impl FnOnce(&mut Self) -> Result<T, XdrError>,
+        decode: impl FnOnce(&mut Self) -> Result<T, XdrError>,
     ) -> Result<Option<T>, XdrError> {
         match self.u32()? {
             0 => Ok(None),
-            _ => value(self).map(Some),
+            _ => decode(self).map(Some),
         }
     }
 
     /// Decodes a variable-length array: the length, then the values.
     pub(super) fn list<T>(
         &mut self,
-        mut value: impl FnMut(&mut Self) -> Result<T, XdrError>,
+        mut decode: impl FnMut(&mut Self) -> Result<T, XdrError>,
     ) -> Result<Vec<T>, XdrError> {
         let length = self.u32()?;
         // The length may be wrong, so no memory is allocated for it in advance.
-        (0..length).map(|_| value(self)).collect()
+        (0..length).map(|_| decode(self)).collect()
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 const RULES_PER_REQUEST: usize = 25;
 
 pub(super) fn rule_bodies(rules: &BTreeSet<FirewallRule>) -> Vec<Value> {
-    let request = |rule: &FirewallRule, source: &String| {
+    let rule_body = |rule: &FirewallRule, source: &String| {
         let protocol = match rule.protocol.as_str() {
             "tcp" => "6",
             "udp" => "17",
@@ -25,10 +25,10 @@ pub(super) fn rule_bodies(rules: &BTreeSet<FirewallRule>) -> Vec<Value> {
         }
         body
     };
-    let all = rules
+    let bodies = rules
         .iter()
-        .flat_map(|rule| rule.peers.iter().map(move |peer| request(rule, peer)));
-    all.collect()
+        .flat_map(|rule| rule.peers.iter().map(move |peer| rule_body(rule, peer)));
+    bodies.collect()
 }
 
 fn parse_rule(rule: &Value) -> Result<FirewallRule, FieldError> {
@@ -72,20 +72,20 @@ pub(super) fn changes(group: &CloudObject, desired: &[Value]) -> ApiResult<Vec<A
 /// Returns the request that adds an instance to a group or removes it, if one is needed.
 pub(super) fn membership_change(
     instance: &CloudObject,
-    group: &str,
-    member: bool,
+    group_id: &str,
+    should_join: bool,
 ) -> Result<Option<ApiChange>, FieldError> {
     let vnic = &instance.body["vnic"];
     let Some(id) = vnic["id"].as_str() else {
         let (method, path, body) = (Method::PUT, String::new(), Value::Null);
-        let must_wait = member && instance.body["lifecycleState"] != "TERMINATING";
+        let must_wait = should_join && instance.body["lifecycleState"] != "TERMINATING";
         return Ok(must_wait.then_some(ApiChange { method, path, body }));
     };
     let mut groups: BTreeSet<&str> = typed_field(vnic, "nsgIds")?;
-    let differs = if member {
-        groups.insert(group)
+    let differs = if should_join {
+        groups.insert(group_id)
     } else {
-        groups.remove(group)
+        groups.remove(group_id)
     };
     let (path, body) = (format!("/vnics/{id}"), json!({ "nsgIds": groups }));
     Ok(differs.then(|| change(Method::PUT, instance, &path, body)))

@@ -65,7 +65,7 @@ pub(super) async fn launch_body(cloud: &OciAdapter, order: &MachineOrder<'_>) ->
     let image = image_id(cloud, region, order.image, Some(&shape.name)).await?;
     let image =
         image.ok_or_else(|| missing_error(format!("image {} for {machine_type}", order.image)))?;
-    let subnet = networks::ensure(cloud, &order.network, networks::SUBNETS).await?;
+    let subnet = networks::ensure_part(cloud, &order.network, networks::SUBNETS).await?;
     let (roles, mut groups) = (order.role_firewalls(), vec![order.firewall.id.clone()]);
     if !roles.is_empty() {
         for group in list_in(cloud, &OciApi::FIREWALLS, region).await? {
@@ -78,9 +78,9 @@ pub(super) async fn launch_body(cloud: &OciAdapter, order: &MachineOrder<'_>) ->
     label_map.insert(HOST_KEY.to_owned(), order.machine.labels[HOST_KEY].clone());
     let name = encode_word(&label_map);
     let volumes = order.disks_gib.iter().map(|gib| {
-        let new =
+        let details =
             json!({"volumeCreationType": "ATTRIBUTES", "displayName": name, "sizeInGBs": gib});
-        json!({"type": "paravirtualized", "launchCreateVolumeDetails": new})
+        json!({"type": "paravirtualized", "launchCreateVolumeDetails": details})
     });
     let boot_gib = order.system_disk_gib.unwrap_or(DEFAULT_BOOT_GIB);
     let mut body = json!({

@@ -18,12 +18,16 @@ const GATEWAYS: &str = "/internetGateways";
 /// Returns the subnet or the gateway that Quorate created in a VCN.
 async fn find_part(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<Option<Value>> {
     let api = cloud.iaas(region_of(vcn))?;
-    let mut all = api.list(path, &[("vcnId", &vcn.id)]).await?.into_iter();
-    Ok(all.find(|it| it["freeformTags"][TAG].is_string()))
+    let mut parts = api.list(path, &[("vcnId", &vcn.id)]).await?.into_iter();
+    Ok(parts.find(|it| it["freeformTags"][TAG].is_string()))
 }
 
 /// Finds or creates a part of a VCN, and returns its OCID once it is available.
-pub(super) async fn ensure(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<Value> {
+pub(super) async fn ensure_part(
+    cloud: &OciAdapter,
+    vcn: &CloudObject,
+    path: &str,
+) -> ApiResult<Value> {
     let mut body = json!({"vcnId": vcn.id, "displayName": vcn.name});
     match path {
         SUBNETS => body["cidrBlock"] = vcn.body["cidrBlock"].clone(),
@@ -52,15 +56,15 @@ fn route_table_change(vcn: &CloudObject, rules: &[Value]) -> Result<ApiChange, F
 /// Creates the missing parts of a VCN, and returns the requests that configure it.
 pub(super) async fn complete(cloud: &OciAdapter, vcn: &CloudObject) -> ApiResult<Vec<ApiChange>> {
     require_available(&vcn.body)?;
-    let gateway = ensure(cloud, vcn, GATEWAYS).await.map_err(retry_404)?;
-    ensure(cloud, vcn, SUBNETS).await.map_err(retry_404)?;
+    let gateway = ensure_part(cloud, vcn, GATEWAYS).await.map_err(retry_404)?;
+    ensure_part(cloud, vcn, SUBNETS).await.map_err(retry_404)?;
     let route = json!({"destination": "0.0.0.0/0", "networkEntityId": gateway});
     // The default security list opens SSH to everyone, regardless of the groups.
     let id: &str = typed_field(&vcn.body, "defaultSecurityListId")?;
     let egress = json!([{"destination": "0.0.0.0/0", "protocol": "all"}]);
     let rules = json!({"ingressSecurityRules": [], "egressSecurityRules": egress});
-    let close = change(Method::PUT, vcn, &format!("/securityLists/{id}"), rules);
-    Ok(vec![close, route_table_change(vcn, &[route])?])
+    let deny_ingress = change(Method::PUT, vcn, &format!("/securityLists/{id}"), rules);
+    Ok(vec![deny_ingress, route_table_change(vcn, &[route])?])
 }
 
 async fn delete_part(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<()> {

@@ -63,13 +63,13 @@ pub(super) async fn regions(cloud: &OciAdapter) -> ApiResult<Vec<Value>> {
     let tenancy = &cloud.vendor().account.tenancy;
     let path = format!("/tenancies/{tenancy}/regionSubscriptions");
     let response = cloud.api().list::<Value>(&path, &[], "").await;
-    let known = &mut cloud.oci_cache().regions;
+    let cached = &mut cloud.oci_cache().regions;
     let name = |it: &Value| typed_field::<String>(it, "regionName");
     let names: Vec<String> = match response {
-        Err(error) if error.detail.contains("NotAuthorized") => Vec::from_iter(known.clone()),
+        Err(error) if error.detail.contains("NotAuthorized") => Vec::from_iter(cached.clone()),
         all => all?.iter().map(name).collect::<Result<_, _>>()?,
     };
-    known.retain(|region| names.contains(region));
+    cached.retain(|region| names.contains(region));
     Ok(names.iter().map(|name| json!({ "name": name })).collect())
 }
 
@@ -97,19 +97,19 @@ pub(super) async fn add_details(
 ) -> ApiResult<()> {
     let (api, id) = (cloud.iaas(region_of(object))?, &object.id);
     let state = &object.body["lifecycleState"];
-    let has_parts = state != "PROVISIONING" && state != "TERMINATING";
+    let has_details = state != "PROVISIONING" && state != "TERMINATING";
     if let (OciApi::FIREWALLS, Some(ours)) = (*collection, &object.ownership) {
         let firewall = ours.id.to_string();
-        cloud.oci_cache().groups.insert(firewall, id.clone());
+        cloud.oci_cache().group_ids.insert(firewall, id.clone());
         let path = format!("{}/{id}/securityRules", collection.path);
-        object.body["rules"] = Value::Array(if has_parts {
+        object.body["rules"] = Value::Array(if has_details {
             api.pages(&path, &[], "").await.map_err(retry_404)?
         } else {
             Vec::new()
         });
     } else if *collection == OciApi::MACHINES {
-        object.body["groups"] = json!(cloud.oci_cache().groups);
-        if has_parts {
+        object.body["groups"] = json!(cloud.oci_cache().group_ids);
+        if has_details {
             object.body["vnic"] = primary_vnic(cloud, &api, id).await.map_err(retry_404)?;
         }
     }
@@ -137,8 +137,8 @@ async fn primary_vnic(cloud: &OciAdapter, api: &OciService, id: &str) -> ApiResu
     Ok(Value::Null)
 }
 
-/// Builds the `order` argument of [`find_or_create`].
-pub(super) fn new_body(desired: DesiredObject<'_>, region: &str, body: &Value) -> Value {
+/// Builds the `request` argument of [`find_or_create`].
+pub(super) fn create_request(desired: DesiredObject<'_>, region: &str, body: &Value) -> Value {
     json!({"name": desired.name, "labels": desired.labels, "region": region, "body": body})
 }
 
@@ -146,14 +146,17 @@ pub(super) fn new_body(desired: DesiredObject<'_>, region: &str, body: &Value) -
 pub(super) async fn find_or_create(
     cloud: &OciAdapter,
     collection: &ApiCollection,
-    order: &Value,
+    request: &Value,
 ) -> ApiResult<CloudObject> {
-    let region: &str = typed_field(order, "region")?;
-    let (name, mut desired) = (&order["name"], typed_field::<LabelMap>(order, "labels")?);
+    let region: &str = typed_field(request, "region")?;
+    let (name, mut label_map) = (
+        &request["name"],
+        typed_field::<LabelMap>(request, "labels")?,
+    );
     cloud.oci_cache().regions.insert(region.to_owned());
     let mut candidates = list_in(cloud, collection, region).await?;
     let label_matches =
-        |it: &CloudObject, label: &str| it.all_labels.get(label) == desired.get(label);
+        |it: &CloudObject, label: &str| it.all_labels.get(label) == label_map.get(label);
     candidates.retain(|it| (label_matches(it, UID) && label_matches(it, ID)) || *name == it.name);
     let is_same_call =
         |it: &CloudObject| [UID, ID, KEY].iter().all(|label| label_matches(it, label));
@@ -168,7 +171,7 @@ pub(super) async fn find_or_create(
     let mut object = if let Some(object) = earlier {
         object
     } else {
-        let mut body = order["body"].clone();
+        let mut body = request["body"].clone();
         if *collection == OciApi::FIREWALLS {
             let mut vcns = list_in(cloud, &OciApi::NETWORKS, region).await?.into_iter();
             let missing = ApiError::new(ErrorClass::Busy, format!("{region} has no VCN yet"));
@@ -176,10 +179,10 @@ pub(super) async fn find_or_create(
             body["vcnId"] = vcn.ok_or(missing)?.id.into();
         }
         if *collection != OciApi::MACHINES {
-            desired = mark_incomplete(desired);
+            label_map = mark_incomplete(label_map);
         }
         body["displayName"] = name.clone();
-        post(cloud, collection.path, region, body, &desired).await?
+        post(cloud, collection.path, region, body, &label_map).await?
     };
     add_details(cloud, collection, &mut object).await?;
     Ok(object)
@@ -196,9 +199,9 @@ pub(super) async fn post(
     let api = cloud.iaas(region)?;
     body["compartmentId"] = json!(api.compartment);
     body["freeformTags"] = json!(tags::write(label_map));
-    let call = [UID, ID, KEY].map(|name| &label_map[name]);
-    let call = json!([call, path, body["shape"], body["availabilityDomain"]]);
-    let token = format!("{:016x}", hash_name(&call.to_string()));
+    let identity = [UID, ID, KEY].map(|name| &label_map[name]);
+    let identity = json!([identity, path, body["shape"], body["availabilityDomain"]]);
+    let token = format!("{:016x}", hash_name(&identity.to_string()));
     let headers = [("opc-retry-token", token.as_str())];
     let mut request = HttpRequest::change(Method::POST, path);
     (request.headers, request.body) = (headers.as_slice(), ApiBody::Json(&body));

@@ -26,26 +26,26 @@ pub(crate) async fn list_prices(
     let parts = api.list(PATH, &[("currencyCode", "USD")], "items").await;
     let parts: Vec<Value> =
         parts.map_err(to_problem(instance, PreflightProblem::NO_RESPONSE_FIX))?;
-    let cost = |number: &str, units: u32| {
-        let part = parts.iter().find(|it| it["partNumber"] == number)?;
+    let cost = |part_number: &str, units: u32| {
+        let part = parts.iter().find(|it| it["partNumber"] == part_number)?;
         let mut currencies = part["currencyCodeLocalizations"].as_array()?.iter();
         let tiers = currencies.find(|it| it["currencyCode"] == "USD")?["prices"].as_array()?;
         // The first tier may be a free allowance.
         let prices = tiers.iter().filter_map(|it| it["value"].as_f64());
         Some(prices.reduce(f64::max)? * f64::from(units))
     };
-    let mut listed = ListedPrices::new("Oracle Cloud price list");
+    let mut price_list = ListedPrices::new("Oracle Cloud price list");
     for item in &query.machines {
         let price = parse_flexible(&item.machine_type).and_then(|(shape, ocpus, memory)| {
             let part = PARTS.iter().find(|it| it[0].eq_ignore_ascii_case(shape))?;
             Some(cost(part[1], ocpus)? + cost(part[2], memory)?)
         });
-        listed.add_machine(item, price, None);
+        price_list.add_machine(item, price, None);
     }
     // By default, each GB has ten performance units.
     let volume = cost("B91961", 1).zip(cost("B91962", 10));
     for item in &query.disks {
-        listed.add_disk(item, volume.map(|(storage, units)| storage + units));
+        price_list.add_disk(item, volume.map(|(storage, units)| storage + units));
     }
-    Ok(listed)
+    Ok(price_list)
 }

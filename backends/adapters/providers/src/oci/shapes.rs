@@ -52,8 +52,12 @@ pub(super) fn type_of(instance: &Value) -> Result<String, FieldError> {
 }
 
 /// Returns the shape of a machine type, if the region offers it.
-pub(super) async fn find(cloud: &OciAdapter, region: &str, kind: &str) -> ApiResult<Option<Shape>> {
-    let name = parse_flexible(kind).map_or(kind, |(shape, ..)| shape);
+pub(super) async fn find(
+    cloud: &OciAdapter,
+    region: &str,
+    machine_type: &str,
+) -> ApiResult<Option<Shape>> {
+    let name = parse_flexible(machine_type).map_or(machine_type, |(shape, ..)| shape);
     let cached = || cloud.oci_cache().shapes.get(region)?.get(name).cloned();
     if cached().is_none() {
         let identity = cloud.vendor().account.service("identity", region)?;
@@ -69,7 +73,7 @@ pub(super) async fn find(cloud: &OciAdapter, region: &str, kind: &str) -> ApiRes
         }
         cloud.oci_cache().shapes.insert(region.to_owned(), shapes);
     }
-    Ok(cached().filter(|_| !kind.ends_with("Flex")))
+    Ok(cached().filter(|_| !machine_type.ends_with("Flex")))
 }
 
 pub(super) async fn offers(
@@ -106,7 +110,7 @@ pub(super) async fn check_quotas(
     machines: &[Arc<Resource>],
     report: &mut PreflightReport,
 ) -> ApiResult<()> {
-    let mut needs = BTreeMap::<_, u64>::new();
+    let mut demand = BTreeMap::<_, u64>::new();
     for machine in machines {
         let [region, zone, machine_type] = region_zone_type(machine);
         let Some(mut shape) = find(cloud, region, machine_type).await? else {
@@ -124,10 +128,10 @@ pub(super) async fn check_quotas(
                 _ => continue,
             };
             let key = (region, quota, unit, shape.domains.clone());
-            *needs.entry(key).or_default() += u64::from(per_machine);
+            *demand.entry(key).or_default() += u64::from(per_machine);
         }
     }
-    'quotas: for ((region, quota, unit, domains), needed) in needs {
+    'quotas: for ((region, quota, unit, domains), needed) in demand {
         let limits = cloud.vendor().account.service("limits", region)?;
         let path = format!("/services/compute/limits/{quota}/resourceAvailability");
         let (mut used, mut available) = (0, 0);

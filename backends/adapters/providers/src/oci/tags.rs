@@ -1,6 +1,6 @@
 //! Converts between labels and free-form tags, whose keys cannot contain a dot.
 //!
-//! The ownership labels are encoded as one word in one tag. Tags of the manifest and of other tools keep their keys.
+//! The ownership labels are packed into a single tag. Tags of the manifest and of other tools keep their keys.
 
 use crate::cloud::LabelMap;
 use quorate_adapter_contract::labels::{TAG_KEYS, decode_word, encode_word};
@@ -16,13 +16,15 @@ const TAG_KEYS_PREFIX: &str = "quorate-tags-";
 /// Returns the labels in an object's free-form tags.
 pub(super) fn read(body: &Value) -> LabelMap {
     let mut tags: LabelMap = typed_field(body, "freeformTags").unwrap_or_default();
-    let word = tags.remove(TAG).and_then(|word| decode_word(&word));
+    let ownership = tags
+        .remove(TAG)
+        .and_then(|ownership| decode_word(&ownership));
     let label = |(key, value): (String, String)| match key.strip_prefix(TAG_KEYS_PREFIX) {
         Some(number) => (format!("{TAG_KEYS}{number}"), value),
         None => (key, value),
     };
     let mut label_map: LabelMap = tags.into_iter().map(label).collect();
-    label_map.extend(word.unwrap_or_default());
+    label_map.extend(ownership.unwrap_or_default());
     label_map
 }
 

@@ -1,7 +1,7 @@
 //! Finds the account settings where OpenStack's own tools do: in variables such as `OS_AUTH_URL`, or in an entry of
 //! `clouds.yaml`.
 //!
-//! Sends no request. The settings are passed on as JSON, in place of a token.
+//! Sends no request. The settings reach the adapter as JSON, in the secret that holds other vendors' API tokens.
 
 use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_manifest::yaml::{self, YamlNode, YamlValue};
@@ -67,8 +67,8 @@ pub(super) fn credentials(
         (None, Some(cloud)) => account_from_files(cloud, user)?,
         (None, None) => Account::from_environment(user),
     };
-    for (older, name) in DEPRECATED_NAMES {
-        if let Some(value) = account.0.remove(older)
+    for (deprecated, name) in DEPRECATED_NAMES {
+        if let Some(value) = account.0.remove(deprecated)
             && account.get(name).is_none()
         {
             account.0.insert(name.to_owned(), value);
@@ -80,8 +80,8 @@ pub(super) fn credentials(
     account.choose_auth_method()?;
     // The URL may be in the provider's `endpoint` instead, and the adapter reports any missing setting.
     let mut required = SECRETS.iter().chain(&["auth_url"]);
-    let found = required.any(|name| account.get(name).is_some());
-    Ok(found.then(|| json!(account.0).to_string()))
+    let is_configured = required.any(|name| account.get(name).is_some());
+    Ok(is_configured.then(|| json!(account.0).to_string()))
 }
 
 impl Account {
@@ -195,9 +195,9 @@ impl Account {
     }
 
     /// Identifies a user or a project by its ID, or by its name and domain.
-    fn entity(&self, kind: &str, name: &str) -> Result<Value, String> {
-        let by_id = format!("{kind}_id");
-        if let Some(id) = self.get(&by_id) {
+    fn entity(&self, kind: &str, name_setting: &str) -> Result<Value, String> {
+        let id_setting = format!("{kind}_id");
+        if let Some(id) = self.get(&id_setting) {
             return Ok(json!({ "id": id }));
         }
         let settings = [
@@ -211,7 +211,7 @@ impl Account {
         .map(|(setting, field)| Some(json!({ field: self.get(setting)? })));
         let domain = settings.into_iter().flatten().next();
         let domain = domain.unwrap_or_else(|| json!({"id": "default"}));
-        Ok(json!({"name": self.require(name, &by_id)?, "domain": domain}))
+        Ok(json!({"name": self.require(name_setting, &id_setting)?, "domain": domain}))
     }
 }
 
@@ -262,12 +262,12 @@ fn account_from_cloud(clouds: &YamlNode, name: Option<&str>) -> Result<Account, 
     Ok(account)
 }
 
-fn problem(what: &str, names: &str) -> PreflightProblem {
+fn problem(what: &str, cloud_names: &str) -> PreflightProblem {
     PreflightProblem {
         what: what.to_owned(),
-        fix: match names {
+        fix: match cloud_names {
             "" => "write it as OpenStack's documentation of openstacksdk shows".to_owned(),
-            names => format!("set one of these in OS_CLOUD: {names}"),
+            cloud_names => format!("set one of these in OS_CLOUD: {cloud_names}"),
         },
     }
 }

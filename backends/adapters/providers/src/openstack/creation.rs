@@ -26,15 +26,16 @@ pub(super) async fn find_unfinished<T: DeserializeOwned>(
     let mut unfinished = None;
     for body in &found {
         let object = LabeledObject::read(body);
-        let ours = object.labels_from(owner);
+        let ownership = object.labels_from(owner);
         let has_name = object.name.as_deref() == Some(name);
-        if ours.is_some() && object.is_dependent() {
+        if ownership.is_some() && object.is_dependent() {
             if has_name {
                 unfinished = Some(body);
             }
             continue;
         }
-        let has_id = ours.is_some_and(|ours| desired.as_ref().is_some_and(|it| it.id == ours.id));
+        let has_id = ownership
+            .is_some_and(|ownership| desired.as_ref().is_some_and(|it| it.id == ownership.id));
         if has_name || has_id {
             let detail = format!("OpenStack: the name {} is taken", json!(name));
             return Err(ApiError::new(ErrorClass::Exists, detail));
@@ -43,8 +44,8 @@ pub(super) async fn find_unfinished<T: DeserializeOwned>(
     Ok(unfinished.map(typed).transpose()?)
 }
 
-/// Makes an unknown outcome retryable. For all but the last request of a creation, because the next attempt finds out
-/// what happened.
+/// Makes an unknown outcome retryable. Use it for every request of a creation except the last, because the next attempt
+/// finds out what happened.
 pub(super) fn retry_if_unknown<T>(outcome: Result<T, ApiError>) -> Result<T, ApiError> {
     outcome.map_err(|error| match error.class {
         ErrorClass::Unknown => ApiError {

@@ -28,7 +28,7 @@ pub(super) const DEPENDENTS: &[ApiCollection] =
 /// The kinds that can exist without a network. All others are created after the network and deleted before it.
 const WITHOUT_NETWORK: [ApiCollection; 3] = [GROUPS, ROUTERS, NETWORKS];
 
-/// Stored IDs and messages call these objects "parts", which also distinguishes them from finished ones at that path.
+/// Stored IDs and messages call dependent objects "parts", which also tells them from finished objects at `path`.
 const fn dependents_at(path: &'static str) -> ApiCollection {
     ApiCollection::new(path, "parts", "part")
 }
@@ -79,10 +79,10 @@ pub(super) async fn delete(
     if *collection == ROUTERS {
         let query = [("device_id", object.id.as_str())];
         let ports: Vec<Port> = network.list("/ports", &query, "ports").await?;
-        let detach = format!("/routers/{}/remove_router_interface", object.id);
+        let detach_path = format!("/routers/{}/remove_router_interface", object.id);
         for port in ports.iter().filter(|port| port.is_router_interface()) {
             let body = json!({"port_id": port.id});
-            unless_missing(network.change(Method::PUT, &detach, Some(&body)).await)?;
+            unless_missing(network.change(Method::PUT, &detach_path, Some(&body)).await)?;
         }
     }
     let (api, key) = match *collection {

@@ -30,7 +30,7 @@ struct Group {
 pub(super) struct NewGroup {
     name: String,
     description: String,
-    /// The group's description until it is finished.
+    /// The description that marks the group as unfinished until its creation completes.
     dependent_description: String,
     rules: BTreeSet<NormalizedRule>,
 }
@@ -108,7 +108,7 @@ impl NormalizedRule {
         per_peer.chain(Self::all_egress()).collect()
     }
 
-    fn request(&self, group: &str) -> Value {
+    fn request(&self, group_id: &str) -> Value {
         let is_v6 = self.peer.contains(':');
         let protocol = match self.protocol.as_str() {
             "" => None,
@@ -116,7 +116,7 @@ impl NormalizedRule {
             other => Some(other),
         };
         let mut rule = json!({
-            "security_group_id": group,
+            "security_group_id": group_id,
             "direction": if self.inbound { "ingress" } else { "egress" },
             "ethertype": FAMILIES[usize::from(is_v6)].0,
             "protocol": protocol,
@@ -218,23 +218,23 @@ pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewGroup) -> Result<V
             }
         };
     let id = &group.id;
-    if let Some(change) = add_missing_rules(id, &new.rules, &existing_rules(&group)?) {
+    if let Some(change) = missing_rules_change(id, &new.rules, &existing_rules(&group)?) {
         let ApiChange { method, path, body } = change;
         retry_if_unknown(api.change(method, &path, Some(&body)).await)?;
     }
-    let desired = json!({"security_group": {"description": new.description}});
+    let update = json!({"security_group": {"description": new.description}});
     let path = format!("{}/{id}", collection.path);
-    api.change(Method::PUT, &path, Some(&desired)).await
+    api.change(Method::PUT, &path, Some(&update)).await
 }
 
 /// Returns one atomic request that creates the missing rules, if there are any.
-fn add_missing_rules(
-    group: &str,
+fn missing_rules_change(
+    group_id: &str,
     desired: &BTreeSet<NormalizedRule>,
     existing: &BTreeMap<NormalizedRule, &str>,
 ) -> Option<ApiChange> {
     let missing = desired.iter().filter(|rule| !existing.contains_key(*rule));
-    let missing: Vec<_> = missing.map(|rule| rule.request(group)).collect();
+    let missing: Vec<_> = missing.map(|rule| rule.request(group_id)).collect();
     (!missing.is_empty()).then(|| ApiChange {
         method: Method::POST,
         path: "/security-group-rules".to_owned(),
@@ -250,7 +250,7 @@ pub(super) fn changes(
 ) -> Result<Vec<ApiChange>, FieldError> {
     let group: Group = group.read()?;
     let (rules, existing) = (NormalizedRule::desired(rules), existing_rules(&group)?);
-    let mut changes: Vec<_> = add_missing_rules(&group.id, &rules, &existing)
+    let mut changes: Vec<_> = missing_rules_change(&group.id, &rules, &existing)
         .into_iter()
         .collect();
     let surplus = existing.iter().filter(|(rule, _)| !rules.contains(*rule));
@@ -286,9 +286,9 @@ pub(super) async fn delete(cloud: &OpenStackAdapter, id: &str) -> Result<Value, 
             .filter(|group| *group != id)
             .collect();
         if others.len() < port.security_groups.len() {
-            let desired = json!({"port": {"security_groups": others}});
+            let update = json!({"port": {"security_groups": others}});
             let path = format!("/ports/{}", port.id);
-            unless_missing(api.change(Method::PUT, &path, Some(&desired)).await)?;
+            unless_missing(api.change(Method::PUT, &path, Some(&update)).await)?;
         }
     }
     api.change(Method::DELETE, &path, None).await

@@ -66,8 +66,8 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
     let region = server.all_labels.get(labels::REGION);
     let private_net = private_network_name(server, region.map_or("", String::as_str));
     let private_net = private_net.as_ref();
-    let addresses = parsed.addresses.iter().flat_map(|(network, all)| {
-        all.iter().filter_map(move |entry| {
+    let addresses = parsed.addresses.iter().flat_map(|(network, entries)| {
+        entries.iter().filter_map(move |entry| {
             let IpAddr::V4(address) = entry.addr else {
                 return None;
             };
@@ -98,7 +98,7 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
         private,
         region: region.cloned(),
         machine_type: parsed.flavor.and_then(|it| it.original_name),
-        // Nova shows only the id.
+        // Nova returns only the image's ID, not its name.
         image: None,
     })
 }
@@ -128,7 +128,7 @@ pub(super) async fn images(cloud: &OpenStackAdapter, image: &str) -> Result<Vec<
     Ok(found.into_iter().collect())
 }
 
-fn missing(what: &str, name: &str) -> ApiError {
+fn missing_error(what: &str, name: &str) -> ApiError {
     let detail = format!("OpenStack has no {what} {name}");
     ApiError::new(ErrorClass::Invalid, detail)
 }
@@ -141,10 +141,10 @@ pub(super) async fn body(
         .await?
         .into_iter()
         .find(|flavor| flavor.name == order.machine_type);
-    let flavor = flavor.ok_or_else(|| missing("flavor", order.machine_type))?;
+    let flavor = flavor.ok_or_else(|| missing_error("flavor", order.machine_type))?;
     let images = images(cloud, order.image).await?;
     let image = images.iter().find(|image| image.is_ready());
-    let image = image.ok_or_else(|| missing("active image", order.image))?;
+    let image = image.ok_or_else(|| missing_error("active image", order.image))?;
     let mut label_map = order.machine.labels.clone();
     label_map.insert(labels::REGION.to_owned(), order.region.to_owned());
     let mut server = json!({
@@ -170,7 +170,7 @@ pub(super) async fn body(
     }
     let dependents = ServerDependents {
         description: dependent_description(cloud.owner(), order.region),
-        groups: groups(cloud, order).await?,
+        groups: group_ids(cloud, order).await?,
         key_name,
     };
     Ok(json!(NewServer {
@@ -184,8 +184,8 @@ pub(super) async fn body(
 
 /// Returns the block device mapping: the image on the flavor's local disk or on a volume, then empty data volumes. Nova
 /// creates and deletes the volumes in Cinder.
-fn block_devices(image: &str, order: &MachineOrder<'_>) -> Value {
-    let mut root = json!({"source_type": "image", "uuid": image, "destination_type": "local",
+fn block_devices(image_id: &str, order: &MachineOrder<'_>) -> Value {
+    let mut root = json!({"source_type": "image", "uuid": image_id, "destination_type": "local",
         "boot_index": 0, "delete_on_termination": true});
     if let Some(gib) = order.system_disk_gib {
         root["destination_type"] = json!("volume");
@@ -199,18 +199,18 @@ fn block_devices(image: &str, order: &MachineOrder<'_>) -> Value {
 }
 
 /// Returns the IDs of the security groups of the region and of the machine's roles.
-async fn groups(
+async fn group_ids(
     cloud: &OpenStackAdapter,
     order: &MachineOrder<'_>,
 ) -> Result<Vec<String>, ApiError> {
     let mut groups = vec![order.firewall.id.clone()];
-    let role_ids = order.role_firewalls();
-    if !role_ids.is_empty() {
+    let role_firewalls = order.role_firewalls();
+    if !role_firewalls.is_empty() {
         let collection = OpenStackApi::FIREWALLS;
         let ours = cloud.search(&collection, ObjectFilter::Ours).await?;
         let role_groups = ours.into_iter().filter(|group| {
             let labels = group.ownership.as_ref();
-            labels.is_some_and(|labels| role_ids.contains(&labels.id))
+            labels.is_some_and(|labels| role_firewalls.contains(&labels.id))
         });
         groups.extend(role_groups.map(|group| group.id));
     }
@@ -268,14 +268,14 @@ async fn create_with_ports(cloud: &OpenStackAdapter, new: &NewServer) -> Result<
         typed_field(&created, "server").map_err(FieldError::after_change)?;
     let path = format!("/servers/{id}");
     // The server now exists, so any later error is an unknown outcome.
-    let unknown = |error: ApiError| ApiError {
+    let to_unknown = |error: ApiError| ApiError {
         class: ErrorClass::Unknown,
         ..error
     };
-    let response = compute.get(&path, &[]).await.map_err(unknown)?;
+    let response = compute.get(&path, &[]).await.map_err(to_unknown)?;
     let server = typed_field(&response, "server").map_err(FieldError::after_change)?;
     if let Some(refusal) = no_host_error(&server) {
-        delete_if_exists(compute, &path).await.map_err(unknown)?;
+        delete_if_exists(compute, &path).await.map_err(to_unknown)?;
         return Err(compute.action_error(&refusal, "OpenStack: POST /servers"));
     }
     Ok(response)

@@ -25,7 +25,7 @@ const ROUTERS: ApiCollection = ApiCollection::new("/routers", "routers", "router
 pub(super) struct NewNetwork {
     name: String,
     description: String,
-    /// The network's description until it is finished. Its dependent objects keep this description.
+    /// Marks the network as unfinished until it is complete. Its dependent objects keep this description.
     dependent_description: String,
     cidr: Ipv4Net,
 }
@@ -116,7 +116,7 @@ pub(super) fn body(
 }
 
 /// Returns the request body that updates a network's labels, or `None` if they are up to date.
-pub(super) fn new_description(
+pub(super) fn description_update(
     network: &CloudObject,
     desired: DesiredObject<'_>,
 ) -> Result<Option<Value>, FieldError> {
@@ -171,9 +171,9 @@ pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewNetwork) -> Result
 async fn connect(
     cloud: &OpenStackAdapter,
     new: &NewNetwork,
-    network: &str,
-    subnet: &str,
-    public: &str,
+    network_id: &str,
+    subnet_id: &str,
+    public_id: &str,
 ) -> Result<(), ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
     let label_map = description_labels(&new.description);
@@ -184,17 +184,17 @@ async fn connect(
             let fields = json!({
                 "name": new.name,
                 "description": new.dependent_description,
-                "external_gateway_info": {"network_id": public},
+                "external_gateway_info": {"network_id": public_id},
             });
             create_dependent(api, &ROUTERS, fields).await?
         }
     };
     let id = router.id.as_str();
-    let query = [("device_id", id), ("network_id", network)];
+    let query = [("device_id", id), ("network_id", network_id)];
     let ports: Vec<Port> = api.list("/ports", &query, "ports").await?;
     if !ports.iter().any(Port::is_router_interface) {
         let path = format!("/routers/{id}/add_router_interface");
-        let body = json!({ "subnet_id": subnet });
+        let body = json!({ "subnet_id": subnet_id });
         retry_if_unknown(api.change(Method::PUT, &path, Some(&body)).await)?;
     }
     Ok(())

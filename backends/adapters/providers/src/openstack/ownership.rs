@@ -80,16 +80,16 @@ pub(super) fn metadata(label_map: &LabelMap) -> LabelMap {
         .collect()
 }
 
-fn dependent_word(owner: &Owner, region: &str, key: u64) -> String {
+fn dependent_labels(owner: &Owner, region: &str, key: u64) -> String {
     let labels = labels::network_part_labels(owner, region, IdempotencyKey(key));
     labels::encode_word(&labels.to_map())
 }
 
 pub(super) fn dependent_description(owner: &Owner, region: &str) -> String {
-    dependent_word(owner, region, 0)
+    dependent_labels(owner, region, 0)
 }
 
-/// Returns the name of a region's key pair. `key` distinguishes different public keys.
-pub(super) fn key_pair_name(owner: &Owner, region: &str, key: u64) -> String {
-    dependent_word(owner, region, key).replace(':', " ")
+/// Returns the name of a region's key pair. `key_hash` distinguishes different public keys.
+pub(super) fn key_pair_name(owner: &Owner, region: &str, key_hash: u64) -> String {
+    dependent_labels(owner, region, key_hash).replace(':', " ")
 }

@@ -38,7 +38,7 @@ pub(super) async fn ensure_port(
     cloud: &OpenStackAdapter,
     settings: &ServerDependents,
     name: &str,
-    network: &str,
+    network_id: &str,
 ) -> Result<String, ApiError> {
     let Services {
         network: api,
@@ -50,7 +50,7 @@ pub(super) async fn ensure_port(
     let groups = &settings.groups;
     let mut ours = found
         .into_iter()
-        .filter(|port| settings.description == port.description && network == port.network_id);
+        .filter(|port| settings.description == port.description && network_id == port.network_id);
     if let Some(port) = ours.next() {
         if port.security_groups != *groups {
             let body = json!({"port": {"security_groups": groups}});
@@ -74,7 +74,7 @@ pub(super) async fn ensure_port(
     let body = json!({
         "name": name,
         "description": settings.description,
-        "network_id": network,
+        "network_id": network_id,
         "security_groups": groups,
     });
     let port: Identified = create_dependent(api, &PORTS, body).await?;
@@ -84,17 +84,17 @@ pub(super) async fn ensure_port(
 pub(super) async fn ensure_floating_address(
     cloud: &OpenStackAdapter,
     settings: &ServerDependents,
-    port: &str,
+    port_id: &str,
     public: &PublicNetwork,
 ) -> Result<(), ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let query = [("port_id", port)];
+    let query = [("port_id", port_id)];
     let found: Vec<IgnoredAny> = api.list("/floatingips", &query, "floatingips").await?;
     if found.is_empty() {
         let body = json!({"floatingip": {
             "description": settings.description,
             "floating_network_id": public.id,
-            "port_id": port,
+            "port_id": port_id,
         }});
         let created = api.change(Method::POST, "/floatingips", Some(&body)).await;
         retry_if_unknown(created)?;
@@ -106,10 +106,10 @@ pub(super) async fn ensure_floating_address(
 /// because none is attached to a server that could not be scheduled.
 pub(super) async fn delete_floating_addresses(
     cloud: &OpenStackAdapter,
-    machine: &str,
+    server_name: &str,
 ) -> Result<Vec<String>, ApiError> {
     let Services { network, .. } = services(cloud).await?;
-    let names = [PORT_SUFFIX, PUBLIC_PORT_SUFFIX].map(|suffix| format!("{machine}{suffix}"));
+    let names = [PORT_SUFFIX, PUBLIC_PORT_SUFFIX].map(|suffix| format!("{server_name}{suffix}"));
     let query = names.each_ref().map(|name| ("name", name.as_str()));
     let ports = our_dependents(cloud, "/ports", &query).await?;
     for port in &ports {
@@ -123,10 +123,10 @@ pub(super) async fn delete_floating_addresses(
 
 pub(super) async fn delete_ports(
     cloud: &OpenStackAdapter,
-    ports: &[String],
+    port_ids: &[String],
 ) -> Result<(), ApiError> {
     let Services { network, .. } = services(cloud).await?;
-    for port in ports {
+    for port in port_ids {
         delete_if_exists(network, &format!("/ports/{port}")).await?;
     }
     Ok(())

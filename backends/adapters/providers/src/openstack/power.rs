@@ -8,7 +8,7 @@ use quorate_model::call::MachineState;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// The tasks that leave a server running.
+/// The tasks that end with a running server.
 const STARTING_TASKS: [&str; 8] = [
     "powering-on",
     "unpausing",
@@ -20,10 +20,10 @@ const STARTING_TASKS: [&str; 8] = [
     "reboot_started_hard",
 ];
 
-/// The name prefixes of the tasks that leave a server not running.
+/// The name prefixes of the tasks that stop, pause or suspend a server.
 const STOPPING_TASKS: [&str; 4] = ["powering-off", "pausing", "suspending", "shelving"];
 
-const IN_RESCUE: &str =
+const RESCUE_REASON: &str =
     "it is in rescue mode; run `openstack server unrescue <name>` to leave that mode";
 
 /// Returns the status and the task. `ERROR` becomes `NEVER_RAN` if the server was never launched; a later error, such
@@ -86,7 +86,7 @@ pub(super) fn options(server: &Server) -> PowerOptions {
         "SHELVED" | "SHELVED_OFFLOADED" => start("unshelve", "os_compute_api:os-shelve:unshelve"),
         "ERROR" => PowerOptions::Off(reset()),
         "NEVER_RAN" => PowerOptions::Blocked("its creation has failed"),
-        "RESCUE" => PowerOptions::Blocked(IN_RESCUE),
+        "RESCUE" => PowerOptions::Blocked(RESCUE_REASON),
         other => PowerOptions::Changing(other.to_owned()),
     }
 }

@@ -15,7 +15,7 @@ struct Limits {
     absolute: Absolute,
 }
 
-/// A maximum of -1 means unlimited.
+/// Nova's absolute limits and their usage. A maximum of -1 means unlimited.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Absolute {

@@ -68,6 +68,6 @@ pub(super) fn if_readable<'de, D: Deserializer<'de>, T: DeserializeOwned>(
 }
 
 pub(super) fn is_uuid(name: &str) -> bool {
-    let allowed = |byte: u8| byte == b'-' || byte.is_ascii_hexdigit();
-    name.len() == 36 && name.bytes().all(allowed)
+    let is_allowed = |byte: u8| byte == b'-' || byte.is_ascii_hexdigit();
+    name.len() == 36 && name.bytes().all(is_allowed)
 }

@@ -103,7 +103,7 @@ fn login_request(body: &Value) -> HttpRequest<'_> {
 }
 
 /// Gets the project's ID from Keystone, because the settings may have only its name or an application credential.
-pub(super) async fn project(cloud: &OpenStackAdapter) -> Result<String, ApiError> {
+pub(super) async fn project_id(cloud: &OpenStackAdapter) -> Result<String, ApiError> {
     let invalid = |why: &str| ApiError::new(ErrorClass::Invalid, format!("OpenStack: {why}"));
     let body = cloud.vendor().account.token_request();
     let body = body.map_err(|setting| invalid(&setting))?;
@@ -132,7 +132,7 @@ fn with_microversion(inner: Arc<dyn Authorize>) -> Arc<dyn Authorize> {
 }
 
 /// Creates the client for Keystone, and the token that all services accept.
-pub(super) fn identity(
+pub(super) fn keystone_client(
     account: &Account,
     auth_url: &str,
     request: Value,
@@ -140,9 +140,9 @@ pub(super) fn identity(
 ) -> Result<(Arc<dyn Authorize>, ApiClient), PreflightProblem> {
     let url = versioned(auth_url, "v3");
     let secrets = account.secrets();
-    let in_body = Arc::new(SecretsInBody(secrets.clone()));
+    let redactor = Arc::new(SecretsInBody(secrets.clone()));
     let source = Keystone {
-        api: ApiClient::authorized(&url, in_body, DIALECT, timeouts)?,
+        api: ApiClient::authorized(&url, redactor, DIALECT, timeouts)?,
         request,
         secrets,
     };
@@ -169,11 +169,11 @@ fn versioned(url: &str, version: &str) -> String {
 /// Returns the services of the account's region. The catalog is read only once.
 pub(super) async fn services(cloud: &OpenStackAdapter) -> Result<&Services, ApiError> {
     let read = || async {
-        let all: Vec<Service> = cloud
+        let catalog: Vec<Service> = cloud
             .api()
             .get_as("/auth/catalog", &[], Some("catalog"))
             .await?;
-        find_services(cloud, &all)
+        find_services(cloud, &catalog)
             .map_err(|detail| ApiError::new(ErrorClass::Invalid, format!("OpenStack: {detail}")))
     };
     cloud.vendor().services.get_or_try_init(read).await

@@ -94,8 +94,8 @@ impl ListedPrices {
     }
 }
 
-/// Returns a client without credentials for the price list at `public_url`. An `endpoint` with plain HTTP is a
-/// simulated cloud and replaces that URL, so that a rehearsal sends no request elsewhere.
+/// Returns a client without credentials for the price list at `public_url`. A plain HTTP `endpoint` belongs to a
+/// simulated cloud and replaces `public_url`, so that no request leaves the simulation.
 pub(crate) fn public_client(
     endpoint: Option<&str>,
     public_url: &str,

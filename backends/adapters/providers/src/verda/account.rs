@@ -23,11 +23,11 @@ pub(super) async fn warnings(cloud: &VerdaAdapter) -> Result<Vec<String>, ApiErr
     )?;
     // Everything in the project draws on the balance, whoever owns it. Long-term contracts are prepaid.
     let costs = volumes.iter().filter_map(|it| it.base_hourly_cost);
-    let mut hourly: f64 = costs.map(|cost| cost.0).sum();
+    let mut hourly_cost: f64 = costs.map(|cost| cost.0).sum();
     for instance in instances.iter().filter(|it| it["contract"] != "LONG_TERM") {
-        hourly += typed_field::<Amount>(instance, "price_per_hour")?.0;
+        hourly_cost += typed_field::<Amount>(instance, "price_per_hour")?.0;
     }
-    let mut messages = Vec::from_iter(low_balance(&balance, hourly));
+    let mut messages = Vec::from_iter(balance_warning(&balance, hourly_cost));
     let prefix = api::owner_prefix(cloud.owner());
     let orphaned: Vec<_> = volumes
         .iter()
@@ -44,17 +44,17 @@ pub(super) async fn warnings(cloud: &VerdaAdapter) -> Result<Vec<String>, ApiErr
     Ok(messages)
 }
 
-fn low_balance(balance: &Balance, hourly: f64) -> Option<String> {
+fn balance_warning(balance: &Balance, hourly_cost: f64) -> Option<String> {
     let (amount, currency) = (balance.amount.0, balance.currency.to_uppercase());
-    let lasts = if amount <= 0.0 {
+    let status = if amount <= 0.0 {
         "is used up".to_owned()
-    } else if amount < hourly * LOW_BALANCE_HOURS {
-        format!("lasts about {:.1} hours", amount / hourly)
+    } else if amount < hourly_cost * LOW_BALANCE_HOURS {
+        format!("lasts about {:.1} hours", amount / hourly_cost)
     } else {
         return None;
     };
     Some(format!(
-        "the balance of {amount:.2} {currency} {lasts}. Verda deletes instances and volumes when it \
+        "the balance of {amount:.2} {currency} {status}. Verda deletes instances and volumes when it \
          reaches zero. Top it up in Verda's console."
     ))
 }

@@ -48,7 +48,7 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
 
 /// Verda allows 60 requests a minute for each method and path. This limit stays below that in any minute.
 pub(super) fn rate_limit<'a>(request: &HttpRequest<'a>) -> ApiRequestLimit<'a> {
-    // All objects of a collection share one limit. The key of a change omits the leading slash that a read's has.
+    // All objects of a collection share one bucket. Writes get their own, whose key omits the leading slash.
     let path = request.path;
     let end = path.rfind('/').filter(|at| *at > 0);
     let path = end.map_or(path, |at| &path[..=at]);
@@ -68,9 +68,9 @@ pub(super) async fn list<T: DeserializeOwned>(
     let next_page = |page: &ApiResponse| {
         let total = page.headers.get("x-total-count")?.to_str().ok()?;
         let length = page.body.as_array()?.len();
-        let read = items.fetch_add(length, Ordering::Relaxed) + length;
+        let items_read = items.fetch_add(length, Ordering::Relaxed) + length;
         let next = pages.fetch_add(1, Ordering::Relaxed) + 2;
-        let has_more = length > 0 && read < total.parse::<usize>().ok()?;
+        let has_more = length > 0 && items_read < total.parse::<usize>().ok()?;
         has_more.then(|| vec![("page".to_owned(), next.to_string())])
     };
     api.list_with(path, query, "", next_page).await
@@ -80,7 +80,7 @@ pub(super) async fn list<T: DeserializeOwned>(
 pub(super) async fn create(api: &ApiClient, path: &str, body: &Value) -> Result<String, ApiError> {
     let request = HttpRequest {
         body: ApiBody::Json(body),
-        // Only for a new instance, this code means that the type is sold out.
+        // This code means that the instance type is sold out, but only when an instance is created.
         capacity_code: (path == INSTANCES).then_some("service_unavailable"),
         ..HttpRequest::change(Method::POST, path)
     };
@@ -111,9 +111,9 @@ pub(super) fn owner_prefix(owner: &Owner) -> String {
     format!("quorate-{:016x}-", hash_name(&identity))
 }
 
-/// Returns a short name that identifies an owner and a subject.
-pub(super) fn owned_name(owner: &Owner, subject: &str) -> String {
-    format!("{}{:016x}", owner_prefix(owner), hash_name(subject))
+/// Returns a short name that is derived from `owner` and `key`, such as a host name.
+pub(super) fn owned_name(owner: &Owner, key: &str) -> String {
+    format!("{}{:016x}", owner_prefix(owner), hash_name(key))
 }
 
 #[cfg(test)]

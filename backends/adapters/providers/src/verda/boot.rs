@@ -1,6 +1,6 @@
 //! An instance's startup script and SSH key, which are separate objects in the project.
 //!
-//! The script contains the private host key. Verda copies it when it accepts the instance, so it is
+//! The script contains the private host key. Verda copies the script when it accepts the instance, so the script is
 //! deleted right afterwards. The SSH key is deleted with the instance.
 
 use super::{VerdaAdapter, VerdaApi, api};
@@ -70,17 +70,18 @@ pub(super) async fn remove_unused(
     deleted: &ResourceId,
 ) -> Result<(), ApiError> {
     let _no_creations = cloud.vendor().creation_lock.write().await;
-    let mut used = Vec::new();
+    let mut used_names = Vec::new();
     for machine in cloud
         .search(&VerdaApi::MACHINES, ObjectFilter::Ours)
         .await?
     {
         if let Some(labels) = machine.ownership.filter(|it| it.id != *deleted) {
-            used.push(api::owned_name(cloud.owner(), &object_name(&labels.id)));
+            used_names.push(api::owned_name(cloud.owner(), &object_name(&labels.id)));
         }
     }
     let prefix = api::owner_prefix(cloud.owner());
-    let is_unused = |name: &str| name.starts_with(&prefix) && used.iter().all(|it| it != name);
+    let is_unused =
+        |name: &str| name.starts_with(&prefix) && used_names.iter().all(|it| it != name);
     tokio::try_join!(
         remove_matching(cloud, SCRIPTS, is_unused),
         remove_matching(cloud, KEYS, is_unused)

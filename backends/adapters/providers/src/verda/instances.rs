@@ -64,9 +64,9 @@ fn with_name(mut body: Value) -> Value {
 
 /// Returns all instances of the project, except deleted ones.
 pub(super) async fn list(cloud: &VerdaAdapter) -> Result<Vec<Value>, ApiError> {
-    let mut all: Vec<Value> = api::list(cloud.api(), INSTANCES, &[]).await?;
-    all.retain(|it| it["status"] != "discontinued");
-    Ok(all.into_iter().map(with_name).collect())
+    let mut instances: Vec<Value> = api::list(cloud.api(), INSTANCES, &[]).await?;
+    instances.retain(|it| it["status"] != "discontinued");
+    Ok(instances.into_iter().map(with_name).collect())
 }
 
 pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
@@ -95,8 +95,8 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
 
 /// Builds the request for an instance. [`create`] uploads its field `script` as a separate object.
 pub(super) fn request(owner: &Owner, order: &MachineOrder<'_>) -> Value {
-    let word = labels::encode_word(order.machine.labels);
-    let parts = word.as_bytes().chunks(TAG_VALUE_MAX).zip(TAG_KEYS);
+    let encoded = labels::encode_word(order.machine.labels);
+    let parts = encoded.as_bytes().chunks(TAG_VALUE_MAX).zip(TAG_KEYS);
     let tags = parts.map(|(part, key)| json!({"key": key, "value": String::from_utf8_lossy(part)}));
     let (os_volume, volumes) = volumes::requests(order);
     json!({
@@ -117,7 +117,7 @@ pub(super) fn request(owner: &Owner, order: &MachineOrder<'_>) -> Value {
 pub(super) async fn create(cloud: &VerdaAdapter, body: &Value) -> Result<Value, ApiError> {
     let _no_cleanup = cloud.vendor().creation_lock.read().await;
     let hostname: String = typed_field(body, "hostname")?;
-    let (id, script) = match request_instance(cloud, &hostname, body.clone()).await {
+    let (id, script_id) = match request_instance(cloud, &hostname, body.clone()).await {
         Ok(ids) => ids,
         // Verda may still be reading the script.
         Err(error) if error.class == ErrorClass::Unknown => return Err(error),
@@ -127,10 +127,12 @@ pub(super) async fn create(cloud: &VerdaAdapter, body: &Value) -> Result<Value, 
         }
     };
     // The instance now exists, so any later error is an unknown outcome.
-    let unknown = |error: ApiError| ApiError::new(ErrorClass::Unknown, error.detail);
-    boot::remove_script(cloud, &script).await.map_err(unknown)?;
+    let to_unknown = |error: ApiError| ApiError::new(ErrorClass::Unknown, error.detail);
+    boot::remove_script(cloud, &script_id)
+        .await
+        .map_err(to_unknown)?;
     let instance = cloud.api().get(&format!("{INSTANCES}/{id}"), &[]).await;
-    let instance = with_name(instance.map_err(unknown)?);
+    let instance = with_name(instance.map_err(to_unknown)?);
     Ok(json!({"instance": instance}))
 }
 
@@ -140,9 +142,9 @@ async fn request_instance(
     hostname: &str,
     mut body: Value,
 ) -> Result<(String, String), ApiError> {
-    let script = boot::upload(cloud, hostname, &mut body).await?;
+    let script_id = boot::upload(cloud, hostname, &mut body).await?;
     let id = api::create(cloud.api(), INSTANCES, &body).await?;
-    Ok((id, script))
+    Ok((id, script_id))
 }
 
 pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
@@ -163,7 +165,7 @@ pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     })
 }
 
-/// Without `volume_ids`, Verda would move the system disk to its trash and keep the other disks.
+/// Deletes an instance. Without `volume_ids`, Verda would move the system disk to its trash and keep the other disks.
 pub(super) async fn delete(cloud: &VerdaAdapter, machine: &CloudObject) -> Result<Value, ApiError> {
     let volumes = volumes::owned_by(cloud.api(), machine).await?;
     let body = json!({

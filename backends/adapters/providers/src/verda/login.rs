@@ -60,7 +60,7 @@ pub(super) fn find_credentials(
     if text.starts_with('{') {
         Ok(Some(text.to_owned()))
     } else {
-        profile(text, &profile_name(user)).map(Some)
+        profile_json(text, &profile_name(user)).map(Some)
     }
 }
 
@@ -81,7 +81,7 @@ fn profile_name(user: &UserEnvironment) -> String {
     name.unwrap_or_else(|| "default".to_owned())
 }
 
-fn profile(text: &str, name: &str) -> Result<String, PreflightProblem> {
+fn profile_json(text: &str, name: &str) -> Result<String, PreflightProblem> {
     let settings = ini::section(text, |header| header == name).unwrap_or_default();
     let keys = ["verda_client_id", "verda_client_secret", "verda_base_url"];
     let [Some(id), Some(secret), url] = keys.map(|key| settings.get(key).map(|it| unquoted(it)))
@@ -104,17 +104,17 @@ pub(super) fn client(
         return Err(problem(what, DIALECT.token_fix));
     };
     // The parser's message could quote the secret.
-    let Ok(found) = serde_json::from_str::<ClientCredentials>(text.reveal()) else {
+    let Ok(credentials) = serde_json::from_str::<ClientCredentials>(text.reveal()) else {
         let what = format!("{name}: the credentials for Verda are malformed or incomplete");
         return Err(problem(what, FORMAT_FIX));
     };
-    let endpoint = endpoint.or(found.baseurl).filter(|it| !it.is_empty());
+    let endpoint = endpoint.or(credentials.baseurl).filter(|it| !it.is_empty());
     let endpoint = endpoint.as_deref().unwrap_or(ENDPOINT).trim();
-    let secret = Secret::new(found.clientsecret.trim());
+    let secret = Secret::new(credentials.clientsecret.trim());
     let redactor = Arc::new(SecretsInBody(vec![secret.clone()]));
     let login = VerdaLogin {
         api: ApiClient::authorized(endpoint, redactor, DIALECT, timeouts)?,
-        id: found.clientid.trim().to_owned(),
+        client_id: credentials.clientid.trim().to_owned(),
         secret,
     };
     let tokens = Arc::new(FetchedToken::new(login, AUTHORIZATION, "Bearer "));
@@ -123,7 +123,7 @@ pub(super) fn client(
 
 struct VerdaLogin {
     api: ApiClient,
-    id: String,
+    client_id: String,
     secret: Secret,
 }
 
@@ -132,7 +132,7 @@ impl TokenSource for VerdaLogin {
         Box::pin(async move {
             let body = json!({
                 "grant_type": "client_credentials",
-                "client_id": self.id,
+                "client_id": self.client_id,
                 "client_secret": self.secret.reveal(),
             });
             let request = HttpRequest {

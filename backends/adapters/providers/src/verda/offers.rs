@@ -46,12 +46,12 @@ struct VolumePrice {
     currency: String,
 }
 
-async fn availability(client: &ApiClient, spot: &str) -> Result<Vec<Availability>, ApiError> {
-    let query = [("is_spot", spot)];
+async fn availability(client: &ApiClient, is_spot: &str) -> Result<Vec<Availability>, ApiError> {
+    let query = [("is_spot", is_spot)];
     api::list(client, "/instance-availability", &query).await
 }
 
-/// Spot capacity is separate. It determines whether a type is offered in the locations where a spot machine needs it.
+/// Returns each type with its available locations. Where a spot machine needs the type, spot availability applies.
 pub(super) async fn machine_types(
     client: &ApiClient,
     machines: &[Arc<Resource>],
@@ -104,21 +104,21 @@ pub(crate) async fn list_prices(
         api::list::<VolumeType>(client, "/volume-types", &[]),
     );
     let (types, volumes) = responses.map_err(to_problem(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices::new("Verda API");
+    let mut price_list = ListedPrices::new("Verda API");
     for item in &price_query.machines {
         let mut all = types.iter();
         if let Some(found) =
             all.find(|it| it.instance_type.eq_ignore_ascii_case(&item.machine_type))
         {
             let spot = found.spot_price.map(|price| price.0);
-            listed.add_machine(item, Some(found.price_per_hour.0), spot);
+            price_list.add_machine(item, Some(found.price_per_hour.0), spot);
         }
     }
     let mut all = volumes.iter();
     let disk =
         all.find(|it| it.name == VOLUME_TYPE && it.price.currency.eq_ignore_ascii_case("usd"));
     for item in &price_query.disks {
-        listed.add_disk(item, disk.map(|it| it.price.price_per_month_per_gb.0));
+        price_list.add_disk(item, disk.map(|it| it.price.price_per_month_per_gb.0));
     }
-    Ok(listed)
+    Ok(price_list)
 }

@@ -68,8 +68,8 @@ pub(super) async fn owned_by(
 ) -> Result<Vec<String>, ApiError> {
     let labels = machine.ownership.as_ref();
     let prefix = name_prefix(labels.expect("it was found by its labels"));
-    let mut all = list(client).await?;
-    all.retain(|volume| {
+    let mut volumes = list(client).await?;
+    volumes.retain(|volume| {
         let number = volume.name.strip_prefix(&prefix);
         let is_on_machine = match &volume.instance_id {
             Some(id) => *id == machine.id,
@@ -78,5 +78,5 @@ pub(super) async fn owned_by(
         };
         is_on_machine && number.is_some_and(|it| it.parse::<u32>().is_ok())
     });
-    Ok(all.into_iter().map(|volume| volume.id).collect())
+    Ok(volumes.into_iter().map(|volume| volume.id).collect())
 }

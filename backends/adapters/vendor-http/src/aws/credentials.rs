@@ -67,12 +67,12 @@ impl AwsAccess {
         serde_json::from_str(text).map_err(|_| no_key())
     }
 
-    /// Returns the region to query for the list of regions. `used` are the regions of the manifest.
-    pub fn home_region(&self, used: &BTreeSet<String>) -> &str {
-        let is_used = |prefix: &str| used.iter().any(|region| region.starts_with(prefix));
-        let mut others = PARTITION_REGIONS.iter();
-        let other = others.find(|(prefix, _)| is_used(prefix));
-        let default = other.map_or(DEFAULT_REGION, |(_, home)| home);
+    /// Returns the region to query for the list of regions. `used_regions` are the regions of the manifest.
+    pub fn home_region(&self, used_regions: &BTreeSet<String>) -> &str {
+        let is_used = |prefix: &str| used_regions.iter().any(|region| region.starts_with(prefix));
+        let mut partitions = PARTITION_REGIONS.iter();
+        let partition = partitions.find(|(prefix, _)| is_used(prefix));
+        let default = partition.map_or(DEFAULT_REGION, |(_, home)| home);
         self.region.as_deref().unwrap_or(default)
     }
 
@@ -116,12 +116,12 @@ pub fn user_key(
         return Ok(None);
     };
     let (user, profile) = (user.clone(), profile.map(str::to_owned));
-    let read = move || match user_access(&user, profile.as_deref()).ok()??.login {
+    let reload = move || match user_access(&user, profile.as_deref()).ok()??.login {
         AwsLogin::Key(fields) => Some(fields.into()),
         AwsLogin::Command(_) => None,
     };
     let key = match access.login {
-        AwsLogin::Key(fields) => AwsKeySource::from_files(fields.into(), read),
+        AwsLogin::Key(fields) => AwsKeySource::from_files(fields.into(), reload),
         AwsLogin::Command(command) => AwsKeySource::from_command(command),
     };
     let region = access.region;
@@ -198,18 +198,24 @@ enum KeyOrigin<'a> {
 fn origin(profile: &AwsProfile, has_token_file: bool) -> Option<KeyOrigin<'_>> {
     use KeyOrigin::{Command, Fixed};
     let has = |name: &str| profile.get(name).is_some();
-    let is_web = has("web_identity_token_file");
+    let is_web_identity = has("web_identity_token_file");
     let is_sso = has("sso_role_name") || has("sso_account_id");
-    let order = [
-        (has("role_arn") && !is_web, Command(LoginMethod::Role)),
-        (is_web || has_token_file, Command(LoginMethod::WebIdentity)),
+    let candidates = [
+        (
+            has("role_arn") && !is_web_identity,
+            Command(LoginMethod::Role),
+        ),
+        (
+            is_web_identity || has_token_file,
+            Command(LoginMethod::WebIdentity),
+        ),
         (is_sso, Command(LoginMethod::SingleSignOn)),
         (profile.shared.contains_key(KEY_ID), Fixed(&profile.shared)),
         (has("login_session"), Command(LoginMethod::Console)),
         (has("credential_process"), Command(LoginMethod::Process)),
         (profile.config.contains_key(KEY_ID), Fixed(&profile.config)),
     ];
-    order
+    candidates
         .into_iter()
         .find(|(applies, _)| *applies)
         .map(|(_, it)| it)
@@ -222,9 +228,9 @@ fn user_access(
     let name = explicit_profile.map_or_else(|| profile_name(user), str::to_owned);
     let (shared, config) = read_user_files(user);
     let profile = AwsProfile::read(&name, &shared, &config);
-    let nothing = UserEnvironment::default();
+    let empty = UserEnvironment::default();
     let environment = if explicit_profile.is_some() {
-        &nothing
+        &empty
     } else {
         user
     };
@@ -306,10 +312,10 @@ fn configured_access(text: &str, user: &UserEnvironment) -> Result<AwsAccess, Pr
             }
         }
     };
-    let configured = AwsProfile::read(&name, "", &config).config.remove("region");
+    let config_region = AwsProfile::read(&name, "", &config).config.remove("region");
     Ok(AwsAccess {
         login: AwsLogin::Key(key),
-        region: region_variable(user).or(region).or(configured),
+        region: region_variable(user).or(region).or(config_region),
     })
 }
 

@@ -24,10 +24,10 @@ pub fn is_policy_denial(refusal: &ApiRefusal) -> bool {
 /// name too. Otherwise the policy's ARN, which comes last, would be cut off when the message is shown.
 #[must_use]
 pub fn refusal_of(code: &str, message: &str) -> ApiRefusal {
-    let encoded = message.find("Encoded authorization failure message");
+    let details_start = message.find("Encoded authorization failure message");
     let mut refusal = ApiRefusal {
         code: code.to_owned(),
-        message: message[..encoded.unwrap_or(message.len())]
+        message: message[..details_start.unwrap_or(message.len())]
             .trim()
             .to_owned(),
     };

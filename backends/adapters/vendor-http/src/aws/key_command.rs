@@ -101,29 +101,29 @@ pub(super) struct KeyCommand {
 }
 
 impl KeyCommand {
-    /// Runs the command and blocks until it exits. Kills it after `limit`.
-    pub(super) fn run(&self, limit: Duration) -> Result<ExpiringKey, PreflightProblem> {
+    /// Runs the command and blocks until it exits. Kills it after `time_limit`.
+    pub(super) fn run(&self, time_limit: Duration) -> Result<ExpiringKey, PreflightProblem> {
         let started = Timestamp::now().as_second();
-        let output = self.output(limit);
-        let output = output.map_err(|error| self.io_problem(&error, limit))?;
+        let output = self.output(time_limit);
+        let output = output.map_err(|error| self.io_problem(&error, time_limit))?;
         if !output.status.success() {
             let stderr = String::from_utf8_lossy(&output.stderr).to_lowercase();
-            let known = CAUSES.iter().find(|(phrase, _)| stderr.contains(*phrase));
-            let cause = known.map_or_else(String::new, |(_, cause)| format!(": {cause}"));
+            let matched = CAUSES.iter().find(|(phrase, _)| stderr.contains(*phrase));
+            let cause = matched.map_or_else(String::new, |(_, cause)| format!(": {cause}"));
             return Err(self.problem(&format!("fails ({}){cause}", output.status)));
         }
-        let printed = parse_key(&output.stdout);
-        let printed = printed
-            .ok_or_else(|| self.problem("does not print an access key in format version 1"))?;
-        if printed.expires.is_some_and(|expiry| expiry <= started) {
+        let key = parse_key(&output.stdout);
+        let key =
+            key.ok_or_else(|| self.problem("does not print an access key in format version 1"))?;
+        if key.expires.is_some_and(|expiry| expiry <= started) {
             return Err(
                 self.problem("prints a key that has expired according to this machine's clock")
             );
         }
-        Ok(printed)
+        Ok(key)
     }
 
-    fn output(&self, limit: Duration) -> io::Result<Output> {
+    fn output(&self, time_limit: Duration) -> io::Result<Output> {
         let run = || -> io::Result<Output> {
             let mut command = Command::new(&self.program);
             command.args(&self.arguments);
@@ -135,18 +135,19 @@ impl KeyCommand {
                 command.env("AWS_EC2_METADATA_DISABLED", "true");
             }
             let runtime = Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async { timeout(limit, command.output()).await })?
+            runtime.block_on(async { timeout(time_limit, command.output()).await })?
         };
         // The caller may be inside another runtime, whose threads cannot start a second one.
         let joined = thread::scope(|scope| scope.spawn(run).join());
         joined.expect("running a command does not panic")
     }
 
-    fn io_problem(&self, error: &io::Error, limit: Duration) -> PreflightProblem {
+    fn io_problem(&self, error: &io::Error, time_limit: Duration) -> PreflightProblem {
         match error.kind() {
-            ErrorKind::TimedOut => {
-                self.problem(&format!("does not finish within {} s", limit.as_secs()))
-            }
+            ErrorKind::TimedOut => self.problem(&format!(
+                "does not finish within {} s",
+                time_limit.as_secs()
+            )),
             ErrorKind::NotFound if self.method != LoginMethod::Process => PreflightProblem {
                 fix: INSTALL_FIX.to_owned(),
                 ..self.problem("is not installed")
@@ -157,10 +158,15 @@ impl KeyCommand {
 
     fn problem(&self, cause: &str) -> PreflightProblem {
         let (profile, method) = (&self.profile, self.method.name());
-        let export = || format!("run `aws {}` to see the details", self.arguments.join(" "));
-        let login = |verb: &str| format!("run `aws {verb} --profile {profile}`, or {}", export());
+        let details_hint = || format!("run `aws {}` to see the details", self.arguments.join(" "));
+        let login = |verb: &str| {
+            format!(
+                "run `aws {verb} --profile {profile}`, or {}",
+                details_hint()
+            )
+        };
         let fix = match self.method {
-            LoginMethod::Role | LoginMethod::WebIdentity => export(),
+            LoginMethod::Role | LoginMethod::WebIdentity => details_hint(),
             LoginMethod::SingleSignOn => login("sso login"),
             LoginMethod::Console => login("login"),
             LoginMethod::Process => "run that command yourself to see the details".to_owned(),
@@ -178,18 +184,18 @@ impl KeyCommand {
 
 /// Parses a command's output. Returns `None` instead of the parser's error, which might quote part of the key.
 fn parse_key(output: &[u8]) -> Option<ExpiringKey> {
-    let printed: CommandOutput = serde_json::from_slice(output).ok()?;
-    let expiry = printed.expiration.map(|text| text.parse::<Timestamp>());
+    let parsed: CommandOutput = serde_json::from_slice(output).ok()?;
+    let expiry = parsed.expiration.map(|text| text.parse::<Timestamp>());
     let expires = expiry.transpose().ok()?.map(|expiry| expiry.as_second());
-    let key = AwsKey::from(printed.key);
-    (printed.version == 1).then_some(ExpiringKey { key, expires })
+    let key = AwsKey::from(parsed.key);
+    (parsed.version == 1).then_some(ExpiringKey { key, expires })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn failure(script: &str, limit: Duration) -> String {
+    fn failure(script: &str, time_limit: Duration) -> String {
         let command = KeyCommand {
             profile: "ops".to_owned(),
             method: LoginMethod::Process,
@@ -197,7 +203,7 @@ mod tests {
             arguments: vec!["-c".to_owned(), script.to_owned()],
             path: None,
         };
-        let PreflightProblem { what, fix } = command.run(limit).unwrap_err();
+        let PreflightProblem { what, fix } = command.run(time_limit).unwrap_err();
         format!("{what}; {fix}")
     }
 

@@ -49,14 +49,14 @@ impl AwsKeySource {
     /// Blocks until the command has run once. If it fails, each request returns the error, so that the cluster's other
     /// providers stay usable.
     pub(super) fn from_command(command: KeyCommand) -> Self {
-        let first = CachedKey::new(command.run(COMMAND_TIMEOUT), now());
-        let (sender, receiver) = watch::channel(first);
+        let initial = CachedKey::new(command.run(COMMAND_TIMEOUT), now());
+        let (sender, receiver) = watch::channel(initial);
         thread::spawn(move || renew(&command, &sender));
         Self(receiver)
     }
 
-    /// A key that another program may replace in its file. `read` must return a new key twice in a row before it is
-    /// used, because the file may be partly written.
+    /// A key that another program may replace in its file. A new key is used only after `read` has returned it twice in
+    /// a row, because the file may be partly written.
     pub(super) fn from_files(
         key: AwsKey,
         read: impl Fn() -> Option<AwsKey> + Send + 'static,
@@ -89,12 +89,12 @@ impl AwsKeySource {
     /// Returns the secrets of the current and the previous key, which no log, error or report may show.
     pub(super) fn secrets(&self) -> Vec<Secret> {
         let cache = self.0.borrow();
-        let mut all = Vec::new();
+        let mut secrets = Vec::new();
         for key in cache.current.iter().chain(&cache.previous) {
-            all.push(key.secret.clone());
-            all.extend(key.session_token.clone());
+            secrets.push(key.secret.clone());
+            secrets.extend(key.session_token.clone());
         }
-        all
+        secrets
     }
 }
 

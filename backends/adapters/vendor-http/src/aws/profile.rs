@@ -6,7 +6,7 @@ pub(super) use crate::ini::{Settings, read_file};
 
 /// The settings of one profile in each of the two files.
 pub(super) struct AwsProfile {
-    /// From the credentials file.
+    /// From the shared credentials file.
     pub(super) shared: Settings,
     /// From the config file.
     pub(super) config: Settings,
@@ -43,13 +43,13 @@ impl AwsProfile {
 /// Splits a line into words by a shell's quoting rules, without expansion. Returns `None` if a quotation or an escape
 /// is incomplete.
 pub(super) fn shell_words(line: &str) -> Option<Vec<String>> {
-    let mut all = Vec::new();
+    let mut words = Vec::new();
     let mut word: Option<String> = None;
     let mut quote: Option<char> = None;
     let mut chars = line.chars();
     while let Some(ch) = chars.next() {
         if quote.is_none() && ch.is_ascii_whitespace() {
-            all.extend(word.take());
+            words.extend(word.take());
             continue;
         }
         let text = word.get_or_insert_with(String::new);
@@ -66,8 +66,8 @@ pub(super) fn shell_words(line: &str) -> Option<Vec<String>> {
             _ => text.push(ch),
         }
     }
-    all.extend(word);
-    quote.is_none().then_some(all)
+    words.extend(word);
+    quote.is_none().then_some(words)
 }
 
 #[cfg(test)]

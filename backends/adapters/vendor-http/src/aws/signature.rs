@@ -42,7 +42,7 @@ impl Authorize for AwsSignature {
 impl AwsSignature {
     /// Adds the signature headers to a request. `now` has the format `20150830T123600Z`.
     fn sign(&self, request: &mut Request, now: &str) -> Result<(), ApiError> {
-        let access = self.key.current().map_err(|problem| {
+        let access_key = self.key.current().map_err(|problem| {
             let detail = format!("{}; {}", problem.what, problem.fix);
             ApiError::new(ErrorClass::Auth, detail)
         })?;
@@ -53,7 +53,7 @@ impl AwsSignature {
             value.map_err(|_| ApiError::new(ErrorClass::Auth, detail))
         };
         request.headers_mut().insert("x-amz-date", header(now)?);
-        if let Some(session) = &access.session_token {
+        if let Some(session) = &access_key.session_token {
             let mut session = header(session.reveal())?;
             session.set_sensitive(true);
             request
@@ -74,9 +74,9 @@ impl AwsSignature {
         );
         let authorization = header(&format!(
             "{ALGORITHM} Credential={}/{}, SignedHeaders={names}, Signature={}",
-            access.id,
+            access_key.id,
             self.scope(now).join("/"),
-            self.signature(&access, now, &canonical),
+            self.signature(&access_key, now, &canonical),
         ))?;
         request.headers_mut().insert(AUTHORIZATION, authorization);
         Ok(())
@@ -95,17 +95,17 @@ impl AwsSignature {
         now: Timestamp,
         lifetime: Duration,
     ) -> Result<Url, PreflightProblem> {
-        let access = self.key.current()?;
+        let access_key = self.key.current()?;
         let now = now.strftime(TIME_FORMAT).to_string();
         let (names, headers) = canonical_headers(&url, headers);
-        let credential = format!("{}/{}", access.id, self.scope(&now).join("/"));
+        let credential = format!("{}/{}", access_key.id, self.scope(&now).join("/"));
         url.query_pairs_mut()
             .append_pair("X-Amz-Algorithm", ALGORITHM)
             .append_pair("X-Amz-Credential", &credential)
             .append_pair("X-Amz-Date", &now)
             .append_pair("X-Amz-Expires", &lifetime.as_secs().to_string())
             .append_pair("X-Amz-SignedHeaders", &names);
-        if let Some(session) = &access.session_token {
+        if let Some(session) = &access_key.session_token {
             url.query_pairs_mut()
                 .append_pair("X-Amz-Security-Token", session.reveal());
         }
@@ -113,7 +113,7 @@ impl AwsSignature {
         // Unlike the other services, S3 does not encode the path a second time.
         let path = url.path();
         let canonical = format!("{method}\n{path}\n{query}\n{headers}\n{names}\nUNSIGNED-PAYLOAD");
-        let signature = self.signature(&access, &now, &canonical);
+        let signature = self.signature(&access_key, &now, &canonical);
         url.set_query(Some(&format!("{query}&X-Amz-Signature={signature}")));
         Ok(url)
     }
@@ -125,11 +125,11 @@ impl AwsSignature {
     }
 
     /// Signs a canonical request.
-    fn signature(&self, access: &AwsKey, now: &str, canonical: &str) -> String {
+    fn signature(&self, access_key: &AwsKey, now: &str, canonical: &str) -> String {
         let scope = self.scope(now);
         let digest = hash(canonical.as_bytes());
         let text = format!("{ALGORITHM}\n{now}\n{}\n{digest}", scope.join("/"));
-        let initial_key = format!("AWS4{}", access.secret.reveal()).into_bytes();
+        let initial_key = format!("AWS4{}", access_key.secret.reveal()).into_bytes();
         let parts = scope.into_iter().chain([text.as_str()]);
         hex(&parts.fold(initial_key, |key, part| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
@@ -165,13 +165,15 @@ fn canonical_headers(url: &Url, headers: &HeaderMap) -> (String, String) {
         Some(port) => format!("{host}:{port}"),
         None => host,
     };
-    let mut all = BTreeMap::from([("host", host)]);
+    let mut sorted = BTreeMap::from([("host", host)]);
     for (name, value) in headers {
         let value = String::from_utf8_lossy(value.as_bytes());
-        all.insert(name.as_str(), value.trim().to_owned());
+        sorted.insert(name.as_str(), value.trim().to_owned());
     }
-    let names: Vec<_> = all.keys().copied().collect();
-    let lines = all.iter().map(|(name, value)| format!("{name}:{value}\n"));
+    let names: Vec<_> = sorted.keys().copied().collect();
+    let lines = sorted
+        .iter()
+        .map(|(name, value)| format!("{name}:{value}\n"));
     (names.join(";"), lines.collect())
 }
 

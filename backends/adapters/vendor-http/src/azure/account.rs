@@ -36,11 +36,11 @@ const SOVEREIGN_CLOUDS: [[&str; 3]; 2] = [
 /// Variables for logins that azure-identity tries before the Azure CLI, and that Quorate does not support.
 const UNSUPPORTED_VARIABLES: [&str; 2] = ["AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"];
 
-fn authority_of(manager: &str) -> &'static str {
-    let other = SOVEREIGN_CLOUDS
+fn authority_of(manager_url: &str) -> &'static str {
+    let cloud = SOVEREIGN_CLOUDS
         .into_iter()
-        .find(|[_, it, _]| *it == manager);
-    other.map_or(AUTHORITY, |[_, _, authority]| authority)
+        .find(|[_, it, _]| *it == manager_url);
+    cloud.map_or(AUTHORITY, |[_, _, authority]| authority)
 }
 
 /// A subscription, and the authorization for requests to it.
@@ -101,8 +101,8 @@ impl AzureCredentials {
                 fix: format!("log in with `az login`, which supports it, and unset {name}"),
             });
         }
-        let (known, requested) = (subscriptions(user), &self.subscription_id);
-        let chosen = known.iter().find(|it| {
+        let (available, requested) = (subscriptions(user), &self.subscription_id);
+        let chosen = available.iter().find(|it| {
             if requested.is_empty() {
                 it.is_default
             } else {
@@ -110,7 +110,7 @@ impl AzureCredentials {
             }
         });
         let Some(chosen) = chosen else {
-            return if known.is_empty() {
+            return if available.is_empty() {
                 Ok(false)
             } else {
                 Err(PreflightProblem {
@@ -161,7 +161,7 @@ pub fn credentials(
             ..AzureCredentials::default()
         },
     };
-    // A text that a manifest refers to must not run a command.
+    // Credentials from a manifest must not run a command, so only `use_cli` may set this field.
     login.cli_path = None;
     let fields = [
         (&mut login.tenant_id, "AZURE_TENANT_ID"),
@@ -237,25 +237,25 @@ pub fn account_at(
     };
     let credentials = parse(secret)?;
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
-    let in_paths = [&credentials.subscription_id, &credentials.tenant_id];
+    let path_ids = [&credentials.subscription_id, &credentials.tenant_id];
     if credentials.missing_variable().is_some()
-        || !in_paths.iter().all(|id| id.bytes().all(is_allowed))
+        || !path_ids.iter().all(|id| id.bytes().all(is_allowed))
     {
         let what = format!("{name}: the credentials for Azure are incomplete or malformed");
         return Err(problem(what));
     }
     let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
-    let manager = non_empty(&credentials.resource_manager_endpoint_url);
-    let manager = manager.unwrap_or_else(|| MANAGER_URL.to_owned());
-    // A plain HTTP endpoint is on this machine: it is the simulated Azure, which has its own token service. A rehearsal
-    // sends no request elsewhere.
+    let manager_url = non_empty(&credentials.resource_manager_endpoint_url);
+    let manager_url = manager_url.unwrap_or_else(|| MANAGER_URL.to_owned());
+    // A plain HTTP endpoint is the simulated Azure on this machine. It also issues the tokens, so that no request
+    // leaves the simulation.
     let simulated = endpoint.clone().filter(|it| it.starts_with("http://"));
     if simulated.is_some() && !credentials.managed_identity.is_empty() {
         let what = format!("{name}: a simulated Azure has no managed identities");
         return Err(problem(what));
     }
-    let real = endpoint.clone().filter(|_| simulated.is_none());
-    let resource = real.unwrap_or_else(|| manager.clone());
+    let real_endpoint = endpoint.clone().filter(|_| simulated.is_none());
+    let resource = real_endpoint.unwrap_or_else(|| manager_url.clone());
     let resource = resource.trim_end_matches('/');
     let authority = simulated.or_else(|| non_empty(&credentials.active_directory_endpoint_url));
     let authority = authority.unwrap_or_else(|| authority_of(resource).to_owned());
@@ -286,7 +286,7 @@ pub fn account_at(
     };
     Ok(AzureAccount {
         subscription: credentials.subscription_id.to_ascii_lowercase(),
-        endpoint: endpoint.unwrap_or(manager),
+        endpoint: endpoint.unwrap_or(manager_url),
         authorization,
     })
 }

@@ -15,7 +15,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
-/// The minimum validity of a token from the Azure CLI, which before version 2.54 prints the expiry only in local time.
+/// The minimum validity of a token. Used for CLI versions before 2.54, which print the expiry only in local time.
 const MIN_VALIDITY_S: u64 = 300;
 
 /// A subscription that the Azure CLI is logged in to.
@@ -93,15 +93,13 @@ impl CliLogin {
                 },
             );
         }
-        let printed = serde_json::from_slice::<TokenOutput>(&output.stdout);
-        let printed = printed.map_err(|_| error(ErrorClass::Invalid, "prints no token"))?;
+        let parsed = serde_json::from_slice::<TokenOutput>(&output.stdout);
+        let parsed = parsed.map_err(|_| error(ErrorClass::Invalid, "prints no token"))?;
         let seconds_until =
             |expiry: i64| u64::try_from(expiry - Timestamp::now().as_second()).unwrap_or(0);
         Ok(ExpiringToken {
-            token: Secret::new(printed.token),
-            valid_for: Duration::from_secs(
-                printed.expires_on.map_or(MIN_VALIDITY_S, seconds_until),
-            ),
+            token: Secret::new(parsed.token),
+            valid_for: Duration::from_secs(parsed.expires_on.map_or(MIN_VALIDITY_S, seconds_until)),
         })
     }
 }

@@ -17,29 +17,29 @@ const SYSTEM_IDENTITY: &str = "system";
 
 /// Fetches tokens from the machine's metadata server.
 pub(super) struct ManagedIdentity {
-    address: Url,
+    url: Url,
 }
 
 impl ManagedIdentity {
     /// `identity` is `system`, or the client ID of a user-assigned identity.
     pub(super) fn new(identity: &str, resource: &str) -> Self {
-        let mut address = Url::parse(METADATA_URL).expect("a constant");
+        let mut url = Url::parse(METADATA_URL).expect("a constant");
         let resource = format!("{resource}/");
-        let mut query = address.query_pairs_mut();
+        let mut query = url.query_pairs_mut();
         query.append_pair("api-version", "2018-02-01");
         query.append_pair("resource", &resource);
         if identity != SYSTEM_IDENTITY {
             query.append_pair("client_id", identity);
         }
         drop(query);
-        Self { address }
+        Self { url }
     }
 
     async fn request_token(&self) -> Result<Value, reqwest::Error> {
         let client = Client::builder()
             .no_proxy()
             .timeout(Duration::from_secs(10));
-        let request = client.build()?.get(self.address.clone());
+        let request = client.build()?.get(self.url.clone());
         let response = request.header("metadata", "true").send().await?;
         response.error_for_status()?.json().await
     }

@@ -145,8 +145,8 @@ pub fn policy_denial(error: &Value) -> Option<ApiRefusal> {
     let assignments = assignments(error, message);
     let message = if assignments.is_empty() {
         // The resource's name comes first, and its words must not select the fix.
-        let rest = message.find(phrase).map_or(message, |at| &message[at..]);
-        rest.to_owned()
+        let denial = message.find(phrase).map_or(message, |at| &message[at..]);
+        denial.to_owned()
     } else {
         format!("disallowed by {}", assignments.join(", and by "))
     };

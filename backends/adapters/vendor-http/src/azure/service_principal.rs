@@ -39,17 +39,17 @@ impl ServicePrincipal {
     /// `authority` is the URL of the token service, and `resource` is the URL of the API that the tokens are for.
     pub(super) fn new(
         tenant: &str,
-        client: &str,
+        client_id: &str,
         credential: PrincipalCredential,
         authority: &str,
         resource: &str,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
-        let redacted = match &credential {
+        let redactor = match &credential {
             PrincipalCredential::Secret(secret) => vec![secret.clone()],
             PrincipalCredential::TokenFile(_) => Vec::new(),
         };
-        let redacted = Arc::new(SecretsInBody(redacted));
+        let redactor = Arc::new(SecretsInBody(redactor));
         // AZURE_AUTHORITY_HOST is often a bare host name.
         let authority = if authority.contains("://") {
             authority.to_owned()
@@ -57,11 +57,11 @@ impl ServicePrincipal {
             format!("https://{authority}")
         };
         Ok(Self {
-            api: ApiClient::authorized(&authority, redacted, DIALECT, timeouts)?,
+            api: ApiClient::authorized(&authority, redactor, DIALECT, timeouts)?,
             path: format!("/{tenant}/oauth2/v2.0/token"),
             form: vec![
                 pair("grant_type", "client_credentials"),
-                pair("client_id", client),
+                pair("client_id", client_id),
                 pair("scope", &format!("{resource}/.default")),
             ],
             credential,

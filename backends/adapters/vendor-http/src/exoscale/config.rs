@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The strings of each key in a TOML table. Keys are in lowercase, because the CLI ignores their case.
+/// The string values of each key in a TOML table. Keys are in lowercase, because the CLI ignores their case.
 type Table = BTreeMap<String, Vec<String>>;
 
 /// Returns the credentials: `configured` from the manifest, or else those of the `exo` CLI.
@@ -86,7 +86,7 @@ fn from_file(path: &Path, user: &UserEnvironment) -> Result<String, String> {
     Ok(fields.to_string())
 }
 
-/// Parses the subset of TOML that the CLI writes. The first table has the top-level keys.
+/// Parses the subset of TOML that the CLI writes into named tables. The first table has the top-level keys.
 fn parse_tables(text: &str) -> Result<Vec<(String, Table)>, String> {
     let mut tables = vec![(String::new(), Table::new())];
     let mut lines = text.lines().map(str::trim).zip(1..);
@@ -110,19 +110,19 @@ fn parse_strings<'a>(
     mut rest: &'a str,
     mut next_line: impl FnMut() -> Option<&'a str>,
 ) -> Option<Vec<String>> {
-    let (mut found, mut in_array) = (Vec::new(), false);
+    let (mut strings, mut in_array) = (Vec::new(), false);
     loop {
         rest = match rest.chars().next() {
             None | Some('#') if in_array => next_line()?,
-            None | Some('#' | ']') => return Some(found),
+            None | Some('#' | ']') => return Some(strings),
             Some('\'') => {
                 let (text, after) = rest[1..].split_once('\'')?;
-                found.push(text.to_owned());
+                strings.push(text.to_owned());
                 after
             }
             Some('"') => {
                 let mut stream = serde_json::Deserializer::from_str(rest).into_iter::<String>();
-                found.push(stream.next()?.ok()?);
+                strings.push(stream.next()?.ok()?);
                 &rest[stream.byte_offset()..]
             }
             Some(other) => {

@@ -20,7 +20,7 @@ const SIGNATURE_VALIDITY_S: i64 = 600;
 pub struct ExoscaleKey {
     id: String,
     secret: Secret,
-    /// The endpoint of the account in the `exo` CLI.
+    /// The API endpoint, if the account in the `exo` CLI's configuration has one.
     pub(super) endpoint: Option<String>,
 }
 

@@ -7,7 +7,7 @@ const SUBNETS_FIX: &str =
 
 const KEY_FIX: &str = "set `regions.REGION.diskEncryptionKey` of the provider to a Cloud KMS key that the policy allows";
 
-/// The names omit their service, so that they also match the constraints `compute.managed.NAME`.
+/// The fix for each constraint. Names omit their service, so that they also match `compute.managed.NAME`.
 const FIXES: [(&str, &str); 10] = [
     (
         "vmExternalIpAccess",

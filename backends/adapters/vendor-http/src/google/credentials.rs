@@ -48,8 +48,8 @@ fn problem(what: String, fix: &str) -> PreflightProblem {
     }
 }
 
-/// Returns the credentials with their project. `configured` is the text that the manifest refers to. Its project takes
-/// precedence over the environment's, because each provider may use a different project.
+/// Returns the credentials with their project. `configured` is the secret that the manifest refers to. Its project
+/// takes precedence over the environment's, because each provider may use a different project.
 ///
 /// # Errors
 /// The credentials are incomplete or cannot be read.
@@ -193,7 +193,7 @@ pub fn account_with_scopes(
     };
     Ok(GoogleAccount {
         authorization: credentials.authorization(timeouts)?,
-        project: credentials.text("project_id").map_err(no_project)?,
+        project: credentials.require("project_id").map_err(no_project)?,
     })
 }
 
@@ -204,7 +204,7 @@ struct GoogleCredentials<'a> {
     /// The OAuth scopes of the access tokens.
     scopes: &'static str,
     /// The endpoint, if it uses plain HTTP and is therefore a simulated Google Cloud on this machine. It also issues
-    /// tokens, so that a rehearsal sends no request elsewhere.
+    /// tokens, so that no request leaves the simulation.
     simulated_endpoint: Option<&'a str>,
 }
 
@@ -216,7 +216,7 @@ impl GoogleCredentials<'_> {
     }
 
     /// Returns a required field.
-    fn text(&self, field: &str) -> Result<String, PreflightProblem> {
+    fn require(&self, field: &str) -> Result<String, PreflightProblem> {
         let text = self.fields[field].as_str().filter(|text| !text.is_empty());
         text.map(str::to_owned)
             .ok_or_else(|| self.problem(&format!("have no `{field}`")))
@@ -224,7 +224,7 @@ impl GoogleCredentials<'_> {
 
     /// Returns a field with a URL that tokens are sent to. In a simulation, the URL must not be a real server.
     fn url(&self, field: &str) -> Result<String, PreflightProblem> {
-        let url = self.text(field)?;
+        let url = self.require(field)?;
         if self.simulated_endpoint.is_some() && !url.starts_with("http://") {
             return Err(self.problem(&format!(
                 "refer to a real server in `{field}`, but the endpoint is a simulated Google Cloud"
@@ -235,7 +235,7 @@ impl GoogleCredentials<'_> {
 
     fn authorization(&self, timeouts: ApiTimeouts) -> Result<Arc<dyn Authorize>, PreflightProblem> {
         self.with_quota_project(if self.fields["type"] == "access_token" {
-            let token = BearerToken::new(Secret::new(self.text("token")?));
+            let token = BearerToken::new(Secret::new(self.require("token")?));
             Arc::new(token.map_err(|_| self.problem("have invalid characters"))?)
         } else {
             let source = self.token_source(timeouts)?;
@@ -248,7 +248,7 @@ impl GoogleCredentials<'_> {
         timeouts: ApiTimeouts,
     ) -> Result<Box<dyn TokenSource>, PreflightProblem> {
         if self
-            .text("universe_domain")
+            .require("universe_domain")
             .is_ok_and(|it| it != "googleapis.com")
         {
             return Err(self.problem("are for a `universe_domain` other than googleapis.com"));
@@ -256,26 +256,33 @@ impl GoogleCredentials<'_> {
         let token_uri = match self.simulated_endpoint {
             Some(endpoint) => format!("{}/token", host(endpoint)),
             None => self
-                .text("token_uri")
+                .require("token_uri")
                 .unwrap_or_else(|_| TOKEN_URI.to_owned()),
         };
-        Ok(match self.text("type")?.as_str() {
+        Ok(match self.require("type")?.as_str() {
             "service_account" => {
-                let private_key = Secret::new(self.text("private_key")?);
+                let private_key = Secret::new(self.require("private_key")?);
                 let client = token_client(&token_uri, vec![private_key.clone()], timeouts)?;
-                let email = self.text("client_email")?;
-                let key_id = self.text("private_key_id").ok();
+                let email = self.require("client_email")?;
+                let key_id = self.require("private_key_id").ok();
                 let source =
                     ServiceAccount::new(client, email, key_id, private_key, token_uri, self.scopes);
                 Box::new(source.ok_or_else(|| self.problem("have no RSA key"))?)
             }
             "authorized_user" => {
-                let secrets = [self.text("client_secret")?, self.text("refresh_token")?];
+                let secrets = [
+                    self.require("client_secret")?,
+                    self.require("refresh_token")?,
+                ];
                 let secrets = secrets.map(Secret::new);
                 let client = token_client(&token_uri, secrets.to_vec(), timeouts)?;
-                Box::new(UserAccount::new(client, self.text("client_id")?, secrets))
+                Box::new(UserAccount::new(
+                    client,
+                    self.require("client_id")?,
+                    secrets,
+                ))
             }
-            "external_account" if self.text(URL_FIELD).is_ok() => {
+            "external_account" if self.require(URL_FIELD).is_ok() => {
                 let source = Box::new(WorkloadIdentity::new(self, PLATFORM_SCOPE, timeouts)?);
                 Box::new(Impersonation::new(source, self, timeouts)?)
             }
@@ -300,7 +307,7 @@ impl GoogleCredentials<'_> {
         &self,
         inner: Arc<dyn Authorize>,
     ) -> Result<Arc<dyn Authorize>, PreflightProblem> {
-        let Ok(project) = self.text(QUOTA_PROJECT) else {
+        let Ok(project) = self.require(QUOTA_PROJECT) else {
             return Ok(inner);
         };
         let value = HeaderValue::from_str(&project);

@@ -31,8 +31,8 @@ const PROTECTED_FIX: &str = "it is protected from deletion: disable the protecti
 const KEY_FIX: &str = "check `regions.REGION.diskEncryptionKey` of the provider, enable the key, and grant \
     the project's Compute Engine service agent the role cloudkms.cryptoKeyEncrypterDecrypter for it";
 
-/// Returns the first of these errors that names a policy. The summary of several violations names none.
-fn denial(errors: &Value) -> Option<&Value> {
+/// Returns the first of `errors` that reports a policy denial. The summary of several violations names no policy.
+fn find_denial(errors: &Value) -> Option<&Value> {
     let mut errors = errors.as_array()?.iter();
     errors.find(|it| it["message"].as_str().and_then(denial_fix).is_some())
 }
@@ -41,7 +41,7 @@ fn denial(errors: &Value) -> Option<&Value> {
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     let reason = error.pointer("/errors/0/reason").and_then(Value::as_str);
-    let message = &denial(&error["errors"]).unwrap_or(error)["message"];
+    let message = &find_denial(&error["errors"]).unwrap_or(error)["message"];
     Some(ApiRefusal {
         code: reason.or_else(|| error["status"].as_str())?.to_owned(),
         message: message.as_str().unwrap_or_default().to_owned(),
@@ -51,7 +51,7 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
 /// Returns the type and the error of an operation that has failed.
 pub fn failed_operation(operation: &Value) -> Option<(String, ApiRefusal)> {
     let errors = operation.pointer("/error/errors")?;
-    let error = denial(errors).or(errors.get(0))?;
+    let error = find_denial(errors).or(errors.get(0))?;
     let operation_type = operation["operationType"]
         .as_str()
         .unwrap_or("an operation");

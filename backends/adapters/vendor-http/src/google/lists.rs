@@ -19,15 +19,15 @@ pub async fn pages(
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
     let mut pages = Vec::new();
-    let mut next = QueryPairs::new();
+    let mut page_query = QueryPairs::new();
     while pages.len() < PAGES_MAX {
-        let pairs = query.iter().chain(&next);
+        let pairs = query.iter().chain(&page_query);
         let pairs: Vec<_> = pairs.map(|(name, value)| (&**name, &**value)).collect();
         let page = api.get(path, &pairs).await?;
         let token = next_page(&page);
         pages.push(page);
         match token {
-            Some(token) => next = token,
+            Some(token) => page_query = token,
             None => return Ok(pages),
         }
     }
@@ -45,11 +45,11 @@ pub async fn list<T: DeserializeOwned>(
     query: &[(String, String)],
     field: &str,
 ) -> Result<Vec<T>, ApiError> {
-    let mut all = Vec::new();
+    let mut items = Vec::new();
     for page in pages(api, path, query).await? {
-        all.extend(entries(&page, field).map_err(|error| api.unreadable(path, error))?);
+        items.extend(entries(&page, field).map_err(|error| api.unreadable(path, error))?);
     }
-    Ok(all)
+    Ok(items)
 }
 
 /// Reads the entries in `field` of one page. A missing field is an empty list.

@@ -76,7 +76,7 @@ pub(super) fn token_client(
 }
 
 /// Like [`token_client`], for a single request to a URL that has already been validated.
-pub(super) fn secret_client(
+pub(super) fn one_off_client(
     uri: &str,
     secrets: Vec<Secret>,
     timeouts: ApiTimeouts,
@@ -85,7 +85,7 @@ pub(super) fn secret_client(
     client.map_err(|problem| ApiError::new(ErrorClass::Invalid, problem.what))
 }
 
-pub(super) async fn fetch(
+pub(super) async fn request_token(
     client: &ApiClient,
     form: &[(&str, &str)],
 ) -> Result<ExpiringToken, ApiError> {
@@ -117,7 +117,7 @@ pub(super) struct ServiceAccount {
     key: RsaKeyPair,
     private_pem: Secret,
     /// The token endpoint, which is also the assertion's audience.
-    uri: String,
+    token_uri: String,
     scopes: &'static str,
 }
 
@@ -128,7 +128,7 @@ impl ServiceAccount {
         email: String,
         key_id: Option<String>,
         private_pem: Secret,
-        uri: String,
+        token_uri: String,
         scopes: &'static str,
     ) -> Option<Self> {
         let key = rsa::private_key(private_pem.reveal())?;
@@ -138,7 +138,7 @@ impl ServiceAccount {
             key_id,
             key,
             private_pem,
-            uri,
+            token_uri,
             scopes,
         })
     }
@@ -152,12 +152,12 @@ impl ServiceAccount {
         let claims = json!({
             "iss": self.email,
             "scope": self.scopes,
-            "aud": self.uri,
+            "aud": self.token_uri,
             "iat": now,
             "exp": now + TOKEN_VALIDITY_S,
         });
-        let encoded = |part: Value| URL_SAFE_NO_PAD.encode(part.to_string());
-        let text = format!("{}.{}", encoded(header), encoded(claims));
+        let encode = |part: Value| URL_SAFE_NO_PAD.encode(part.to_string());
+        let text = format!("{}.{}", encode(header), encode(claims));
         let signature = rsa::sign(&self.key, &text)?;
         Ok(format!("{text}.{}", URL_SAFE_NO_PAD.encode(signature)))
     }
@@ -169,7 +169,7 @@ impl TokenSource for ServiceAccount {
             let assertion = self.assertion(Timestamp::now().as_second())?;
             let grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
             let form = [("grant_type", grant), ("assertion", assertion.as_str())];
-            fetch(&self.client, &form).await
+            request_token(&self.client, &form).await
         })
     }
 
@@ -181,16 +181,16 @@ impl TokenSource for ServiceAccount {
 /// A user who has logged in with `gcloud auth application-default login`.
 pub(super) struct UserAccount {
     client: ApiClient,
-    id: String,
+    client_id: String,
     /// The client secret and the refresh token.
     secrets: [Secret; 2],
 }
 
 impl UserAccount {
-    pub(super) fn new(client: ApiClient, id: String, secrets: [Secret; 2]) -> Self {
+    pub(super) fn new(client: ApiClient, client_id: String, secrets: [Secret; 2]) -> Self {
         Self {
             client,
-            id,
+            client_id,
             secrets,
         }
     }
@@ -202,11 +202,11 @@ impl TokenSource for UserAccount {
             let [secret, refresh] = &self.secrets;
             let form = [
                 ("grant_type", "refresh_token"),
-                ("client_id", self.id.as_str()),
+                ("client_id", self.client_id.as_str()),
                 ("client_secret", secret.reveal()),
                 ("refresh_token", refresh.reveal()),
             ];
-            fetch(&self.client, &form).await
+            request_token(&self.client, &form).await
         })
     }
 

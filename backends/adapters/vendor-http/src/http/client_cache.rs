@@ -28,7 +28,7 @@ impl<T> ClientCache<T> {
         if let Some(cached) = clients.get(&name) {
             return Ok(Arc::clone(cached));
         }
-        let new = open().map_err(|problem| ApiError::new(ErrorClass::Invalid, problem.what))?;
-        Ok(Arc::clone(clients.entry(name).or_insert(Arc::new(new))))
+        let client = open().map_err(|problem| ApiError::new(ErrorClass::Invalid, problem.what))?;
+        Ok(Arc::clone(clients.entry(name).or_insert(Arc::new(client))))
     }
 }

@@ -17,10 +17,10 @@ pub fn is_loopback(url: &Url) -> bool {
 ///
 /// # Errors
 /// The text is not an HTTPS URL or a loopback HTTP URL.
-pub fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
-    let url = Url::parse(base).ok().filter(|url| url.host().is_some());
+pub fn check_endpoint(endpoint: &str) -> Result<Url, PreflightProblem> {
+    let url = Url::parse(endpoint).ok().filter(|url| url.host().is_some());
     let invalid = |why: &str| PreflightProblem {
-        what: format!("the endpoint `{base}` {why}"),
+        what: format!("the endpoint `{endpoint}` {why}"),
         fix: "use a URL like `https://host/path`; `http` is allowed only for localhost".to_owned(),
     };
     let url = url.ok_or_else(|| invalid("is not a URL"))?;

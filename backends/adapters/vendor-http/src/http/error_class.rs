@@ -27,7 +27,7 @@ impl fmt::Display for ApiRefusal {
     }
 }
 
-/// The classification of a refusal.
+/// The classification of a refusal, which is an API's error response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RefusalMeaning {
     /// The request had no effect, and the error has this class.
@@ -100,8 +100,8 @@ impl SendStage {
     }
 }
 
-/// Turns a `NotFound` error into `None`. Also used when an object's parts are deleted before it, because a missing part
-/// does not mean that the object is gone.
+/// Turns a `NotFound` error into `None`. Also used for deleting an object's parts, whose `NotFound` would otherwise
+/// suggest that the object itself is gone.
 ///
 /// # Errors
 /// Any class except `NotFound`.

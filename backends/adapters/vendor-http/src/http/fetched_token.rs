@@ -63,7 +63,7 @@ pub struct FetchedToken<S> {
 
 struct CachedToken {
     token: Secret,
-    value: HeaderValue,
+    header_value: HeaderValue,
     fetched_at: Instant,
     renew_after: Duration,
 }
@@ -84,15 +84,15 @@ impl<S: TokenSource> FetchedToken<S> {
         self.cached.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn current(&self) -> Option<HeaderValue> {
+    fn fresh_header(&self) -> Option<HeaderValue> {
         let cached = self.cached();
         let cached = cached.as_ref()?;
-        (cached.fetched_at.elapsed() < cached.renew_after).then(|| cached.value.clone())
+        (cached.fetched_at.elapsed() < cached.renew_after).then(|| cached.header_value.clone())
     }
 
-    async fn value(&self) -> Result<HeaderValue, ApiError> {
+    async fn header_value(&self) -> Result<HeaderValue, ApiError> {
         let _guard = self.fetch_lock.lock().await;
-        if let Some(value) = self.current() {
+        if let Some(value) = self.fresh_header() {
             return Ok(value);
         }
         let ExpiringToken { token, valid_for } = self.source.fetch().await?;
@@ -104,7 +104,7 @@ impl<S: TokenSource> FetchedToken<S> {
         value.set_sensitive(true);
         *self.cached() = Some(CachedToken {
             token,
-            value: value.clone(),
+            header_value: value.clone(),
             fetched_at: Instant::now(),
             // Renew early: a request that is sent just before the expiry would arrive after it.
             renew_after: valid_for.mul_f64(0.9),
@@ -116,27 +116,27 @@ impl<S: TokenSource> FetchedToken<S> {
 impl<S: TokenSource> Authorize for FetchedToken<S> {
     fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>> {
         Box::pin(async move {
-            let value = self.value().await?;
+            let value = self.header_value().await?;
             request.headers_mut().insert(self.header.clone(), value);
             Ok(())
         })
     }
 
     fn secrets(&self) -> Vec<Secret> {
-        let mut all = self.source.secrets();
-        all.extend(self.cached().as_ref().map(|cached| cached.token.clone()));
-        all
+        let mut secrets = self.source.secrets();
+        secrets.extend(self.cached().as_ref().map(|cached| cached.token.clone()));
+        secrets
     }
 
     fn on_unauthorized(&self, sent: &HeaderMap) -> bool {
         let mut cached = self.cached();
         match cached.as_ref() {
-            Some(current) if sent.get(&self.header) == Some(&current.value) => {
-                let outdated = current.fetched_at.elapsed() >= MIN_REFETCH_AGE;
-                if outdated {
+            Some(current) if sent.get(&self.header) == Some(&current.header_value) => {
+                let may_be_expired = current.fetched_at.elapsed() >= MIN_REFETCH_AGE;
+                if may_be_expired {
                     *cached = None;
                 }
-                outdated
+                may_be_expired
             }
             // Another request has already replaced the token.
             _ => true,
@@ -220,7 +220,7 @@ mod tests {
         let cache_token = |age: Duration| {
             *tokens.cached() = Some(CachedToken {
                 token: Secret::new("old"),
-                value: HeaderValue::from_static("old"),
+                header_value: HeaderValue::from_static("old"),
                 fetched_at: Instant::now().checked_sub(age).unwrap(),
                 renew_after: Duration::from_secs(3_600),
             });
@@ -229,6 +229,6 @@ mod tests {
         assert!(!tokens.on_unauthorized(&sent));
         cache_token(MIN_REFETCH_AGE);
         assert!(tokens.on_unauthorized(&sent));
-        assert!(tokens.current().is_none());
+        assert!(tokens.fresh_header().is_none());
     }
 }

@@ -59,7 +59,7 @@ impl<'a> RequestLog<'a> {
             ms = self.elapsed_ms(),
             "answered"
         );
-        self.body("answer", body);
+        self.log_body("answer", body);
     }
 
     /// Logs a failure. `status` is `None` if there was no response.
@@ -76,8 +76,8 @@ impl<'a> RequestLog<'a> {
         );
     }
 
-    /// Logs a body. `of` says whether it belongs to the request or the response.
-    pub(super) fn body(&self, of: &str, body: &Value) {
+    /// Logs a body. `of` is `"request"` or `"answer"`.
+    pub(super) fn log_body(&self, of: &str, body: &Value) {
         if enabled!(Level::TRACE) {
             let (request, body) = (self.request.as_str(), without_secrets(self.client, body));
             trace!(request, of, %body, "body");

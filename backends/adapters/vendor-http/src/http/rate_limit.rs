@@ -1,4 +1,4 @@
-//! The rate limit that an API reports, and how long to wait after a refusal.
+//! The rate limit that an API reports, and how long to wait after a throttled request.
 //!
 //! Reads only headers. The defaults of each vendor are in its own file.
 
@@ -13,7 +13,7 @@ const REFILL_REQUESTS: u64 = 10;
 /// The bounds of the wait for a token bucket to refill, because clocks may differ.
 const REFILL_WAIT_MIN: Span = Span::from_secs(1);
 const REFILL_WAIT_MAX: Span = Span::from_secs(60);
-const FULL_IN_MAX_S: u64 = 86_400;
+const RESET_MAX_S: u64 = 86_400;
 
 /// How long a request counts towards an hourly limit.
 const HOUR: Span = Span::from_secs(3_600);
@@ -51,16 +51,16 @@ impl ApiRateLimit {
         Self::from_headers_at(headers, now.map_or(0, |now| now.as_secs()))
     }
 
-    fn from_headers_at(headers: &HeaderMap, unix_s: u64) -> Option<Self> {
+    fn from_headers_at(headers: &HeaderMap, now_unix_s: u64) -> Option<Self> {
         let number = |name: &str| {
             let plain = headers.get(format!("ratelimit-{name}"));
             let value = plain.or_else(|| headers.get(format!("x-ratelimit-{name}")));
-            number(value)
+            parse_number(value)
         };
         let reset = number("reset")?;
         // Either seconds from now (IETF draft), or a Unix timestamp (most vendors).
         let reset_in_s = if reset >= 1_000_000_000 {
-            reset.saturating_sub(unix_s)
+            reset.saturating_sub(now_unix_s)
         } else {
             reset
         };
@@ -76,18 +76,18 @@ impl ApiRateLimit {
     pub fn time_to_refill(self, reset: RateLimitReset) -> Span {
         match reset {
             RateLimitReset::BucketFull => {
-                let missing = u64::from(self.limit.saturating_sub(self.remaining)).max(1);
-                let needed = REFILL_REQUESTS.min(missing);
-                let full_in_ms = self.reset_in_s.min(FULL_IN_MAX_S) * 1_000;
-                let span = Span::from_ms(full_in_ms * needed / missing);
+                let used = u64::from(self.limit.saturating_sub(self.remaining)).max(1);
+                let needed = REFILL_REQUESTS.min(used);
+                let full_in_ms = self.reset_in_s.min(RESET_MAX_S) * 1_000;
+                let span = Span::from_ms(full_in_ms * needed / used);
                 span.clamp(REFILL_WAIT_MIN, REFILL_WAIT_MAX)
             }
             RateLimitReset::OldestExpires if self.remaining > 0 => BURST_WAIT,
             RateLimitReset::OldestExpires => {
                 // The times of the other requests are unknown, so assume that they are spread evenly over the hour.
-                let others = HOUR.as_ms() * REFILL_REQUESTS / u64::from(self.limit.max(1));
-                let oldest = self.reset_in_s.min(HOUR.as_secs()) * 1_000;
-                Span::from_ms(oldest + others).min(HOUR)
+                let others_ms = HOUR.as_ms() * REFILL_REQUESTS / u64::from(self.limit.max(1));
+                let oldest_ms = self.reset_in_s.min(HOUR.as_secs()) * 1_000;
+                Span::from_ms(oldest_ms + others_ms).min(HOUR)
             }
         }
     }
@@ -95,10 +95,10 @@ impl ApiRateLimit {
 
 /// Parses `Retry-After` as seconds. Dates are ignored.
 pub(super) fn retry_after(value: Option<&HeaderValue>) -> Option<Span> {
-    number(value).map(Span::from_secs)
+    parse_number(value).map(Span::from_secs)
 }
 
-fn number(value: Option<&HeaderValue>) -> Option<u64> {
+fn parse_number(value: Option<&HeaderValue>) -> Option<u64> {
     value?.to_str().ok()?.trim().parse().ok()
 }
 

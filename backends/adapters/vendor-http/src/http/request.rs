@@ -25,7 +25,7 @@ pub struct HttpRequest<'a> {
     pub action: Option<&'a str>,
     /// Whether the response has a secret in a field of any name, so that its body must not be logged.
     pub has_secret_response: bool,
-    /// An error code of the vendor that means a lack of capacity only for this request.
+    /// A vendor's error code that means a lack of capacity in response to this request, but not to others.
     pub capacity_code: Option<&'a str>,
 }
 
@@ -76,8 +76,8 @@ impl<'a> HttpRequest<'a> {
         }
     }
 
-    pub(super) fn url(&self, base: &str) -> Url {
-        let mut url = Url::parse(&format!("{base}{}", self.path)).expect("a checked address");
+    pub(super) fn url(&self, base_url: &str) -> Url {
+        let mut url = Url::parse(&format!("{base_url}{}", self.path)).expect("a checked address");
         if !self.query.is_empty() {
             url.query_pairs_mut().extend_pairs(self.query);
         }

@@ -69,21 +69,24 @@ impl ResponseFormat {
     }
 }
 
-fn fields(element: &XmlElement, items: &[&str]) -> Map<String, Value> {
+fn fields(element: &XmlElement, item_names: &[&str]) -> Map<String, Value> {
     let children = element.children.iter();
-    let fields = children.map(|child| (child.name.clone(), value(child, items)));
+    let fields = children.map(|child| (child.name.clone(), to_json(child, item_names)));
     fields.collect()
 }
 
-fn value(element: &XmlElement, items: &[&str]) -> Value {
-    let is_item = |child: &XmlElement| items.contains(&child.name.as_str());
+fn to_json(element: &XmlElement, item_names: &[&str]) -> Value {
+    let is_item = |child: &XmlElement| item_names.contains(&child.name.as_str());
     match element.children.as_slice() {
         [] if element.text.is_empty() => Value::Null,
         [] => Value::String(element.text.clone()),
-        children if children.iter().all(is_item) => {
-            Value::Array(children.iter().map(|child| value(child, items)).collect())
-        }
-        _ => Value::Object(fields(element, items)),
+        children if children.iter().all(is_item) => Value::Array(
+            children
+                .iter()
+                .map(|child| to_json(child, item_names))
+                .collect(),
+        ),
+        _ => Value::Object(fields(element, item_names)),
     }
 }
 

@@ -62,7 +62,7 @@ impl ApiClient {
         let url = request.url(&self.base_url);
         let log = RequestLog::start(self, &name, url.query());
         if let Some(body) = request.body.as_json() {
-            log.body("request", &body);
+            log.log_body("request", &body);
         }
         let (sent_headers, response) = match self.deliver(&name, &request, url).await {
             Ok(delivered) => delivered,
@@ -96,7 +96,7 @@ impl ApiClient {
 
     /// Waits until the rate limit allows the request. Returns `None` if no limit is known for it.
     async fn wait_for_slot<'a>(&self, request: &HttpRequest<'a>) -> Option<RequestSlot<'a>> {
-        let limit = (self.limit)(request)?;
+        let limit = (self.limit_for)(request)?;
         let max_wait = if request.mutates {
             self.max_slot_wait
         } else {
@@ -117,16 +117,16 @@ impl ApiClient {
         let mut prepared = request.build(&self.client, url).map_err(no_response)?;
         let authorized = self.authorization.authorize(&mut prepared).await;
         authorized.map_err(|error| match error.class {
-            // At most the token request has arrived, so this request can be retried.
+            // Only the token request may have been sent, so this request can be retried.
             ErrorClass::Unknown => ApiError {
                 class: ErrorClass::Retryable,
                 ..error
             },
             _ => error,
         })?;
-        let sent = prepared.headers().clone();
+        let sent_headers = prepared.headers().clone();
         let response = self.client.execute(prepared).await.map_err(no_response)?;
-        Ok((sent, response))
+        Ok((sent_headers, response))
     }
 
     async fn parse_body(
@@ -141,28 +141,28 @@ impl ApiClient {
         if bytes.len() > RESPONSE_MAX {
             let message = format!("{name} returned more than {} MiB", RESPONSE_MAX >> 20);
             let class = SendStage::Sent.class(mutates);
-            return Err(ApiError::new(class, self.detail(&message)));
+            return Err(ApiError::new(class, self.format_detail(&message)));
         }
         if bytes.is_empty() {
             return Ok(Value::Null);
         }
         self.dialect.response_format.read(&bytes).map_err(|why| {
             let message = format!("{name} {why}; is the endpoint right?");
-            ApiError::new(SendStage::Sent.class(mutates), self.detail(&message))
+            ApiError::new(SendStage::Sent.class(mutates), self.format_detail(&message))
         })
     }
 
-    /// Builds the error for an error response. `sent` are the headers of the refused request.
+    /// Builds the error for an error response.
     async fn refusal_error(
         &self,
         request: &HttpRequest<'_>,
-        sent: &HeaderMap,
+        sent_headers: &HeaderMap,
         slot: Option<RequestSlot<'_>>,
         response: Response,
     ) -> ApiError {
         let (name, status) = (request.name(), response.status().as_u16());
         let retry_after = rate_limit::retry_after(response.headers().get(RETRY_AFTER));
-        // A refusal without a readable body is still a refusal.
+        // An unreadable body is ignored, because the HTTP status still classifies the error.
         let body = read_body(response).await.unwrap_or_default();
         let parsed = self.dialect.response_format.read(&body);
         let parsed = parsed.unwrap_or_else(|_| String::from_utf8_lossy(&body).into());
@@ -180,7 +180,7 @@ impl ApiClient {
         }
         let cause_length = self.redact(&detail).len();
         let mut class = meaning.class(request.mutates);
-        if status == 401 && self.authorization.on_unauthorized(sent) {
+        if status == 401 && self.authorization.on_unauthorized(sent_headers) {
             class = ErrorClass::Retryable;
         }
         if class == ErrorClass::Auth {
@@ -225,7 +225,7 @@ impl ApiClient {
         Some(rate)
     }
 
-    pub(super) fn detail(&self, message: &str) -> String {
+    pub(super) fn format_detail(&self, message: &str) -> String {
         self.redact(&format!("{}: {message}", self.dialect.vendor))
     }
 

@@ -10,11 +10,11 @@ use reqwest::{Body, Request};
 use ring::digest::{SHA256, digest};
 use ring::signature::RsaKeyPair;
 
-/// Signs the date, the target, the host and a JSON body. `id` identifies the key.
+/// Signs the date, the target, the host and a JSON body.
 pub(crate) fn sign_request(
     request: &mut Request,
     key: &RsaKeyPair,
-    id: &str,
+    key_id: &str,
 ) -> Result<(), ApiError> {
     let now = Timestamp::now();
     let (url, method) = (request.url(), request.method().as_str().to_lowercase());
@@ -36,7 +36,7 @@ pub(crate) fn sign_request(
     let signature = STANDARD.encode(rsa::sign(key, &lines.join("\n"))?);
     let names = names.join(" ");
     let authorization = format!(
-        r#"Signature algorithm="rsa-sha256",headers="{names}",keyId="{id}",signature="{signature}",version="1""#
+        r#"Signature algorithm="rsa-sha256",headers="{names}",keyId="{key_id}",signature="{signature}",version="1""#
     );
     headers.retain(|(name, _)| !matches!(*name, "(request-target)" | "host"));
     for (name, value) in headers

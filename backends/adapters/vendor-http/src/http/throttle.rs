@@ -59,7 +59,7 @@ struct Level {
     base_interval: Duration,
     interval: Duration,
     full_at: Instant,
-    refused_at: Option<Instant>,
+    throttled_at: Option<Instant>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -98,13 +98,18 @@ impl RequestThrottle {
 
     /// Records that a request was accepted. `rate` is the rate limit that its response reports.
     pub(super) fn record_accepted(&self, limit: &ApiRequestLimit<'_>, rate: Option<ApiRateLimit>) {
-        lock(&self.bucket(limit).level).admit(Instant::now(), rate);
+        lock(&self.bucket(limit).level).on_accepted(Instant::now(), rate);
     }
 
-    /// Records that the request that was sent at `sent` was throttled.
-    pub(super) fn record_throttled(&self, limit: &ApiRequestLimit<'_>, sent: Instant, pause: Span) {
+    /// Records that a request was throttled, and blocks its bucket for `pause`.
+    pub(super) fn record_throttled(
+        &self,
+        limit: &ApiRequestLimit<'_>,
+        sent_at: Instant,
+        pause: Span,
+    ) {
         let pause = Duration::from_nanos(pause.0);
-        lock(&self.bucket(limit).level).refuse(sent, Instant::now(), pause);
+        lock(&self.bucket(limit).level).on_throttled(sent_at, Instant::now(), pause);
     }
 }
 
@@ -115,7 +120,7 @@ impl Level {
             base_interval: limit.interval,
             interval: limit.interval,
             full_at: now,
-            refused_at: None,
+            throttled_at: None,
         }
     }
 
@@ -126,8 +131,8 @@ impl Level {
 
     /// Takes a token and returns zero, or returns how long to wait for one.
     fn take(&mut self, now: Instant) -> Duration {
-        let missing = self.full_at.saturating_duration_since(now);
-        let wait = missing.saturating_sub(self.burst_time());
+        let refill_time = self.full_at.saturating_duration_since(now);
+        let wait = refill_time.saturating_sub(self.burst_time());
         if wait.is_zero() {
             self.full_at = self.full_at.max(now) + self.interval;
         }
@@ -136,12 +141,12 @@ impl Level {
 
     /// Changes the refill interval, and preserves the number of missing tokens.
     fn set_interval(&mut self, now: Instant, interval: Duration) {
-        let missing = self.full_at.saturating_duration_since(now);
-        self.full_at = now + missing.mul_f64(interval.div_duration_f64(self.interval));
+        let refill_time = self.full_at.saturating_duration_since(now);
+        self.full_at = now + refill_time.mul_f64(interval.div_duration_f64(self.interval));
         self.interval = interval;
     }
 
-    fn admit(&mut self, now: Instant, rate: Option<ApiRateLimit>) {
+    fn on_accepted(&mut self, now: Instant, rate: Option<ApiRateLimit>) {
         let interval = (self.interval - self.interval / 8).max(self.base_interval);
         self.set_interval(now, interval);
         let Some(rate) = rate else { return };
@@ -149,14 +154,14 @@ impl Level {
         self.full_at = self.full_at.max(now + self.interval * missing);
     }
 
-    fn refuse(&mut self, sent: Instant, now: Instant, pause: Duration) {
-        // Of requests that were sent together, only the first refusal slows the rate.
-        if self.refused_at.is_none_or(|last| sent > last) {
+    fn on_throttled(&mut self, sent_at: Instant, now: Instant, pause: Duration) {
+        // If requests that were sent together are throttled, only the first one slows the rate.
+        if self.throttled_at.is_none_or(|last| sent_at > last) {
             self.set_interval(
                 now,
                 (self.interval * 2).min(self.base_interval * MAX_SLOWDOWN),
             );
-            self.refused_at = Some(now);
+            self.throttled_at = Some(now);
         }
         self.full_at = self.full_at.max(now + pause + self.burst_time());
     }

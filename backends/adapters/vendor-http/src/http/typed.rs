@@ -38,9 +38,9 @@ impl FieldError {
 
     /// Adds the object or request that contains the error.
     #[must_use]
-    pub fn within(self, subject: &str) -> Self {
+    pub fn within(self, container: &str) -> Self {
         Self::Within {
-            subject: subject.to_owned(),
+            subject: container.to_owned(),
             error: Box::new(self),
         }
     }

@@ -43,7 +43,7 @@ impl OciLogin {
     }
 }
 
-/// Returns the credentials as JSON. `configured` is the text that the manifest refers to: JSON, or a configuration
+/// Returns the credentials as JSON. `configured` is the secret that the manifest refers to: JSON, or a configuration
 /// file. Environment variables do not override its settings.
 ///
 /// # Errors
@@ -84,9 +84,9 @@ pub fn credentials(
         Some("security_token") => return Err(problem("`security_token_file` is not set")),
         Some(other) => return Err(problem(&format!("OCI_CLI_AUTH={other} is not supported"))),
     };
-    let token = settings.remove("security_token_file");
+    let token_file = settings.remove("security_token_file");
     let mut login = json!(settings);
-    if let Some(path) = token.filter(|_| is_session) {
+    if let Some(path) = token_file.filter(|_| is_session) {
         login["security_token_file"] = expand_path(&path, user).to_string_lossy().into();
     }
     if let (Some(path), None) = (settings.get("key_file"), settings.get("key_content")) {
@@ -126,7 +126,9 @@ impl OciSigner {
             (Some(path), ..) => std::fs::read_to_string(path)
                 .map(|token| format!("ST${}", token.trim()))
                 .map_err(|error| format!("cannot read `security_token_file`: {error}")),
-            (None, Some(user), Some(key)) => Ok(format!("{}/{user}/{key}", login.tenancy)),
+            (None, Some(user), Some(fingerprint)) => {
+                Ok(format!("{}/{user}/{fingerprint}", login.tenancy))
+            }
             _ => Err("`user` or `fingerprint` is not set".to_owned()),
         }
     }

@@ -1,6 +1,6 @@
-//! Decides which API servers this machine stops using. A watch over a bad link delivers new endpoints late or never.
+//! Decides which API servers this machine stops using, because a watch over a bad link delivers updates late or never.
 
-use crate::http_health::{Health, health};
+use crate::http_health::{Health, check_health};
 use crate::system::StoredConfig;
 use quorate_failover::Avoidance;
 use quorate_hosts::{READINESS_PORT, READYZ_PATH};
@@ -15,42 +15,42 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     mut avoidance: watch::Receiver<Avoidance>,
     blocked: &watch::Sender<BTreeSet<Ipv4Addr>>,
 ) -> Infallible {
     let is_ready = |server| async move {
         let address = SocketAddrV4::new(server, READINESS_PORT);
-        health(address, READYZ_PATH, CHECK_TIMEOUT).await == Health::Serves
+        check_health(address, READYZ_PATH, CHECK_TIMEOUT).await == Health::Serves
     };
-    let own = stored.borrow().settings.address;
+    let own_ip = config.borrow().settings.address;
     loop {
-        let servers = stored.borrow().settings.witnesses.clone();
+        let servers = config.borrow().settings.witnesses.clone();
         let avoided = avoidance
             .borrow_and_update()
             .machines
             .keys()
             .copied()
             .collect();
-        let next = to_block(own, &servers, &avoided, is_ready).await;
+        let next = to_block(own_ip, &servers, &avoided, is_ready).await;
         blocked.send_if_modified(|it| std::mem::replace(it, next) != *it);
         drop(timeout(CHECK_INTERVAL, avoidance.changed()).await);
     }
 }
 
-/// Returns the avoided API servers, if another API server is ready. The local one does not count, because an upgrade
-/// takes it out of the API proxy. An avoided machine blocks nothing, because its other links are no better.
+/// Returns the API servers on avoided (degraded) machines, if another remote one is ready: an upgrade takes the local
+/// one out of the API proxy. An avoided machine itself blocks nothing, because its other links are no better.
 async fn to_block<F: Future<Output = bool>>(
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
     servers: &[Ipv4Addr],
     avoided: &BTreeSet<Ipv4Addr>,
     is_ready: impl Fn(Ipv4Addr) -> F,
 ) -> BTreeSet<Ipv4Addr> {
     let (blocked, others): (BTreeSet<Ipv4Addr>, _) =
         servers.iter().partition(|it| avoided.contains(*it));
-    if !blocked.is_empty() && !avoided.contains(&own) {
+    if !blocked.is_empty() && !avoided.contains(&own_ip) {
         for server in others {
-            if server != own && is_ready(server).await {
+            if server != own_ip && is_ready(server).await {
                 return blocked;
             }
         }
@@ -66,13 +66,14 @@ mod tests {
     async fn an_avoided_api_server_is_blocked_only_while_another_one_is_ready() {
         let machine = |number| Ipv4Addr::new(10, 88, 0, number);
         let (servers, avoided) = ([1, 2, 3].map(machine), [1, 4].map(machine).into());
-        for (own, ready, expected) in [(5, 3, Some(1)), (5, 1, None), (2, 2, None), (4, 3, None)] {
+        for (own_ip, ready, expected) in [(5, 3, Some(1)), (5, 1, None), (2, 2, None), (4, 3, None)]
+        {
             let is_ready = |it| std::future::ready(it == machine(ready));
-            let blocked = to_block(machine(own), &servers, &avoided, is_ready).await;
+            let blocked = to_block(machine(own_ip), &servers, &avoided, is_ready).await;
             assert_eq!(
                 blocked,
                 expected.into_iter().map(machine).collect(),
-                "{own} {ready}"
+                "{own_ip} {ready}"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! The TCP connections that the kernel tracks: lists and deletes their entries, and makes idle clients send a packet.
+//! The TCP connections that the kernel tracks: lists and deletes their entries, and sends *probes* to idle clients.
 
 use crate::checksum::internet_checksum;
 use crate::system::run;
@@ -27,13 +27,13 @@ pub(crate) struct TrackedConnection {
     /// The destination after translation.
     pub(crate) server: SocketAddrV4,
     /// The client as the server sees it, after masquerading.
-    peer: SocketAddrV4,
+    translated_client: SocketAddrV4,
 }
 
 /// Lists the connections in this conntrack state.
 pub(crate) async fn list_tracked(state: &str) -> io::Result<Vec<TrackedConnection>> {
-    let listed = run(&format!("conntrack --dump --proto tcp --state {state}"), "").await?;
-    Ok(listed
+    let output = run(&format!("conntrack --dump --proto tcp --state {state}"), "").await?;
+    Ok(output
         .lines()
         .filter_map(TrackedConnection::parse)
         .collect())
@@ -82,7 +82,7 @@ pub(crate) fn probe(connections: impl Iterator<Item = TrackedConnection>) -> io:
 
 impl TrackedConnection {
     fn parse(line: &str) -> Option<Self> {
-        let end = |address, port, direction| {
+        let socket_address = |address, port, direction| {
             let field = |name: &str| {
                 line.split(' ')
                     .filter_map(|it| it.strip_prefix(name))
@@ -94,15 +94,15 @@ impl TrackedConnection {
             ))
         };
         Some(Self {
-            client: end("src=", "sport=", 0)?,
-            original_destination: end("dst=", "dport=", 0)?,
-            server: end("src=", "sport=", 1)?,
-            peer: end("dst=", "dport=", 1)?,
+            client: socket_address("src=", "sport=", 0)?,
+            original_destination: socket_address("dst=", "dport=", 0)?,
+            server: socket_address("src=", "sport=", 1)?,
+            translated_client: socket_address("dst=", "dport=", 1)?,
         })
     }
 
     /// Returns the netlink message that deletes the entry, with constants from `linux/netfilter/nfnetlink_conntrack.h`.
-    /// It names the server, so it does not match a later connection from the same port that has reached another pod.
+    /// The message names the server, so it does not match a later connection from the same port to another pod.
     fn delete_message(self) -> Vec<u8> {
         let attribute = |kind: u16, value: &[u8]| {
             let length = 4 + value.len() as u16;
@@ -112,13 +112,13 @@ impl TrackedConnection {
         };
         let nested = |kind: u16, parts: &[Vec<u8>]| attribute(0x8000 | kind, &parts.concat());
         // CTA_IP_V4_SRC and CTA_IP_V4_DST.
-        let addresses = [(1, self.server), (2, self.peer)];
+        let addresses = [(1, self.server), (2, self.translated_client)];
         let addresses = addresses.map(|(kind, end)| attribute(kind, &end.ip().octets()));
         // CTA_PROTO_NUM, CTA_PROTO_SRC_PORT and CTA_PROTO_DST_PORT.
         let protocol = [
             attribute(1, &[IPPROTO_TCP]),
             attribute(2, &self.server.port().to_be_bytes()),
-            attribute(3, &self.peer.port().to_be_bytes()),
+            attribute(3, &self.translated_client.port().to_be_bytes()),
         ];
         // CTA_TUPLE_REPLY, with CTA_TUPLE_IP and CTA_TUPLE_PROTO. Without a tuple the kernel would delete all entries.
         let tuple = nested(2, &[nested(1, &addresses), nested(2, &protocol)]);

@@ -55,9 +55,9 @@ struct ServiceSpec {
 pub(super) struct Changes<'a> {
     /// The urgent patches of each Service that needs any, with its name.
     pub(super) services: Vec<(String, PatchSequence)>,
-    /// The patches that can wait, because they only change preferences.
+    /// The patches that can wait, because they only change topology hints.
     pub(super) hints: Vec<(String, PatchSequence)>,
-    /// The ready pods of nodes that are gone, which were already removed from all their Services.
+    /// The ready pods of nodes that are gone (lost for a long time), once they are removed from all their Services.
     pub(super) gone_pods: Vec<PodRef<'a>>,
     /// The pods of lost nodes that none of their Services needs.
     pub(super) removed_pods: RemovedPods,
@@ -75,7 +75,7 @@ pub(super) struct PodRef<'a> {
 /// Slices whose endpoints can replace each other. A pod need not have each port and address family of its Service.
 struct SliceGroup<'a> {
     service: &'a WatchedService,
-    /// Each slice with its record.
+    /// Each slice with its record of removed endpoints.
     slices: Vec<(&'a Slice, Record)>,
 }
 
@@ -90,7 +90,7 @@ struct LostPod<'a> {
 
 impl ClusterLists {
     pub(super) fn changes(&self, situation: &Situation) -> Changes<'_> {
-        let (mut changes, mut lost) = (Changes::default(), BTreeMap::<_, LostPod<'_>>::new());
+        let (mut changes, mut lost_pods) = (Changes::default(), BTreeMap::<_, LostPod<'_>>::new());
         let policies = self
             .layout
             .as_ref()
@@ -106,11 +106,11 @@ impl ClusterLists {
             for (slice, record) in &group.slices {
                 for endpoint in slice.endpoints().iter().filter(|it| state(it).is_lost()) {
                     if let Some(pod) = self.pod(slice, endpoint) {
-                        let it = lost.entry(pod).or_default();
+                        let it = lost_pods.entry(pod).or_default();
                         it.addresses
                             .extend(endpoint.addresses.iter().map(String::as_str));
                         it.is_needed |= !removed_pods.contains_key(pod.uid);
-                        it.gets_traffic |= endpoint.is_shown_ready();
+                        it.gets_traffic |= endpoint.gets_traffic();
                         it.is_recorded |= record.cause(endpoint).is_some();
                     }
                 }
@@ -126,7 +126,7 @@ impl ClusterLists {
                 list.push((format!("{}/{}", metadata.namespace, metadata.name), patches));
             }
         }
-        for (pod, it) in lost.into_iter().filter(|(_, it)| !it.is_needed) {
+        for (pod, it) in lost_pods.into_iter().filter(|(_, it)| !it.is_needed) {
             let addresses = it
                 .addresses
                 .iter()
@@ -197,10 +197,10 @@ impl ServiceSpec {
     /// Returns the state of an endpoint's node as it applies to this Service. Pods that keep working at an avoided
     /// provider stay in node-local Services, and keep the DNS records by which their peers find them.
     fn state_of(&self, endpoint: &Endpoint, node: PeerHealth) -> PeerHealth {
-        let has_own_name = self.cluster_ip == "None" && endpoint.hostname.is_some();
+        let has_dns_name = self.cluster_ip == "None" && endpoint.hostname.is_some();
         match node {
             _ if self.publish_not_ready_addresses => PeerHealth::Responds,
-            PeerHealth::Avoided if has_own_name || self.internal_traffic_policy == "Local" => {
+            PeerHealth::Avoided if has_dns_name || self.internal_traffic_policy == "Local" => {
                 PeerHealth::Responds
             }
             other => other,
@@ -234,8 +234,8 @@ impl<'a> SliceGroup<'a> {
         endpoints_to_remove(&endpoints).into_iter().collect()
     }
 
-    /// Chooses the policy for the group's hints. If the hints reserve the draining provider's pods for its own callers,
-    /// those pods are taken out of `removed_pods`.
+    /// Chooses the policy for the group's hints. If the hints reserve the pods of a draining provider (avoided, but
+    /// still getting clients) for callers at that provider, those pods are taken out of `removed_pods`.
     fn choose_policy(
         &self,
         policies: &Policies,
@@ -245,7 +245,7 @@ impl<'a> SliceGroup<'a> {
             return None;
         }
         let has_distribution = self.service.spec.traffic_distribution.is_some();
-        let reserving = policies.draining.clone().and_then(|mut policy| {
+        let draining_policy = policies.draining.clone().and_then(|mut policy| {
             if has_distribution {
                 // The Service has asked for local traffic regardless of the load.
                 policy.shares.clear();
@@ -255,7 +255,7 @@ impl<'a> SliceGroup<'a> {
             Some(policy)
         });
         let mut policy =
-            reserving.or_else(|| policies.normal.clone().filter(|_| !has_distribution))?;
+            draining_policy.or_else(|| policies.normal.clone().filter(|_| !has_distribution))?;
         if self.slices.len() > 1 {
             policy.counts = Some(self.counts(&policy, removed_pods)?);
         }
@@ -268,19 +268,19 @@ impl<'a> SliceGroup<'a> {
         policy: &Policy,
         removed_pods: &BTreeMap<&'a str, Cause>,
     ) -> Option<BTreeMap<&'a str, Cause>> {
-        let mut rest = removed_pods.clone();
+        let mut still_removed = removed_pods.clone();
         for endpoint in self.slices.iter().flat_map(|(it, _)| it.endpoints()) {
             let uid = endpoint.target_ref.uid.as_str();
-            if rest.get(uid) == Some(&Cause::Avoided)
+            if still_removed.get(uid) == Some(&Cause::Avoided)
                 && endpoint.provider(policy) == policy.draining.as_deref()
             {
-                rest.remove(uid);
+                still_removed.remove(uid);
             }
         }
-        let counts = self.counts(policy, &rest)?;
+        let counts = self.counts(policy, &still_removed)?;
         let reserves =
             policy.locality(&counts).reserved.is_some() && !policy.hints(&counts).is_empty();
-        (reserves && rest.len() < removed_pods.len()).then_some(rest)
+        (reserves && still_removed.len() < removed_pods.len()).then_some(still_removed)
     }
 
     fn counts(

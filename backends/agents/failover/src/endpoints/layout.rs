@@ -14,7 +14,7 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 /// The locations of a cluster's nodes and callers.
 pub(super) struct Layout {
     nodes: Vec<HintedNode>,
-    shares: BTreeMap<String, u32>,
+    caller_shares: BTreeMap<String, u32>,
 }
 
 /// The policies that are available to the Services in one round.
@@ -22,13 +22,13 @@ pub(super) struct Layout {
 pub(super) struct Policies {
     /// The policy for a Service whose lost and avoided pods are removed from the endpoints.
     pub(super) normal: Option<Policy>,
-    /// The policy for a Service that keeps its pods at the draining provider.
+    /// The policy for a Service that keeps its pods at a draining provider: one that is avoided but still gets clients.
     pub(super) draining: Option<Policy>,
 }
 
 impl Layout {
     /// Reads the labels from the Node objects, as kube-proxy does.
-    pub(super) fn new(nodes: &[Node], shares: BTreeMap<String, u32>) -> Self {
+    pub(super) fn new(nodes: &[Node], caller_shares: BTreeMap<String, u32>) -> Self {
         let hinted = |node: &Node| {
             let labels = node.metadata.labels.as_ref()?;
             Some(HintedNode {
@@ -38,7 +38,10 @@ impl Layout {
             })
         };
         let nodes = nodes.iter().filter_map(hinted).collect();
-        Self { nodes, shares }
+        Self {
+            nodes,
+            caller_shares,
+        }
     }
 
     pub(super) fn policies(
@@ -66,9 +69,12 @@ impl Layout {
 
     fn policy(&self, serving: &BTreeSet<&str>, draining: Option<&str>) -> Policy {
         let providers = HintNames::by_provider(&self.nodes).into_iter();
-        let shares = self.shares.iter().map(|(it, share)| (it.as_str(), *share));
-        let is_out = |it: &str| !serving.contains(it) && draining != Some(it);
-        let shares = shares_without(&shares.collect(), is_out).into_iter();
+        let shares = self
+            .caller_shares
+            .iter()
+            .map(|(it, share)| (it.as_str(), *share));
+        let is_excluded = |it: &str| !serving.contains(it) && draining != Some(it);
+        let shares = shares_without(&shares.collect(), is_excluded).into_iter();
         Policy {
             providers: providers
                 .map(|(it, names)| (it.to_owned(), names))

@@ -28,7 +28,7 @@ impl Pacing {
     /// Takes the pending writes of each Service, and returns those that are due.
     pub(super) fn select_due<T>(
         &mut self,
-        own: Ipv4Addr,
+        own_ip: Ipv4Addr,
         mut pending: Vec<(String, Vec<T>)>,
     ) -> Vec<Vec<T>> {
         if self.last_batch.is_some_and(|it| it.elapsed() < INTERVAL) {
@@ -37,7 +37,7 @@ impl Pacing {
         self.backoffs
             .retain(|_, (at, delay)| at.elapsed() < *delay * 3);
         // Each agent has its own order, so that they rarely write the same slice.
-        pending.sort_by_cached_key(|(name, _)| hash_name(&format!("{own}/{name}")));
+        pending.sort_by_cached_key(|(name, _)| hash_name(&format!("{own_ip}/{name}")));
         let (mut due, mut writes, now) = (Vec::new(), 0, Instant::now());
         for (name, patches) in pending {
             let backoff = self.backoffs.get(&name);

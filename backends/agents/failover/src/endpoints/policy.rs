@@ -21,8 +21,9 @@ pub(super) type EndpointCounts = BTreeMap<String, u16>;
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Policy {
     pub(super) providers: BTreeMap<String, HintNames>,
-    /// The expected shares of callers, in parts per million.
+    /// The expected share of requests that come from each provider, in parts per million.
     pub(super) shares: BTreeMap<String, u32>,
+    /// An avoided provider that still gets clients, and whose pods may stay reserved for them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) draining: Option<String>,
     /// The endpoint counts of a Service with several slices, so that all its slices reach the same decision.
@@ -56,10 +57,10 @@ impl Policy {
         for (caller, names) in &self.providers {
             let uses_all = counts.keys().all(|it| locality.uses(caller, it));
             for provider in counts.keys() {
-                let all = callers.entry(provider).or_default();
+                let caller_names = callers.entry(provider).or_default();
                 if !uses_all && locality.uses(caller, provider) {
-                    all.zones.extend(names.zones.iter().cloned());
-                    all.nodes.extend(names.nodes.iter().cloned());
+                    caller_names.zones.extend(names.zones.iter().cloned());
+                    caller_names.nodes.extend(names.nodes.iter().cloned());
                 }
             }
         }

@@ -103,14 +103,13 @@ impl Endpoint {
         policy.provider_of(&self.node_name, &self.zone)
     }
 
-    /// Whether the endpoint currently gets traffic.
-    pub(super) fn is_shown_ready(&self) -> bool {
+    pub(super) fn gets_traffic(&self) -> bool {
         self.conditions.ready != Some(false)
     }
 
     /// Whether Kubernetes considers the endpoint ready, given the record of its slice.
     pub(super) fn is_ready(&self, record: &Record) -> bool {
-        self.is_shown_ready() || record.cause(self).is_some()
+        self.gets_traffic() || record.cause(self).is_some()
     }
 }
 
@@ -160,8 +159,8 @@ impl Slice {
         let (record, endpoints) = (self.record(), self.endpoints().iter());
         let serves = |it: &&Endpoint| it.is_ready(&record) && desired.cause(it).is_none();
         let by_provider = policy.and_then(|policy| {
-            let own = || count_endpoints(policy, endpoints.clone().filter(serves));
-            Some(policy.hints(&policy.counts.clone().or_else(own)?))
+            let slice_counts = || count_endpoints(policy, endpoints.clone().filter(serves));
+            Some(policy.hints(&policy.counts.clone().or_else(slice_counts)?))
         });
         let hints = |it: &Endpoint| by_provider.as_ref()?.get(it.provider(policy?)?).cloned();
         endpoints
@@ -178,7 +177,7 @@ impl Slice {
         policy: Option<&Policy>,
     ) -> Vec<Value> {
         let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
-        let with = |map: &BTreeMap<String, String>, values: [Option<String>; 2]| {
+        let with_keys = |map: &BTreeMap<String, String>, values: [Option<String>; 2]| {
             let mut map = map.clone();
             for (key, value) in [RECORD_KEY, HINTS_KEY].into_iter().zip(values) {
                 map.remove(key);
@@ -192,28 +191,28 @@ impl Slice {
             policy.map(|it| serde_json::to_string(it).expect("a policy is plain data")),
         ];
         let mut operations = vec![
-            add("/metadata/labels", with(&self.metadata.labels, labels)),
+            add("/metadata/labels", with_keys(&self.metadata.labels, labels)),
             add(
                 "/metadata/annotations",
-                with(&self.metadata.annotations, annotations),
+                with_keys(&self.metadata.annotations, annotations),
             ),
         ];
         if policy.is_some() || !self.has_native_hints() {
-            for (at, hints) in self.hints(desired, policy).into_iter().enumerate() {
-                let path = format!("/endpoints/{at}/hints");
+            for (index, hints) in self.hints(desired, policy).into_iter().enumerate() {
+                let path = format!("/endpoints/{index}/hints");
                 if let Some(hints) = hints {
                     operations.push(add(&path, hints));
-                } else if self.endpoints()[at].hints.is_some() {
+                } else if self.endpoints()[index].hints.is_some() {
                     operations.push(json!({"op": "remove", "path": path}));
                 }
             }
         }
         let record = self.record();
-        for (at, endpoint) in self.endpoints().iter().enumerate() {
+        for (index, endpoint) in self.endpoints().iter().enumerate() {
             let cause = desired.cause(endpoint);
             if cause != record.cause(endpoint) {
                 operations.push(add(
-                    &format!("/endpoints/{at}/conditions"),
+                    &format!("/endpoints/{index}/conditions"),
                     conditions(cause),
                 ));
             }

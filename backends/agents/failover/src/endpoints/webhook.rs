@@ -1,7 +1,7 @@
 //! The admission webhook that keeps endpoint removals and topology hints when Kubernetes' controller writes a slice.
 //!
-//! Each API server calls `identity` on its own machine, and only for slices with a record or a policy. The webhook
-//! removes no new endpoint and refuses nothing. If it does not respond, the controller's write goes through unchanged.
+//! Each API server calls the `identity` process on its own machine, and only for slices with removals or a hint policy.
+//! The webhook adds no removal and refuses nothing. If it does not respond, the controller's write goes through as is.
 
 use super::slice::{Cause, HINTS_KEY, RECORD_KEY, Record, Slice};
 use crate::api;
@@ -54,13 +54,13 @@ struct Request {
     options: Value,
 }
 
-fn collection() -> String {
+fn collection_path() -> String {
     format!("/apis/{GROUP}/mutatingwebhookconfigurations")
 }
 
 /// The API path of the webhook's configuration.
 pub(crate) fn path() -> String {
-    format!("{}/{NAME}", collection())
+    format!("{}/{NAME}", collection_path())
 }
 
 /// Returns the patch that creates the webhook's configuration, or updates it with the current CA.
@@ -89,7 +89,12 @@ pub(crate) fn registration(ca: &str) -> ObjectPatch {
         {"key": RECORD_KEY, "operator": "DoesNotExist"},
     ]);
     let body = json!({"apiVersion": GROUP, "webhooks": [webhook, for_hints]});
-    ObjectPatch::apply(&collection(), "MutatingWebhookConfiguration", NAME, body)
+    ObjectPatch::apply(
+        &collection_path(),
+        "MutatingWebhookConfiguration",
+        NAME,
+        body,
+    )
 }
 
 pub(crate) async fn unregister(client: &kube::Client) -> io::Result<()> {
@@ -127,13 +132,13 @@ fn review_response(request: &Request) -> Value {
 }
 
 /// Returns the operations that repeat the old slice's removals, as far as the new slice can spare those endpoints. They
-/// also apply the policy of the old slice, unless the Service now has a setting of its own.
+/// also apply the old slice's hint policy, unless Kubernetes now sets hints that the policy does not override.
 pub(super) fn reapply_removals(old: &Slice, new: &Slice) -> Vec<Value> {
     let (previous, written) = (old.record(), new.record());
     let ready = new.endpoints().iter().filter(|it| it.is_ready(&written));
     let ready = ready.map(|it| Some((&it.target_ref.uid, previous.cause(it)?)));
-    let elsewhere = previous.others_serve.then_some(None);
-    let endpoints = ready.chain(elsewhere).map(|pod| ServiceEndpoint {
+    let other_slice_pod = previous.others_serve.then_some(None);
+    let endpoints = ready.chain(other_slice_pod).map(|pod| ServiceEndpoint {
         pod,
         ready: true,
         node: match pod {

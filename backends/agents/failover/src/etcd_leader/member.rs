@@ -24,18 +24,18 @@ pub(super) struct Voter {
 pub(super) struct MemberStatus {
     /// The leader's ID, or 0 during an election.
     pub(super) leader: u64,
-    pub(super) index: u64,
+    pub(super) raft_index: u64,
     id: u64,
-    cluster: u64,
+    cluster_id: u64,
     term: u64,
     version: String,
 }
 
 impl MemberStatus {
-    /// Returns the member's term after a campaign that started in term `previous` (0 if there was none). etcd reports
+    /// Returns the member's term after a campaign that started in `previous_term` (0 if there was none). etcd reports
     /// the term of the last applied entry, which a lost election does not raise.
-    pub(super) fn term_after(&self, previous: u64) -> u64 {
-        (self.term + u64::from(self.leader == 0)).max(previous + 1)
+    pub(super) fn term_after(&self, previous_term: u64) -> u64 {
+        (self.term + u64::from(self.leader == 0)).max(previous_term + 1)
     }
 
     pub(super) fn follows_no_other_than(&self, leader: Voter) -> bool {
@@ -57,11 +57,11 @@ impl Member {
     pub(super) async fn status(&self) -> io::Result<MemberStatus> {
         let status = self.post("/v3/maintenance/status", json!({})).await?;
         Ok(MemberStatus {
-            leader: number(&status["leader"]),
-            index: number(&status["raftIndex"]),
-            id: number(&status["header"]["member_id"]),
-            cluster: number(&status["header"]["cluster_id"]),
-            term: number(&status["raftTerm"]),
+            leader: parse_u64(&status["leader"]),
+            raft_index: parse_u64(&status["raftIndex"]),
+            id: parse_u64(&status["header"]["member_id"]),
+            cluster_id: parse_u64(&status["header"]["cluster_id"]),
+            term: parse_u64(&status["raftTerm"]),
             version: status["version"].as_str().unwrap_or_default().to_owned(),
         })
     }
@@ -69,7 +69,8 @@ impl Member {
     /// The member responds from its own state, without a quorum.
     pub(super) async fn voters(&self) -> io::Result<Vec<Voter>> {
         let list = self.post("/v3/cluster/member/list", json!({})).await?;
-        voters(&list).ok_or_else(|| io::Error::other("a member's peer URL has no mesh address"))
+        parse_voters(&list)
+            .ok_or_else(|| io::Error::other("a member's peer URL has no mesh address"))
     }
 
     /// Only the leader accepts this request. It drops proposals during the transfer, for at most an election timeout.
@@ -89,7 +90,7 @@ impl Member {
         term: u64,
     ) -> io::Result<()> {
         let request = http::Request::post("/raft")
-            .header("X-Etcd-Cluster-ID", format!("{:x}", status.cluster))
+            .header("X-Etcd-Cluster-ID", format!("{:x}", status.cluster_id))
             .header("X-Server-Version", &status.version)
             .header("X-Min-Cluster-Version", "3.0.0")
             .body(timeout_now(status.id, leader.id, term))
@@ -123,16 +124,16 @@ fn client(address: Ipv4Addr, port: u16) -> io::Result<Client> {
 }
 
 /// The gateway writes 64-bit numbers as strings, and omits zeros.
-fn number(value: &Value) -> u64 {
+fn parse_u64(value: &Value) -> u64 {
     value.as_str().and_then(|it| it.parse().ok()).unwrap_or(0)
 }
 
-fn voters(list: &Value) -> Option<Vec<Voter>> {
+fn parse_voters(list: &Value) -> Option<Vec<Voter>> {
     let voter = |member: &Value| {
         let peer = member["peerURLs"][0].as_str()?.strip_prefix("https://")?;
         Some(Voter {
             address: *peer.parse::<SocketAddrV4>().ok()?.ip(),
-            id: number(&member["ID"]),
+            id: parse_u64(&member["ID"]),
         })
     };
     let members = list["members"].as_array()?.iter();
@@ -172,9 +173,9 @@ mod tests {
         for (leader, previous, expected) in [(9, 0, 3), (0, 3, 4), (0, 4, 5), (0, 0, 4)] {
             let status = MemberStatus {
                 leader,
-                index: 120,
+                raft_index: 120,
                 id: 1,
-                cluster: 1,
+                cluster_id: 1,
                 term: 3,
                 version: String::new(),
             };
@@ -189,8 +190,8 @@ mod tests {
             {"ID": "2", "peerURLs": ["https://other:2380"], "isLearner": true},
         ]});
         let (address, id) = (Ipv4Addr::new(10, 88, 0, 3), 16_379_186_606_471_948_185);
-        assert_eq!(voters(&list), Some(vec![Voter { address, id }]));
+        assert_eq!(parse_voters(&list), Some(vec![Voter { address, id }]));
         list["members"][1]["isLearner"].take();
-        assert_eq!(voters(&list), None);
+        assert_eq!(parse_voters(&list), None);
     }
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Lists all Leases except node Leases, from the API server's cache.
-pub(super) const LIST: &str = "/apis/coordination.k8s.io/v1/leases?resourceVersion=0&fieldSelector=metadata.namespace!%3Dkube-node-lease";
+pub(super) const LIST_URL: &str = "/apis/coordination.k8s.io/v1/leases?resourceVersion=0&fieldSelector=metadata.namespace!%3Dkube-node-lease";
 
 /// The Leases that have a holder, by path.
 #[derive(Default)]
@@ -30,16 +30,17 @@ struct SeenLease {
 
 impl LeaseWatch {
     pub(super) fn observe(&mut self, leases: Vec<Lease>) {
-        let mut known = std::mem::take(&mut self.0);
+        let mut previous = std::mem::take(&mut self.0);
         for lease in leases.into_iter().filter(|it| holder_name(it).is_some()) {
             let path = path(&lease);
-            let same = known.remove(&path);
-            let same = same.filter(|it| it.lease.resource_version() == lease.resource_version());
+            let unchanged = previous.remove(&path);
+            let unchanged =
+                unchanged.filter(|it| it.lease.resource_version() == lease.resource_version());
             let seconds = lease.spec.as_ref().and_then(|it| it.lease_duration_seconds);
             let seconds = seconds.and_then(|it| u64::try_from(it).ok());
             let expires = seconds.map(|it| Instant::now() + Duration::from_secs(it));
             self.0
-                .insert(path, same.unwrap_or(SeenLease { lease, expires }));
+                .insert(path, unchanged.unwrap_or(SeenLease { lease, expires }));
         }
     }
 

@@ -1,8 +1,8 @@
 //! Adds the successor of a lost CloudNativePG primary to the Service for writes as soon as it reports its promotion.
 //!
 //! Only the operator decides on a failover and chooses the successor. A witness acts only after the operator has
-//! removed the label from the former primary, so the Service for writes never selects two pods. The witness sets the
-//! label, and then updates the EndpointSlice itself, because the controller manager's leader may be lost too.
+//! removed the former primary's role label, so the Service for writes never selects two pods. The witness labels the
+//! successor, and then updates the EndpointSlice itself, because the controller manager's leader may be lost too.
 
 use super::node_of;
 use crate::api::{self, is_object_name};
@@ -29,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A Cluster that has an instance on a node that is gone or avoided, and no pod that is labelled as the primary.
 pub(super) struct DatabaseFailover {
     /// The API path of the Cluster.
-    pub(super) cluster: String,
+    pub(super) cluster_path: String,
     /// Its instances on nodes that are not lost.
     pub(super) candidates: Vec<Pod>,
 }
@@ -52,21 +52,21 @@ pub(super) fn failovers(
     pods: &[Pod],
     addresses: &BTreeMap<String, Ipv4Addr>,
     situation: &Situation,
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
 ) -> Vec<DatabaseFailover> {
     let mut clusters = by_cluster(pods);
     let state =
         |pod: &Pod| situation.state_of(node_of(pod).and_then(|it| addresses.get(it)).copied());
-    clusters.retain(|cluster, pods| {
-        situation.is_assigned_to(own, cluster)
+    clusters.retain(|cluster_path, pods| {
+        situation.is_assigned_to(own_ip, cluster_path)
             && pods.iter().any(|it| state(it) == PeerHealth::Gone)
             && !pods.iter().any(|it| is_labelled_primary(it.labels()))
     });
-    let failover = |(cluster, pods): (String, Vec<&Pod>)| {
+    let failover = |(cluster_path, pods): (String, Vec<&Pod>)| {
         let candidates = pods.into_iter().filter(|it| !state(it).is_lost());
         let candidates = candidates.cloned().collect();
         DatabaseFailover {
-            cluster,
+            cluster_path,
             candidates,
         }
     };
@@ -87,7 +87,7 @@ impl DatabaseFailover {
             status: Primaries,
         }
         // Bypass the cache, which could be older than the pods.
-        let Cluster { status } = api::get(client, &self.cluster).await?;
+        let Cluster { status } = api::get(client, &self.cluster_path).await?;
         let Some(pod) = self.promoted(&status) else {
             return Ok(false);
         };
@@ -111,8 +111,8 @@ pub(super) async fn replace_endpoint(
         return Ok(());
     }
     let slices = slices_path(&primary.namespace().unwrap_or_default());
-    let list = format!("{slices}?labelSelector={SERVICE_LABEL}%3D{service}");
-    for slice in api::list::<EndpointSlice>(client, &list).await? {
+    let list_url = format!("{slices}?labelSelector={SERVICE_LABEL}%3D{service}");
+    for slice in api::list::<EndpointSlice>(client, &list_url).await? {
         if let Some(patch) = endpoint_patch(&json!(slice), &json!(primary)) {
             let path = format!("{slices}/{}", slice.name_any());
             api::send(client, Method::PATCH, &path, &patch).await?;
@@ -123,7 +123,7 @@ pub(super) async fn replace_endpoint(
 
 /// Returns when each failover has promoted a successor, or after the first attempt that finishes later than `budget`.
 /// Must not be cancelled: a failover is no longer found once its pod has the label, so its slice would stay unchanged.
-pub(super) async fn label(
+pub(super) async fn label_successors(
     client: &Client,
     mut failovers: Vec<DatabaseFailover>,
     budget: Duration,
@@ -199,10 +199,12 @@ mod tests {
             "status": {"podIP": "10.244.1.5", "conditions": [{"type": "Ready", "status": "True"}]},
         });
         let failover = DatabaseFailover {
-            cluster: "/db".to_owned(),
+            cluster_path: "/db".to_owned(),
             candidates: vec![from_value(pod).unwrap()],
         };
-        label(&client, vec![failover], time).await.unwrap();
+        label_successors(&client, vec![failover], time)
+            .await
+            .unwrap();
         let last = requests.try_iter().last().unwrap();
         assert!(
             last.starts_with("PATCH ") && last.contains("/endpointslices/db-rw-1 "),

@@ -1,8 +1,8 @@
-//! Moves a CloudNativePG primary away from an avoided machine, without the operator, which may run on that machine.
+//! Moves a CloudNativePG primary off an avoided (degraded) machine, without the operator, which may run there too.
 //!
-//! An annotation on the primary's pod starts the attempt. The nodes then fence the primary, and a witness requests a
-//! switchover to the replica with the longest log. Each step is derived from the objects, and each write applies only
-//! to the version that was read, so all healthy witnesses can work at once and any of them can stop.
+//! An annotation on the primary's pod starts the attempt. The nodes then fence the primary (block traffic to it), and a
+//! witness requests a switchover to the replica with the longest log. Each step is derived from the objects, and each
+//! write applies only to the version that was read, so all healthy witnesses can work at once and any of them can stop.
 
 mod database;
 mod replicas;
@@ -14,7 +14,7 @@ use crate::exchange::Fences;
 use crate::situation::Situation;
 use crate::system::{ErrorLog, StoredConfig};
 use crate::{api, events};
-use database::{ATTEMPT, Database, Stage, View};
+use database::{ATTEMPT_KEY, Database, Stage, View};
 use http::Method;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Node, Pod};
@@ -35,7 +35,7 @@ use tokio::time::{Instant, sleep, timeout};
 const PAUSE: Duration = Duration::from_secs(2);
 /// The pause while a database accepts no writes.
 const SHORT_PAUSE: Duration = Duration::from_millis(300);
-/// A write that went to the former etcd leader gets no response.
+/// Limits each step, because a write that went to the former etcd leader gets no response.
 const STEP_TIMEOUT: Duration = Duration::from_secs(4);
 /// A witness that cannot read the objects keeps its fences for this time.
 const STALE_FENCES_TIMEOUT: Duration = Duration::from_secs(30);
@@ -59,17 +59,17 @@ struct Incident {
 }
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
     avoidance: watch::Receiver<Avoidance>,
     fences: watch::Sender<Fences>,
 ) -> Infallible {
-    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     let has_work = || {
         let avoided = &avoidance.borrow().machines;
-        let is_witness = stored.borrow().settings.witnesses.contains(&own);
+        let is_witness = config.borrow().settings.witnesses.contains(&own_ip);
         !fences.borrow().desired.is_empty()
-            || (is_witness && !avoided.is_empty() && !avoided.contains_key(&own))
+            || (is_witness && !avoided.is_empty() && !avoided.contains_key(&own_ip))
     };
     loop {
         sleep(SHORT_PAUSE).await;
@@ -85,9 +85,12 @@ pub(crate) async fn run_loop(
                 situation: situation.borrow().clone(),
                 avoided: avoidance.borrow().machines.keys().copied().collect(),
                 incident_duration: incident.started.elapsed(),
-                addresses: BTreeMap::new(),
+                node_addresses: BTreeMap::new(),
             };
-            let is_busy = errors.check("move a database primary", incident.round(own, view).await);
+            let is_busy = errors.check(
+                "move a database primary",
+                incident.round(own_ip, view).await,
+            );
             if incident.last_read.elapsed() > STALE_FENCES_TIMEOUT {
                 fences.send_modify(|it| it.desired.clear());
             }
@@ -99,10 +102,10 @@ pub(crate) async fn run_loop(
 
 impl Incident {
     /// Returns whether a switchover is in progress.
-    async fn round(&mut self, own: Ipv4Addr, view: View) -> io::Result<bool> {
+    async fn round(&mut self, own_ip: Ipv4Addr, view: View) -> io::Result<bool> {
         let client = match self.client.take() {
             Some(client) => client,
-            None => api::connect(own).await?,
+            None => api::connect(own_ip).await?,
         };
         let databases = read_databases(&client, view).await?;
         (self.client, self.last_read) = (Some(client.clone()), Instant::now());
@@ -115,7 +118,7 @@ impl Incident {
         for database in databases {
             let (client, fences) = (client.clone(), self.fences.subscribe());
             steps.spawn(async move {
-                let replicas = LiveReplicas { own, fences };
+                let replicas = LiveReplicas { own_ip, fences };
                 let outcome = timeout(STEP_TIMEOUT, step(&client, &database, &replicas)).await;
                 (database, outcome.unwrap_or_else(|late| Err(late.into())))
             });
@@ -125,14 +128,22 @@ impl Incident {
             result = match outcome {
                 Ok(Outcome::Idle) => result,
                 Ok(Outcome::InProgress) => result.and(Ok(true)),
-                Ok(Outcome::Refused(why)) => self.report(&client, database, why).await.and(result),
+                Ok(Outcome::Refused(why)) => self
+                    .report_refusal(&client, database, why)
+                    .await
+                    .and(result),
                 Err(error) => Err(error),
             };
         }
         result
     }
 
-    async fn report(&mut self, client: &Client, database: Database, why: String) -> io::Result<()> {
+    async fn report_refusal(
+        &mut self,
+        client: &Client,
+        database: Database,
+        why: String,
+    ) -> io::Result<()> {
         if self.refusals.get(&database.path) != Some(&why) {
             let primary = database.status("currentPrimary");
             let message = format!("The primary {primary} stays on a degraded node, because {why}.");
@@ -153,7 +164,7 @@ impl Incident {
 async fn read_databases(client: &Client, mut view: View) -> io::Result<Vec<Database>> {
     let (pods, mut databases) = (labelled_pods(client).await?, Vec::new());
     if !pods.is_empty() {
-        view.addresses =
+        view.node_addresses =
             api::mesh_addresses(&api::list_cached::<Node>(client, "/api/v1/nodes").await?);
     }
     for (path, pods) in primaries::by_cluster(&pods) {
@@ -188,7 +199,7 @@ async fn step(
                 return Ok(Outcome::Refused(why));
             }
             let now = format!("{:.6}", Timestamp::now());
-            patch_metadata(client, primary, json!({"annotations": {ATTEMPT: now}})).await?;
+            patch_metadata(client, primary, json!({"annotations": {ATTEMPT_KEY: now}})).await?;
         }
         Stage::Fencing(primary) => match replicas::successor(database, replicas).await {
             // The replicas may have taken so long that the fences are about to expire.
@@ -221,9 +232,9 @@ async fn step(
                     .await?;
                 return Ok(Outcome::Idle);
             } else {
-                let (cluster, candidates) = (database.path.clone(), vec![primary.clone()]);
+                let (cluster_path, candidates) = (database.path.clone(), vec![primary.clone()]);
                 primaries::DatabaseFailover {
-                    cluster,
+                    cluster_path,
                     candidates,
                 }
                 .label(client)
@@ -242,7 +253,7 @@ async fn request_switchover(
     target: &str,
 ) -> io::Result<()> {
     let version = database.cluster["metadata"]["resourceVersion"].as_str();
-    let patch = switchover_patch(version, target, &primary.annotations()[ATTEMPT]);
+    let patch = switchover_patch(version, target, &primary.annotations()[ATTEMPT_KEY]);
     if api::send(
         client,
         Method::PATCH,

@@ -33,10 +33,10 @@ pub(super) async fn remove(
     situation: &Situation,
 ) -> io::Result<()> {
     // Another witness may have set the taint, and may itself be lost before the node returns.
-    let has_any = nodes
+    let is_any_tainted = nodes
         .iter()
         .any(|it| taints(it).any(|it| it.key == LOST_TAINT));
-    if has_any {
+    if is_any_tainted {
         UNDO_MARKER.create()?;
     } else if UNDO_MARKER.exists() && !situation.has(PeerHealth::is_lost) {
         UNDO_MARKER.remove()?;
@@ -67,10 +67,11 @@ fn patches(
         let others = taints(node)
             .filter(|it| it.key != LOST_TAINT)
             .map(|it| json!(it));
-        let own = (!is_tainted).then(|| json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"}));
+        let lost_taint =
+            (!is_tainted).then(|| json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"}));
         let patch = json!({
             "metadata": {"resourceVersion": node.resource_version()},
-            "spec": {"taints": others.chain(own).collect::<Vec<_>>()},
+            "spec": {"taints": others.chain(lost_taint).collect::<Vec<_>>()},
         });
         Some((node.name_any(), patch))
     };

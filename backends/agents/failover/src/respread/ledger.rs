@@ -13,10 +13,10 @@ use std::io;
 
 pub(crate) const NAME: &str = "quorate-failover-spread";
 const COLLECTION: &str = "/api/v1/namespaces/kube-system/configmaps";
-/// Each Deployment costs a list of the pods in its namespace.
+/// Limits the load on the API server: each Deployment requires listing the pods in its namespace.
 const MAX_PER_ROUND: usize = 5;
 
-/// Agents of different releases share this format. Times are in seconds since the Unix epoch.
+/// The record of one Deployment. Agents of different releases share this format. Times are Unix times in seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Entry {
@@ -33,14 +33,14 @@ pub(super) struct Entry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Eviction {
     pub(super) at: i64,
-    /// The concentration of the pods before the eviction.
+    /// The sum of the squared pod counts per provider before the eviction. It falls if the spread improves.
     pub(super) concentration: usize,
 }
 
 pub(super) struct Ledger {
     /// The keys have the form `NAMESPACE_DEPLOYMENT`.
     pub(super) entries: BTreeMap<String, Entry>,
-    stored: BTreeMap<String, Entry>,
+    original: BTreeMap<String, Entry>,
     version: Value,
 }
 
@@ -61,7 +61,7 @@ impl Ledger {
             entries.insert(key.clone(), entry.map_err(invalid)?);
         }
         Ok(Self {
-            stored: entries.clone(),
+            original: entries.clone(),
             entries,
             version: object["metadata"]["resourceVersion"].clone(),
         })
@@ -75,21 +75,21 @@ impl Ledger {
             .iter()
             .filter(|(_, it)| it.eviction.is_some() == is_evicting && it.not_before <= now);
         let due: BTreeSet<_> = due.map(|(key, it)| (it.not_before, key)).collect();
-        let first = due.into_iter().take(MAX_PER_ROUND);
-        first
+        let batch = due.into_iter().take(MAX_PER_ROUND);
+        batch
             .map(|(_, key)| (key.clone(), self.entries[key].clone()))
             .collect()
     }
 
-    /// Returns false if another witness has written first.
+    /// Writes the changed entries to the ConfigMap. Returns false if another witness has written first.
     pub(super) async fn store(self, client: &Client) -> io::Result<bool> {
-        if self.entries == self.stored {
+        if self.entries == self.original {
             return Ok(true);
         }
         let mut patch = json!({"metadata": {"resourceVersion": self.version}});
-        for key in self.stored.keys().chain(self.entries.keys()) {
+        for key in self.original.keys().chain(self.entries.keys()) {
             let entry = self.entries.get(key);
-            if entry != self.stored.get(key) {
+            if entry != self.original.get(key) {
                 patch["data"][key] = json!(entry.map(|it| json!(it).to_string()));
             }
         }

@@ -55,7 +55,7 @@ impl Cluster {
         };
         let (client, writes) = fake_api::serve(respond).await;
         let gone = [Ipv4Addr::new(10, 88, 0, 3)].into();
-        assert!(record(&client, &gone, OUTAGE).await.unwrap());
+        assert!(record_displaced(&client, &gone, OUTAGE).await.unwrap());
         let cluster = Self {
             objects,
             client,

@@ -25,7 +25,7 @@ pub(super) struct Workload<'a> {
 }
 
 pub(super) enum Choice<'a> {
-    /// No eviction would undo anything that the outage caused.
+    /// No eviction would improve the spread that the outage disturbed.
     Done,
     Wait,
     Evict(&'a Pod),
@@ -89,7 +89,7 @@ impl<'a> Workload<'a> {
     }
 
     /// Returns the number of pods at each provider.
-    pub(super) fn counts(&self) -> BTreeMap<&str, usize> {
+    pub(super) fn pod_counts(&self) -> BTreeMap<&str, usize> {
         let mut counts = BTreeMap::new();
         for provider in self.pods.iter().filter_map(|it| self.provider_of(it)) {
             *counts.entry(provider).or_default() += 1;
@@ -97,6 +97,7 @@ impl<'a> Workload<'a> {
         counts
     }
 
+    /// Chooses the next pod to evict. `toleration` is the default toleration for an unreachable node, in seconds.
     pub(super) fn choose(&self, entry: &Entry, toleration: u64) -> Choice<'_> {
         if !self.is_settled() {
             return Choice::Wait;
@@ -104,7 +105,7 @@ impl<'a> Workload<'a> {
         let nodes = self.nodes.iter().filter_map(|it| Some((provider(it)?, it)));
         let nodes: Vec<_> = nodes.filter(|it| entry.providers.contains(it.0)).collect();
         let candidate = |targets: Vec<&str>| {
-            let crowded = crowded_providers(&self.counts(), &targets);
+            let crowded = crowded_providers(&self.pod_counts(), &targets);
             crowded.into_iter().find_map(|provider| {
                 let pods = self
                     .pods
@@ -114,14 +115,14 @@ impl<'a> Workload<'a> {
                 movable.max_by_key(|it| self.pods_on_same_node(it))
             })
         };
-        let Some(any) = candidate(nodes.iter().map(|it| it.0).collect()) else {
+        let Some(sample_pod) = candidate(nodes.iter().map(|it| it.0).collect()) else {
             return Choice::Done;
         };
-        let schedulable = nodes.iter().filter(|it| accepts(it.1, any));
+        let schedulable = nodes.iter().filter(|it| accepts(it.1, sample_pod));
         candidate(schedulable.map(|it| it.0).collect()).map_or(Choice::Wait, Choice::Evict)
     }
 
-    /// Creates an Event for its ReplicaSet.
+    /// Creates an Event for the Deployment's ReplicaSet.
     pub(super) async fn report(
         &self,
         client: &Client,
@@ -134,17 +135,17 @@ impl<'a> Workload<'a> {
         }
     }
 
-    fn may_move(&self, pod: &Pod, since: i64, toleration: u64) -> bool {
+    fn may_move(&self, pod: &Pod, outage_start: i64, toleration: u64) -> bool {
         self.replica_set.is_some()
             && is_stateless(pod, toleration)
             && pod
                 .creation_timestamp()
-                .is_some_and(|it| it.0.as_second() >= since)
-            && !self.services.iter().any(|it| self.depends_on(it, pod))
+                .is_some_and(|it| it.0.as_second() >= outage_start)
+            && !self.services.iter().any(|it| self.needs_pod(it, pod))
     }
 
     /// Whether a Service would have no other pod for some of the traffic that this pod gets.
-    fn depends_on(&self, service: &Service, pod: &Pod) -> bool {
+    fn needs_pod(&self, service: &Service, pod: &Pod) -> bool {
         let Some((spec, selector)) = service
             .spec
             .as_ref()

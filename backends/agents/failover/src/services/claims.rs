@@ -20,7 +20,7 @@ use std::net::Ipv4Addr;
 
 /// Followed by the name of a load balancer, this is a `loadBalancerClass`, and the type of Quorate's condition.
 const PREFIX: &str = "quorate.dev/";
-/// Replaces that name if there is no load balancer. Real names have no capitals.
+/// Follows [`PREFIX`] if the Service has no load balancer. No real name can be equal, because names are lowercase.
 const NO_BALANCER: &str = "LoadBalancer";
 const PROXY_PROTOCOL: &str = "quorate.dev/proxy-protocol";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
@@ -60,8 +60,8 @@ pub(super) fn assign_ports<'a>(
             .load_balancer_class
             .iter()
             .all(|it| it.starts_with(PREFIX));
-        let serves_it = current_balancer(service).is_some() || ingress(service).is_empty();
-        (is_ours && serves_it).then_some((service, spec))
+        let may_serve = current_balancer(service).is_some() || ingress(service).is_empty();
+        (is_ours && may_serve).then_some((service, spec))
     });
     let mut ours: Vec<_> = ours.collect();
     ours.sort_by_key(|(it, _)| (it.creation_timestamp(), it.uid()));
@@ -81,7 +81,7 @@ pub(super) fn assign_ports<'a>(
         let allowed = balancers
             .iter()
             .filter(|it| class.is_none_or(|name| name == it.name));
-        let offers = allowed.map(|balancer| offer(service, spec, balancer, &owners));
+        let offers = allowed.map(|balancer| assignment_at(service, spec, balancer, &owners));
         let best = offers.min_by_key(|it| {
             let stays = it
                 .balancer
@@ -103,7 +103,7 @@ pub(super) fn assign_ports<'a>(
 }
 
 /// Returns the assignment that a Service would get at one load balancer.
-fn offer<'a>(
+fn assignment_at<'a>(
     service: &'a Service,
     spec: &ServiceSpec,
     balancer: &'a ServiceBalancer,
@@ -168,18 +168,18 @@ fn sources(service: &Service, spec: &ServiceSpec) -> Option<Vec<IpNet>> {
         .load_balancer_source_ranges
         .as_ref()
         .map(|it| it.join(","));
-    let mut given = field.iter().chain(service.annotations().get(SOURCE_RANGES));
-    let ranges = given.find(|it| !it.trim().is_empty())?.split(',');
+    let mut specified = field.iter().chain(service.annotations().get(SOURCE_RANGES));
+    let ranges = specified.find(|it| !it.trim().is_empty())?.split(',');
     Some(IpNet::aggregate(
         &ranges.filter_map(|it| it.trim().parse().ok()).collect(),
     ))
 }
 
 fn port_of(number: i32, protocol: &str) -> Option<Port> {
-    let mut known = [Protocol::Tcp, Protocol::Udp].into_iter();
+    let mut protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
     Some((
         number.try_into().ok()?,
-        known.find(|it| it.name().eq_ignore_ascii_case(protocol))?,
+        protocols.find(|it| it.name().eq_ignore_ascii_case(protocol))?,
     ))
 }
 
@@ -201,7 +201,7 @@ fn conditions(service: &Service) -> impl Iterator<Item = &Condition> {
         .flatten()
 }
 
-/// Returns the load balancer in Quorate's condition. Without one, addresses in the status are another controller's.
+/// Returns the load balancer in Quorate's condition. If there is none, another controller set the status' addresses.
 fn current_balancer(service: &Service) -> Option<&str> {
     let name = conditions(service).find_map(|it| it.type_.strip_prefix(PREFIX));
     name.filter(|it| *it != NO_BALANCER)
@@ -259,15 +259,15 @@ impl PortAssignment<'_> {
         }))
     }
 
-    /// An address is added once it serves. No address is removed while a load balancer is unreachable, because another
-    /// control plane node may reach that load balancer, and would add its address again.
+    /// Returns the status' addresses. An address is added once it forwards all ports. None is removed while a load
+    /// balancer is unreachable, because another control plane node may reach it and would add the address again.
     fn addresses<'a>(&'a self, entries: &'a BTreeMap<Ipv4Addr, EntryPoint>) -> BTreeSet<&'a str> {
         let machines = self.balancer.iter().flat_map(|it| &it.machines);
         let entries: Vec<_> = machines.map(|it| entries.get(it)).collect();
-        let listed = ingress(self.service)
+        let current = ingress(self.service)
             .iter()
             .filter_map(|it| it.ip.as_deref().or(it.hostname.as_deref()));
-        let kept = listed.filter(|address| {
+        let kept = current.filter(|address| {
             entries
                 .iter()
                 .any(|it| it.is_none_or(|it| it.address == *address))

@@ -17,7 +17,7 @@ use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-const EXCLUDED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+const EXCLUDE_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 /// Bypasses the cache, so that a control plane node that is cut off has no table rather than an outdated one.
 const SERVICES: &str = "/api/v1/services";
@@ -29,7 +29,7 @@ const SESSION_TTL: Duration = Duration::from_secs(20);
 struct Session {
     client: Client,
     nodes: BTreeMap<Ipv4Addr, bool>,
-    since: Instant,
+    created: Instant,
 }
 
 pub(super) async fn run_loop(
@@ -45,10 +45,10 @@ pub(super) async fn run_loop(
         } else {
             read_errors.check("read Services", read(own, session.take()).await)
         };
-        if let Some((open, services)) = read {
-            let written = round(&open, &services, &balancers, own, report).await;
+        if let Some((active, services)) = read {
+            let written = reconcile(&active, &services, &balancers, own, report).await;
             write_errors.check("write the status of a Service", written);
-            session = Some(open);
+            session = Some(active);
         } else {
             report.send_modify(|it| it.table = None);
         }
@@ -57,17 +57,21 @@ pub(super) async fn run_loop(
 }
 
 async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, Vec<Service>)> {
-    let session = match session.filter(|it| it.since.elapsed() < SESSION_TTL) {
+    let session = match session.filter(|it| it.created.elapsed() < SESSION_TTL) {
         Some(session) => session,
         None => {
             let client = api::connect(own).await?;
             let nodes: Vec<Node> = api::list_cached(&client, "/api/v1/nodes").await?;
-            let node =
-                |it: &Node| Some((api::mesh_node(it)?.1, !it.labels().contains_key(EXCLUDED)));
+            let node = |it: &Node| {
+                Some((
+                    api::mesh_node(it)?.1,
+                    !it.labels().contains_key(EXCLUDE_LABEL),
+                ))
+            };
             Session {
                 client,
                 nodes: nodes.iter().filter_map(node).collect(),
-                since: Instant::now(),
+                created: Instant::now(),
             }
         }
     };
@@ -90,7 +94,7 @@ async fn load_balancers(client: &Client) -> io::Result<Vec<Service>> {
     Ok(services)
 }
 
-async fn round(
+async fn reconcile(
     session: &Session,
     services: &[Service],
     balancers: &[ServiceBalancer],

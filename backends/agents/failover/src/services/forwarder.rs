@@ -1,7 +1,7 @@
 //! The part that runs on a load balancer: joins its listeners with the table of Services, and applies the result.
 //!
-//! Only listeners open ports, whatever a table says. The last table is stored, so no port closes while no control plane
-//! node responds, even after a reboot.
+//! A port opens only if a listener defines it, whatever the table says. The last table is stored, so no port closes
+//! while no control plane node responds, even after a reboot.
 
 use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, query_all};
 use crate::system::{ErrorLog, StoredConfig, read, run};
@@ -51,13 +51,13 @@ fn store(table: &ServiceTable) -> io::Result<()> {
     fs::rename(new, TABLE_FILE)
 }
 
-/// Returns `None` on a machine without listeners for Services.
+/// Applies the listeners to HAProxy and to the UDP rules. Returns `None` on a machine without listeners for Services.
 async fn set_up(
     table: Option<&ServiceTable>,
     in_haproxy: &mut Option<OpenPorts>,
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> io::Result<Option<EntryPoint>> {
-    let line = |path| read(path, |text| Some(text.trim().to_owned()));
+    let read_line = |path| read(path, |text| Some(text.trim().to_owned()));
     let listeners: Vec<ForwardedPort> = if Path::new(LISTENERS_FILE).try_exists()? {
         read(LISTENERS_FILE, |text| serde_json::from_str(text).ok())?
     } else {
@@ -77,19 +77,19 @@ async fn set_up(
         .map(|(it, _)| ((it.port, it.protocol), it.target_port))
         .collect();
     udp.send_replace(Some(over_udp));
-    let has_stopped = !over_tcp.is_empty() && !is_running();
+    let has_stopped = !over_tcp.is_empty() && !haproxy_runs();
     // On any other machine, the agent's systemd unit does not let it change HAProxy.
-    let is_in_charge = (has_services && table.is_some()) || (!has_services && is_running());
-    if is_in_charge && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp)) {
-        run("sh", &services_script(&line(OWNER_FILE)?, &over_tcp)).await?;
+    let manages_haproxy = (has_services && table.is_some()) || (!has_services && haproxy_runs());
+    if manages_haproxy && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp)) {
+        run("sh", &services_script(&read_line(OWNER_FILE)?, &over_tcp)).await?;
         *in_haproxy = Some(over_tcp);
     }
     has_services
-        .then(|| line(PUBLIC_ADDRESS_FILE).map(|address| EntryPoint { address, open }))
+        .then(|| read_line(PUBLIC_ADDRESS_FILE).map(|address| EntryPoint { address, open }))
         .transpose()
 }
 
-fn is_running() -> bool {
+fn haproxy_runs() -> bool {
     let pid = read(PID_FILE, |text| text.trim().parse::<u32>().ok());
     pid.is_ok_and(|pid| Path::new(&format!("/proc/{pid}")).exists())
 }

@@ -1,10 +1,10 @@
-//! A load balancer's UDP ports. HAProxy has none, so the kernel translates addresses and the agent checks backends.
+//! A load balancer's UDP ports. HAProxy cannot forward UDP, so the kernel does NAT and the agent checks the backends.
 //!
 //! The rules stay in place when the agent exits.
 
 use super::forwarder::OpenPorts;
 use super::weights::Weights;
-use crate::http_health::{Health, health};
+use crate::http_health::{Health, check_health};
 use crate::system::{ErrorLog, INTERFACE, list, run};
 use ipnet::IpNet;
 use quorate_hosts::ServiceOptions;
@@ -21,7 +21,7 @@ use tokio::time::sleep;
 /// kube-proxy's health port. In a cluster without kube-proxy, all nodes refuse the connection.
 const KUBE_PROXY_PORT: u16 = 10_256;
 
-const NO_RULES: &str = "table ip quorate-udp\ndelete table ip quorate-udp\n";
+const DELETE_RULES: &str = "table ip quorate-udp\ndelete table ip quorate-udp\n";
 
 /// The health at each checked address, and how many checks in a row have differed from it.
 type Checks = BTreeMap<SocketAddrV4, (Health, u8)>;
@@ -32,7 +32,7 @@ struct Translation {
     port: u16,
     target_port: u16,
     backends: BTreeSet<Ipv4Addr>,
-    /// The backends at this provider, and how many of 1,000 new flows are reserved for them.
+    /// The backends at the load balancer's own provider, and how many of 1,000 new flows are reserved for them.
     local: BTreeSet<Ipv4Addr>,
     reserved: usize,
     sticky: bool,
@@ -84,35 +84,26 @@ async fn run_checks(previous: &Checks, ports: &OpenPorts, timing: BackendCheck) 
     let limit = Duration::from_nanos((timing.connect_timeout.0 + timing.timeout.0).0);
     let requests = addresses
         .into_iter()
-        .map(|at| async move { (at, health(at, "/healthz", limit).await) });
+        .map(|at| async move { (at, check_health(at, "/healthz", limit).await) });
     let responses = requests
         .collect::<JoinSet<_>>()
         .join_all()
         .await
         .into_iter();
     responses
-        .map(|(at, current)| {
-            (
-                at,
-                count_result(previous.get(&at).copied(), current, timing),
-            )
-        })
+        .map(|(at, current)| (at, debounce(previous.get(&at).copied(), current, timing)))
         .collect()
 }
 
-fn count_result(
-    previous: Option<(Health, u8)>,
-    current: Health,
-    timing: BackendCheck,
-) -> (Health, u8) {
-    let (was, count) = previous.unwrap_or((current, 0));
-    let needed = if current < was {
+fn debounce(previous: Option<(Health, u8)>, current: Health, timing: BackendCheck) -> (Health, u8) {
+    let (settled, count) = previous.unwrap_or((current, 0));
+    let needed = if current < settled {
         timing.rise
     } else {
         timing.fall
     };
-    if current != was && count + 1 < needed {
-        (was, count + 1)
+    if current != settled && count + 1 < needed {
+        (settled, count + 1)
     } else {
         (current, 0)
     }
@@ -161,7 +152,7 @@ fn pick(backends: &BTreeSet<Ipv4Addr>, sticky: bool) -> String {
 }
 
 fn rules(ports: &[Translation]) -> String {
-    let (mut to_backends, mut from_here) = (String::new(), String::new());
+    let (mut dnat, mut snat) = (String::new(), String::new());
     for it in ports.iter().filter(|it| !it.backends.is_empty()) {
         let (port, target) = (it.port, it.target_port);
         let sources = it
@@ -175,30 +166,30 @@ fn rules(ports: &[Translation]) -> String {
         };
         if let Some(last) = it.reserved.checked_sub(1) {
             let local = pick(&it.local, it.sticky);
-            to_backends += &format!(
+            dnat += &format!(
                 "{sources}udp dport {port} numgen random mod 1000 <= {last} dnat to {local} : {target}\n"
             );
         }
         let any = pick(&it.backends, it.sticky);
-        to_backends += &format!("{sources}udp dport {port} dnat to {any} : {target}\n");
-        from_here += &format!("udp dport {target} ct original proto-dst {port} masquerade\n");
+        dnat += &format!("{sources}udp dport {port} dnat to {any} : {target}\n");
+        snat += &format!("udp dport {target} ct original proto-dst {port} masquerade\n");
     }
-    if to_backends.is_empty() {
-        return NO_RULES.to_owned();
+    if dnat.is_empty() {
+        return DELETE_RULES.to_owned();
     }
     format!(
-        "{NO_RULES}table ip quorate-udp {{
+        "{DELETE_RULES}table ip quorate-udp {{
     chain clients {{
         type nat hook prerouting priority -110;
         iifname \"{INTERFACE}\" return
         fib daddr type != local return
-        {to_backends}
+        {dnat}
     }}
     chain backends {{
         type nat hook postrouting priority 90;
         oifname != \"{INTERFACE}\" return
         ct status & dnat == 0 return
-        {from_here}
+        {snat}
     }}
 }}
 "
@@ -208,12 +199,12 @@ fn rules(ports: &[Translation]) -> String {
 /// Deletes the conntrack entries of outdated flows, because the rules apply only to the first packet of a flow.
 async fn delete_flows(previous: &[Translation], current: &[Translation]) {
     // Flows that started while the port was closed to their clients.
-    let is_known = |new: &Translation| {
+    let was_open = |new: &Translation| {
         previous
             .iter()
             .any(|it| (it.port, &it.sources) == (new.port, &new.sources))
     };
-    for port in current.iter().filter(|it| !is_known(it)).map(|it| it.port) {
+    for port in current.iter().filter(|it| !was_open(it)).map(|it| it.port) {
         let _ = run(
             &format!("conntrack --delete --proto udp --dport {port} --reply-port-src {port}"),
             "",
@@ -309,11 +300,11 @@ mod tests {
                 expected.iter().copied().map(node).collect()
             );
         }
-        let once = count_result(Some((Serves, 0)), Unreachable, BackendCheck::default());
+        let once = debounce(Some((Serves, 0)), Unreachable, BackendCheck::default());
         assert_eq!(
             (
                 once.0,
-                count_result(Some(once), Unreachable, BackendCheck::default()).0
+                debounce(Some(once), Unreachable, BackendCheck::default()).0
             ),
             (Serves, Unreachable)
         );
@@ -330,7 +321,7 @@ mod tests {
         closed[0].sources = Some(vec!["2001:db8::/32".parse().unwrap()]);
         assert_eq!(
             (outdated_flows(&previous, &closed).len(), &*rules(&closed)),
-            (2, NO_RULES)
+            (2, DELETE_RULES)
         );
     }
 }

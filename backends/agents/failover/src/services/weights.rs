@@ -1,4 +1,4 @@
-//! The weights of a load balancer's backends, which keep new connections away from avoided machines.
+//! The weights of a load balancer's backends. They keep new connections away from machines that failover is avoiding.
 //!
 //! HAProxy queries the weights on loopback, and ignores them while the agent does not respond.
 
@@ -95,7 +95,7 @@ async fn respond(
     request.read_line(&mut line).await?;
     let percent = match line.trim() {
         "self" if weights.borrow().is_self_avoided => 0,
-        subject => subject
+        address => address
             .parse()
             .map_or(100, |it| weights.borrow().percent_of(it)),
     };

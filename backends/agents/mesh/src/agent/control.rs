@@ -71,9 +71,9 @@ impl ConfigSocket {
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
             // The socket is created in a private directory, restricted to the owner, and then moved to its path, where
             // it replaces the socket of an agent that was killed.
-            let private = dir.join(format!(".{}.{}", settings.interface, std::process::id()));
-            DirBuilder::new().mode(0o700).create(&private)?;
-            let temporary = private.join("sock");
+            let staging = dir.join(format!(".{}.{}", settings.interface, std::process::id()));
+            DirBuilder::new().mode(0o700).create(&staging)?;
+            let temporary = staging.join("sock");
             let bound = UnixListener::bind(&temporary).and_then(|socket| {
                 std::fs::set_permissions(&temporary, Permissions::from_mode(0o600))?;
                 std::fs::rename(&temporary, &path)?;
@@ -82,7 +82,7 @@ impl ConfigSocket {
             if bound.is_err() {
                 let _absent = std::fs::remove_file(&temporary);
             }
-            std::fs::remove_dir(&private)?;
+            std::fs::remove_dir(&staging)?;
             bound
         };
         match bind() {
@@ -111,28 +111,28 @@ pub(super) async fn serve(
 ) -> StopReason {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut net = DatagramBatch::default();
+    let mut outgoing = DatagramBatch::default();
     let (request_sender, mut requests) = mpsc::channel::<PendingRequest>(1);
     loop {
         tokio::select! {
             () = signals.any() => return StopReason::Signal,
             () = pool.any_exited() => return StopReason::Worker,
-            _ = ticks.tick() => shared.device().tick(&shared.now(), &mut net),
+            _ = ticks.tick() => shared.device().tick(&shared.now(), &mut outgoing),
             Ok((stream, _)) = listener.socket.accept() => {
                 tokio::spawn(serve_client(stream, request_sender.clone()));
             }
             Some((request, responder)) = requests.recv() => {
                 // The client may have disconnected.
-                let _gone = responder.send(handle_request(request, shared, pool, &mut net));
+                let _gone = responder.send(handle_request(request, shared, pool, &mut outgoing));
             }
         }
-        send(shared, &mut net);
+        send(shared, &mut outgoing);
     }
 }
 
-fn send(shared: &AgentState, net: &mut DatagramBatch) {
-    for moved in shared.sockets().for_worker(0).send(net) {
-        shared.device().forget_local(moved);
+fn send(shared: &AgentState, outgoing: &mut DatagramBatch) {
+    for stale in shared.sockets().for_worker(0).send(outgoing) {
+        shared.device().forget_local(stale);
     }
 }
 
@@ -183,14 +183,14 @@ fn handle_request(
     request: UapiRequest,
     shared: &AgentState,
     pool: &mut WorkerPool,
-    net: &mut DatagramBatch,
+    outgoing: &mut DatagramBatch,
 ) -> String {
     match request {
         UapiRequest::Get => shared.device().view().to_response(),
         UapiRequest::Set(change) => match rebind(&change, shared) {
             Ok(rebound) => {
                 let mut device = shared.device_mut();
-                device.configure(&change, &shared.now(), net);
+                device.configure(&change, &shared.now(), outgoing);
                 if let Some(sockets) = rebound {
                     device.set_listen_port(sockets.port());
                     let mut current = shared

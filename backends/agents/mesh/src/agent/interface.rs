@@ -50,12 +50,12 @@ pub(super) fn open(settings: &AgentSettings, workers: usize) -> Result<Vec<TunQu
         for _ in 1..workers {
             queues.push(queues[0].try_clone()?);
         }
-        let ready = |tun: SyncDevice| {
+        let to_queue = |tun: SyncDevice| {
             tun.set_nonblocking(true)?;
             let offload = tun.tcp_gso();
             Ok(TunQueue { tun, offload })
         };
-        queues.into_iter().map(ready).collect()
+        queues.into_iter().map(to_queue).collect()
     };
     queues().map_err(|source| AgentError::Interface {
         name: name.clone(),

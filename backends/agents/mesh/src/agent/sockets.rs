@@ -34,8 +34,8 @@ impl WorkerSockets {
 
     /// Sends all datagrams. Returns the endpoints whose local address no longer exists.
     pub(super) fn send(&self, out: &mut DatagramBatch) -> Vec<PeerEndpoint> {
-        let mut moved = Vec::new();
-        for (to, bytes, segment) in out.trains() {
+        let mut stale = Vec::new();
+        for (to, bytes, stride) in out.trains() {
             let socket = match to.remote {
                 SocketAddr::V4(_) => Some(&self.v4),
                 SocketAddr::V6(_) => self.v6.as_ref(),
@@ -44,16 +44,16 @@ impl WorkerSockets {
                 continue;
             };
             // A datagram that cannot be sent is lost, as on any network: sessions recover.
-            if socket.send(to, bytes, segment).is_err() && to.local.is_some() {
+            if socket.send(to, bytes, stride).is_err() && to.local.is_some() {
                 let from_any_address = PeerEndpoint { local: None, ..to };
                 let _lost = socket
                     .reset_state()
-                    .and_then(|()| socket.send(from_any_address, bytes, segment));
-                moved.push(to);
+                    .and_then(|()| socket.send(from_any_address, bytes, stride));
+                stale.push(to);
             }
         }
         out.clear();
-        moved
+        stale
     }
 }
 

@@ -14,24 +14,24 @@ use std::io::{self, IoSlice, IoSliceMut, PipeReader, Read};
 use std::os::fd::AsFd;
 use std::sync::Arc;
 
-/// The largest packet, and the largest train of datagrams that the kernel delivers at once.
+/// The size limit of a packet, and of a *train*: a run of datagrams that the kernel delivers in one buffer.
 const LARGEST_BYTES: usize = 65_536;
 const TRAINS_PER_CALL: usize = 8;
-/// The most packets that are read from the interface before the network is served.
+/// The maximum number of packets that are read from the interface before the sockets are polled again.
 const READS_PER_BATCH: usize = 64;
 /// Once this many encrypted bytes are pending, they are sent without waiting for more packets.
 const SEND_BYTES: usize = 60_000;
 
 pub(super) struct PacketWorker<'a> {
-    number: usize,
+    index: usize,
     queue: TunQueue,
     wake: PipeReader,
     shared: &'a AgentState,
     sockets: Arc<SocketSet>,
     packet: Vec<u8>,
     trains: Vec<u8>,
-    net: DatagramBatch,
-    host: PacketBatch,
+    to_network: DatagramBatch,
+    to_host: PacketBatch,
 }
 
 /// The inputs that can be read.
@@ -45,22 +45,22 @@ struct ReadySources {
 
 impl<'a> PacketWorker<'a> {
     pub(super) fn new(
-        number: usize,
+        index: usize,
         queue: TunQueue,
         wake: PipeReader,
         shared: &'a AgentState,
     ) -> Self {
-        let host = PacketBatch::new(queue.offload);
+        let to_host = PacketBatch::new(queue.offload);
         Self {
-            number,
+            index,
             queue,
             wake,
             shared,
             sockets: shared.sockets(),
             packet: vec![0; HEADER_BYTES + LARGEST_BYTES],
             trains: vec![0; TRAINS_PER_CALL * LARGEST_BYTES],
-            net: DatagramBatch::default(),
-            host,
+            to_network: DatagramBatch::default(),
+            to_host,
         }
     }
 
@@ -80,7 +80,7 @@ impl<'a> PacketWorker<'a> {
             }
             if ready.v4 || ready.v6 {
                 let sockets = self.sockets.clone();
-                let pair = sockets.for_worker(self.number);
+                let pair = sockets.for_worker(self.index);
                 let readable = [
                     ready.v4.then_some(&pair.v4),
                     pair.v6.as_ref().filter(|_| ready.v6),
@@ -96,7 +96,7 @@ impl<'a> PacketWorker<'a> {
     }
 
     fn wait(&self) -> io::Result<ReadySources> {
-        let pair = self.sockets.for_worker(self.number);
+        let pair = self.sockets.for_worker(self.index);
         let input = PollFlags::POLLIN;
         let v6 = pair.v6.as_ref().unwrap_or(&pair.v4);
         let mut fds = [
@@ -110,12 +110,12 @@ impl<'a> PacketWorker<'a> {
             Err(nix::errno::Errno::EINTR) => return Ok(ReadySources::default()),
             Err(errno) => return Err(errno.into()),
         }
-        let any = |at: usize| fds[at].any().unwrap_or(true);
+        let is_ready = |at: usize| fds[at].any().unwrap_or(true);
         Ok(ReadySources {
-            wake: any(0),
-            tun: any(1),
-            v4: any(2),
-            v6: pair.v6.is_some() && any(3),
+            wake: is_ready(0),
+            tun: is_ready(1),
+            v4: is_ready(2),
+            v6: pair.v6.is_some() && is_ready(3),
         })
     }
 
@@ -140,9 +140,9 @@ impl<'a> PacketWorker<'a> {
                 (Offload::None, &mut self.packet[..len])
             };
             let device = self.shared.device();
-            let _dropped = device.outbound(packet, offload, &now, &mut self.net);
+            let _dropped = device.outbound(packet, offload, &now, &mut self.to_network);
             drop(device);
-            if self.net.pending_bytes() >= SEND_BYTES {
+            if self.to_network.pending_bytes() >= SEND_BYTES {
                 self.send();
             }
         }
@@ -173,22 +173,26 @@ impl<'a> PacketWorker<'a> {
             if metadata.len > 0 {
                 let trains = (&bytes[..metadata.len], metadata.stride.max(1));
                 let device = self.shared.device();
-                device.inbound(trains, from, &now, &mut self.net, &mut self.host);
+                device.inbound(trains, from, &now, &mut self.to_network, &mut self.to_host);
             }
         }
         self.send();
-        self.write()
+        self.write_to_host()
     }
 
     fn send(&mut self) {
-        for moved in self.sockets.for_worker(self.number).send(&mut self.net) {
-            self.shared.device().forget_local(moved);
+        for stale in self
+            .sockets
+            .for_worker(self.index)
+            .send(&mut self.to_network)
+        {
+            self.shared.device().forget_local(stale);
         }
     }
 
-    fn write(&mut self) -> io::Result<()> {
-        for frame in 0..self.host.frames() {
-            let (header, pieces) = self.host.frame(frame);
+    fn write_to_host(&mut self) -> io::Result<()> {
+        for frame in 0..self.to_host.frames() {
+            let (header, pieces) = self.to_host.frame(frame);
             let mut slices = [IoSlice::new(&[]); FRAME_PIECES + 1];
             let mut used = 0;
             if self.queue.offload {
@@ -205,7 +209,7 @@ impl<'a> PacketWorker<'a> {
                 Err(error) => return Err(error),
             }
         }
-        self.host.clear();
+        self.to_host.clear();
         Ok(())
     }
 }

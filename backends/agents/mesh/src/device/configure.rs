@@ -31,7 +31,7 @@ impl Device {
             self.fwmark = fwmark;
         }
         if let Some(private) = &change.private_key {
-            self.set_private(private.clone());
+            self.set_private_key(private.clone());
         }
         if change.replace_peers {
             self.remove_peers(|_| true);
@@ -41,8 +41,8 @@ impl Device {
         }
     }
 
-    fn set_private(&mut self, private: Option<PrivateKey>) {
-        if self.private == private {
+    fn set_private_key(&mut self, private: Option<PrivateKey>) {
+        if self.private_key == private {
             return;
         }
         self.identity = private.as_ref().map(|private| {
@@ -57,7 +57,7 @@ impl Device {
         if let Some(own) = private.as_ref().map(PrivateKey::public) {
             self.remove_peers(|key| *key == own);
         }
-        self.private = private;
+        self.private_key = private;
         for cell in self.peers.values().cloned().collect::<Vec<_>>() {
             self.reset_tunnel(&cell);
         }
@@ -105,13 +105,13 @@ impl Device {
         if change.remove {
             return self.remove_peers(|key| *key == change.key);
         }
-        let own = self.private.as_ref().map(PrivateKey::public);
-        let known = self.peers.get(&change.key).cloned();
-        if own == Some(change.key) || (known.is_none() && change.update_only) {
+        let own = self.private_key.as_ref().map(PrivateKey::public);
+        let existing = self.peers.get(&change.key).cloned();
+        if own == Some(change.key) || (existing.is_none() && change.update_only) {
             return;
         }
-        let is_new = known.is_none();
-        let cell = known.unwrap_or_else(|| {
+        let is_new = existing.is_none();
+        let cell = existing.unwrap_or_else(|| {
             let peer = Mutex::new(TunnelPeer::new(change.key));
             let key = change.key;
             Arc::new(PeerCell { key, peer })
@@ -125,7 +125,7 @@ impl Device {
             peer.endpoint = Some(remote.into());
         }
         let keepalive_s = change.keepalive_s.unwrap_or(peer.keepalive_s);
-        let switched_on = peer.keepalive_s == 0 && keepalive_s > 0;
+        let starts_keepalive = peer.keepalive_s == 0 && keepalive_s > 0;
         peer.keepalive_s = keepalive_s;
         drop(peer);
         if is_new {
@@ -134,7 +134,7 @@ impl Device {
             self.replace_tunnel(&cell);
         }
         self.update_allowed_ips(change, &cell);
-        if switched_on {
+        if starts_keepalive {
             cell.lock().start_keepalive(now, out);
         }
     }

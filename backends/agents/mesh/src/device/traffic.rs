@@ -31,8 +31,8 @@ impl Device {
         split(packet, offload, |segment| peer.seal(segment, now, out))
     }
 
-    /// Decrypts datagrams from one endpoint. Each is `stride` bytes long; the last one may be
-    /// shorter.
+    /// Decrypts datagrams from one endpoint into `host`, and adds replies such as handshake responses to `net`. Each
+    /// datagram is `stride` bytes long; the last one may be shorter.
     ///
     /// # Panics
     /// If `stride` is 0.
@@ -89,7 +89,7 @@ impl Device {
         owner.is_some_and(|owner| Arc::ptr_eq(owner, cell))
     }
 
-    /// Handles a handshake initiation. Cheap checks come before the two costly ones.
+    /// Handles a handshake initiation. The rate limit is checked before any public-key cryptography.
     fn handle_initiation(
         &self,
         datagram: &[u8],
@@ -132,13 +132,13 @@ impl Device {
         }
     }
 
-    /// Records that the local address that peers at this endpoint used no longer exists. The host's routes then choose
-    /// another address for responses.
+    /// Clears the local address of the peers at `endpoint`, because the host no longer has that address. The host's
+    /// routes then choose another source address.
     pub fn forget_local(&self, endpoint: PeerEndpoint) {
         for cell in self.peers.values() {
             let mut peer = cell.lock();
-            if let Some(known) = peer.endpoint.as_mut().filter(|known| **known == endpoint) {
-                known.local = None;
+            if let Some(path) = peer.endpoint.as_mut().filter(|path| **path == endpoint) {
+                path.local = None;
             }
         }
     }

@@ -16,7 +16,7 @@ fn batch(packets: &[Vec<u8>]) -> PacketBatch {
 
 /// Returns the header and the concatenated bytes of each frame.
 fn frames(batch: &mut PacketBatch) -> Vec<(Vec<u8>, Vec<u8>)> {
-    let used = batch.used;
+    let used = batch.frame_count;
     let frame = |index| {
         let (header, pieces) = batch.frame(index);
         (header.to_vec(), pieces.flatten().copied().collect())

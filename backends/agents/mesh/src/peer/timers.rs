@@ -19,7 +19,7 @@ impl TunnelPeer {
             return;
         };
         // This runs even without an endpoint, because boringtun reads the time only here.
-        let mut due = match tunnel.update_timers(out.next_buffer(MESSAGE_BYTES)) {
+        let mut due_len = match tunnel.update_timers(out.next_buffer(MESSAGE_BYTES)) {
             TunnResult::WriteToNetwork(message) => Some(message.len()),
             // Without a response for 90 s, or a session for 540 s, boringtun waits for the next packet. Persistent
             // keepalive starts a new handshake below.
@@ -28,10 +28,10 @@ impl TunnelPeer {
             | TunnResult::WriteToTunnelV4(..)
             | TunnResult::WriteToTunnelV6(..) => None,
         };
-        if due.is_none()
+        if due_len.is_none()
             && let Some(former) = &mut self.former
         {
-            due = match former.tunnel.update_timers(out.next_buffer(MESSAGE_BYTES)) {
+            due_len = match former.tunnel.update_timers(out.next_buffer(MESSAGE_BYTES)) {
                 // The next session must use the new preshared key.
                 TunnResult::WriteToNetwork(message) if message[0] == INITIATION => message_length(
                     tunnel.format_handshake_initiation(out.next_buffer(MESSAGE_BYTES), false),
@@ -43,22 +43,22 @@ impl TunnelPeer {
             return;
         };
         let since = |at: Option<Duration>| at.map(|at| now.steady.saturating_sub(at));
-        if due.is_none() && since(self.awaiting_reply_since) >= Some(RESPONSE_TIMEOUT) {
+        if due_len.is_none() && since(self.awaiting_reply_since) >= Some(RESPONSE_TIMEOUT) {
             self.awaiting_reply_since = None;
-            due = message_length(
+            due_len = message_length(
                 tunnel.format_handshake_initiation(out.next_buffer(MESSAGE_BYTES), false),
             );
         }
         let interval = Duration::from_secs(self.keepalive_s.into());
         let idle = now.steady.saturating_sub(self.last_activity);
         let is_keepalive_due = self.keepalive_s > 0 && idle >= interval;
-        if due.is_none()
+        if due_len.is_none()
             && (is_keepalive_due || since(self.owing_reply_since) >= Some(PASSIVE_KEEPALIVE))
         {
             let tunnel = self.data_tunnel().expect("the tunnel exists");
-            due = keep_alive(tunnel, out.next_buffer(MESSAGE_BYTES));
+            due_len = keep_alive(tunnel, out.next_buffer(MESSAGE_BYTES));
         }
-        if let Some(len) = due {
+        if let Some(len) = due_len {
             self.send(to, len, now, out);
         }
     }

@@ -16,7 +16,7 @@ pub struct RecordArgumentError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 enum InvalidRecord {
-    /// It has fewer than three words.
+    /// The record has fewer than three words.
     #[error("{FORM}")]
     Incomplete,
     #[error("`{0}` is not a supported record type; {FORM}")]
@@ -107,7 +107,7 @@ fn split_ttl(kind: RecordKind, text: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// Without quotes, the whole text is the value.
+/// Splits a TXT record into its value and the TTL after the last quote. Without quotes, the whole text is the value.
 fn split_quoted_text(text: &str) -> (&str, Option<&str>) {
     match text.rfind('"') {
         Some(at) if !text[at + 1..].trim().is_empty() => {
@@ -119,8 +119,8 @@ fn split_quoted_text(text: &str) -> (&str, Option<&str>) {
 
 /// Parses seconds, or a duration with a unit.
 fn parse_ttl(text: &str) -> Option<Duration> {
-    let seconds = text.bytes().all(|byte| byte.is_ascii_digit());
-    let text = if seconds {
+    let is_seconds = text.bytes().all(|byte| byte.is_ascii_digit());
+    let text = if is_seconds {
         format!("{text}s")
     } else {
         text.to_owned()

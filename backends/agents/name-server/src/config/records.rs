@@ -51,27 +51,27 @@ impl ZoneBuilder {
         &mut self,
         zone: &mut DnsZone,
         default_ttl: Duration,
-        file: &RecordSetConfig,
+        config: &RecordSetConfig,
         path: &Path,
     ) {
-        let Some(name) = self.owner_name(zone, file, path) else {
+        let Some(name) = self.owner_name(zone, config, path) else {
             return;
         };
-        let kind = file.kind.record_type();
+        let kind = config.kind.record_type();
         let existing = zone.nodes.get(&name);
         if existing.is_some_and(|node| node.sets.contains_key(&kind)) {
             let text = format!("{name} {kind} is defined twice");
             return self.add_finding(path, text, "put all values into one record set");
         }
-        let ttl = file.ttl.unwrap_or(default_ttl);
+        let ttl = config.ttl.unwrap_or(default_ttl);
         let Some(ttl_s) = self.ttl_seconds(ttl, &path.field("ttl")) else {
             return;
         };
-        self.validate_record_set(file, path);
+        self.validate_record_set(config, path);
         let mut members: Vec<RecordValue> = Vec::new();
-        for (index, text) in file.values.iter().enumerate() {
+        for (index, text) in config.values.iter().enumerate() {
             let item_path = path.field("values").index(index);
-            match self.record_value(zone, file, text) {
+            match self.record_value(zone, config, text) {
                 Ok(member) if members.contains(&member) => {
                     self.add_finding(
                         &item_path,
@@ -101,18 +101,18 @@ impl ZoneBuilder {
     }
 
     /// Reports errors that do not depend on individual values.
-    fn validate_record_set(&mut self, file: &RecordSetConfig, path: &Path) {
-        let values = file.values.len();
-        if values == 0 {
+    fn validate_record_set(&mut self, config: &RecordSetConfig, path: &Path) {
+        let count = config.values.len();
+        if count == 0 {
             let fix = "add a value, or remove the record set";
             self.add_finding(&path.field("values"), "there is no value", fix);
         }
-        if file.kind == RecordKind::Cname && values > 1 {
+        if config.kind == RecordKind::Cname && count > 1 {
             let text = "a CNAME has exactly one value";
             self.add_finding(&path.field("values"), text, "keep one value");
         }
-        let Some(check) = &file.check else { return };
-        if !matches!(file.kind, RecordKind::A | RecordKind::Aaaa) {
+        let Some(check) = &config.check else { return };
+        if !matches!(config.kind, RecordKind::A | RecordKind::Aaaa) {
             let fix = "remove the check";
             self.add_finding(
                 &path.field("check"),
@@ -138,15 +138,15 @@ impl ZoneBuilder {
     fn owner_name(
         &mut self,
         zone: &DnsZone,
-        file: &RecordSetConfig,
+        config: &RecordSetConfig,
         path: &Path,
     ) -> Option<LowerName> {
         let item_path = path.field("name");
-        let name = name_in_zone(&file.name, &zone.origin).map(|name| LowerName::new(&name));
+        let name = name_in_zone(&config.name, &zone.origin).map(|name| LowerName::new(&name));
         let Some(name) = name.filter(|name| zone.apex.zone_of(name)) else {
             let text = format!(
                 "`{}` is not a valid name in the zone {}",
-                file.name, zone.apex
+                config.name, zone.apex
             );
             self.add_finding(
                 &item_path,
@@ -166,14 +166,14 @@ impl ZoneBuilder {
     fn record_value(
         &mut self,
         zone: &DnsZone,
-        file: &RecordSetConfig,
+        config: &RecordSetConfig,
         text: &str,
     ) -> Result<RecordValue, ValueError> {
         let address = |data: fn(IpAddr) -> Option<RData>| {
             let address: IpAddr = text.parse().ok()?;
             Some((address, data(address)?))
         };
-        let (address, data) = match file.kind {
+        let (address, data) = match config.kind {
             RecordKind::A => address(v4).ok_or(ValueError::Ipv4)?,
             RecordKind::Aaaa => address(v6).ok_or(ValueError::Ipv6)?,
             RecordKind::Cname => {
@@ -182,15 +182,15 @@ impl ZoneBuilder {
             }
             RecordKind::Txt => return Ok(unwatched_value(txt::parse(text)?)),
             RecordKind::Mx | RecordKind::Srv | RecordKind::Caa => {
-                let data = parse_value(file.kind.record_type(), text, &zone.origin)?;
+                let data = parse_value(config.kind.record_type(), text, &zone.origin)?;
                 return Ok(unwatched_value(data));
             }
         };
-        let rank_port = file
+        let rank_port = config
             .labels
             .get(RANK_PORT_LABEL)
             .and_then(|it| it.parse().ok());
-        let watch = file
+        let watch = config
             .check
             .clone()
             .map(|check| HealthCheck { rank_port, ..check })

@@ -15,8 +15,8 @@ pub(super) enum TxtError {
     Quotes,
 }
 
-/// Text without quotes is one string, which a zone file would split at spaces and end at a semicolon. Readers of SPF
-/// and DKIM join strings without spaces, so a long string can be split safely.
+/// Parses a TXT value. Unquoted text is one string, although a zone file would split it at spaces and end it at a
+/// semicolon. Readers of SPF and DKIM join strings without spaces, so a long string can be split safely.
 pub(super) fn parse(text: &str) -> Result<RData, TxtError> {
     let lines: Vec<&str> = text.trim().lines().map(str::trim).collect();
     let line = lines.join(" ");

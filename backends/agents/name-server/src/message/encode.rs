@@ -58,8 +58,8 @@ impl ResponseHandler for ResponseSink {
         >,
     ) -> Result<ResponseInfo, NetError> {
         let (info, bytes) = encode(response, self.question.as_ref(), self.limit)?;
-        let first = self.bytes.set(bytes).is_ok();
-        assert!(first, "a request is answered once");
+        let is_first = self.bytes.set(bytes).is_ok();
+        assert!(is_first, "a request is answered once");
         Ok(info)
     }
 }

@@ -62,8 +62,8 @@ impl CachedResponse {
 
     /// Whether this is the response to `question`, which must be lowercase.
     pub(super) fn matches_question(&self, question: &[u8]) -> bool {
-        let answered = self.message.get(HEADER_BYTES..);
-        answered.is_some_and(|answered| answered.starts_with(question))
+        let body = self.message.get(HEADER_BYTES..);
+        body.is_some_and(|body| body.starts_with(question))
     }
 
     /// Appends the response to `query`, whose question must match. Returns false if hickory has to encode it.
@@ -121,10 +121,10 @@ fn edns_record(dnssec_ok: bool) -> [u8; 11] {
     [0, 0, 41, high, low, 0, 0, flags, 0, 0, 0]
 }
 
-fn shuffle_addresses(response: &mut [u8], count: usize, size: usize, draw: u64) {
+fn shuffle_addresses(response: &mut [u8], count: usize, size: usize, seed: u64) {
     let step = RECORD_HEAD + size;
     let first = response.len() + RECORD_HEAD - count * step;
-    shuffle(count, draw, |one, other| {
+    shuffle(count, seed, |one, other| {
         for byte in first..first + size {
             response.swap(byte + one * step, byte + other * step);
         }
@@ -165,8 +165,8 @@ fn are_at_end<'a>(
     distance: usize,
 ) -> bool {
     let ends = (0..=message.len()).rev().step_by(distance);
-    let mut places = records.zip(ends);
-    places.all(|(record, end)| message[..end].ends_with(&address(record)))
+    let mut positions = records.zip(ends);
+    positions.all(|(record, end)| message[..end].ends_with(&address(record)))
 }
 
 /// Returns the address bytes of an A or AAAA record. Empty for other types.

@@ -14,7 +14,6 @@ const NAME_BYTES_MAX: usize = 255;
 /// EDNS options whose content hickory checks: the server's identifier and the client's subnet.
 const CHECKED_OPTIONS: [usize; 2] = [3, 8];
 
-/// A plain query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PlainQuery<'a> {
     /// The header and the question section.
@@ -83,9 +82,9 @@ fn are_ignorable_options(options: &[u8]) -> bool {
         return false;
     }
     while let Some((code, rest)) = split_u16(options) {
-        let others = split_u16(rest).and_then(|(length, rest)| rest.get(length..));
-        match others {
-            Some(others) if !CHECKED_OPTIONS.contains(&code) => options = others,
+        let tail = split_u16(rest).and_then(|(length, rest)| rest.get(length..));
+        match tail {
+            Some(tail) if !CHECKED_OPTIONS.contains(&code) => options = tail,
             _ => return false,
         }
     }

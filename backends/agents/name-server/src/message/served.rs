@@ -26,7 +26,7 @@ impl fmt::Debug for ServedZones {
 }
 
 impl ServedZones {
-    /// `states` has the state of each watched address.
+    /// Builds the catalogs. `states` has the state of each address with a health check, ordered as `zones.watches`.
     ///
     /// # Panics
     /// If the length of `states` differs from the number of watched addresses.

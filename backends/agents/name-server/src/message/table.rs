@@ -34,11 +34,11 @@ pub struct ResponseCache {
 
 impl Default for ResponseCache {
     fn default() -> Self {
-        let answers = std::iter::repeat_with(CachedResponse::default);
+        let empty = std::iter::repeat_with(CachedResponse::default);
         Self {
             zones: ServedZones::default(),
             hashes: vec![0; SETS * WAYS],
-            responses: answers.take(SETS * WAYS).collect(),
+            responses: empty.take(SETS * WAYS).collect(),
             evictions: 0,
             query: HEADER.to_vec(),
         }
@@ -91,16 +91,16 @@ impl ResponseCache {
     fn insert_current(&mut self, hash: u64, from: SocketAddr) -> Option<usize> {
         // Use TCP, because only TCP responses are never truncated.
         let message = respond(&self.zones, &self.query, Transport::Tcp, from)?;
-        let answer = CachedResponse::new(message, &self.query[HEADER_BYTES..])?;
+        let response = CachedResponse::new(message, &self.query[HEADER_BYTES..])?;
         let half = WAYS / 2;
-        let first = first_way(hash) + if answer.is_positive { 0 } else { half };
+        let first = first_way(hash) + if response.is_positive { 0 } else { half };
         let free = (first..first + half).find(|&at| self.hashes[at] == 0);
         let at = free.unwrap_or_else(|| {
             self.evictions = self.evictions.wrapping_add(1);
             first + self.evictions % half
         });
         self.hashes[at] = hash;
-        self.responses[at] = answer;
+        self.responses[at] = response;
         Some(at)
     }
 }

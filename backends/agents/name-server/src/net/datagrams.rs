@@ -14,7 +14,7 @@ pub struct ReceivedDatagrams {
     /// The size of each datagram's slot in `bytes`.
     pub(super) slot_size: usize,
     /// The length and the sender of each datagram.
-    pub(super) heads: Vec<(usize, SocketAddr)>,
+    pub(super) metadata: Vec<(usize, SocketAddr)>,
 }
 
 impl ReceivedDatagrams {
@@ -24,13 +24,13 @@ impl ReceivedDatagrams {
         Self {
             bytes: vec![0; BATCH * slot_size],
             slot_size,
-            heads: Vec::with_capacity(BATCH),
+            metadata: Vec::with_capacity(BATCH),
         }
     }
 
     /// The datagrams and their senders.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], SocketAddr)> {
-        let slots = self.bytes.chunks_exact(self.slot_size).zip(&self.heads);
+        let slots = self.bytes.chunks_exact(self.slot_size).zip(&self.metadata);
         slots.map(|(slot, &(length, from))| (&slot[..length], from))
     }
 
@@ -42,8 +42,9 @@ impl ReceivedDatagrams {
         &mut self,
         receive: impl FnOnce(&mut [u8]) -> io::Result<(usize, SocketAddr)>,
     ) -> io::Result<usize> {
-        self.heads.clear();
-        self.heads.push(receive(&mut self.bytes[..self.slot_size])?);
+        self.metadata.clear();
+        self.metadata
+            .push(receive(&mut self.bytes[..self.slot_size])?);
         Ok(1)
     }
 }

@@ -34,13 +34,13 @@ impl NetworkStack for KernelNetwork {
     ) -> io::Result<(TcpListener, Vec<KernelUdpSocket>)> {
         let (tcp, udp) = bind_sockets(at, workers)?;
         let ipv6 = at.is_ipv6();
-        let batched = |socket| KernelUdpSocket { socket, ipv6 };
+        let wrap = |socket| KernelUdpSocket { socket, ipv6 };
         let udp = udp.into_iter();
         #[expect(
             deprecated,
             reason = "unsound only with a type that does not own its descriptor"
         )]
-        let udp = udp.map(|socket| AsyncFd::with_interest(socket, Interest::READABLE).map(batched));
+        let udp = udp.map(|socket| AsyncFd::with_interest(socket, Interest::READABLE).map(wrap));
         Ok((TcpListener::from_std(tcp)?, udp.collect::<io::Result<_>>()?))
     }
 
@@ -62,9 +62,9 @@ impl DatagramSocket for KernelUdpSocket {
         self.socket.readable().await.map(drop)
     }
 
-    fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize> {
+    fn try_receive(&self, batch: &mut ReceivedDatagrams) -> io::Result<usize> {
         self.socket.try_io(Interest::READABLE, |socket| {
-            receive(socket, self.ipv6, into)
+            receive(socket, self.ipv6, batch)
         })
     }
 

@@ -1,4 +1,4 @@
-//! Runs the health checks: one task for each watched address.
+//! Runs the health checks: one task for each address that has a check.
 
 use super::probe::HealthProber;
 use super::rank::watch_rank;
@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 
-/// How often old votes are removed.
+/// How often outdated check results (votes) of the name servers are discarded.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs until the server stops.
@@ -60,8 +60,8 @@ async fn check_periodically(
     let prober = HealthProber::new(net.clone(), &target);
     let interval = Duration::from_nanos(target.check.interval.0.0);
     // Spreads the checks of all addresses and instances over time.
-    let spread = hash_name(&target.to_string()) ^ shared.seed.0;
-    tokio::time::sleep(interval.mul_f64((spread % 1_000) as f64 / 1_000.0)).await;
+    let jitter = hash_name(&target.to_string()) ^ shared.seed.0;
+    tokio::time::sleep(interval.mul_f64((jitter % 1_000) as f64 / 1_000.0)).await;
     let mut ticks = tokio::time::interval(interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let checks = async {

@@ -85,9 +85,9 @@ impl AsyncRead for LimitedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
+        buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let result = Pin::new(&mut self.stream).poll_read(cx, into);
+        let result = Pin::new(&mut self.stream).poll_read(cx, buffer);
         self.check_idle(cx, result)
     }
 }

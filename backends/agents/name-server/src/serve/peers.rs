@@ -1,8 +1,8 @@
-//! Reads the health votes of the other name servers.
+//! Reads the votes of the other name servers. A *vote* is one server's verdict on the health of one address.
 
 use super::client::direct_client;
 use super::state::DnsServerState;
-use super::status::{DnsServerStatus, instance};
+use super::status::{DnsServerStatus, instance_name};
 use crate::health::{CheckTarget, HealthVote};
 use quorate_manifest::time::{Span, Time};
 use reqwest::Client;
@@ -41,7 +41,7 @@ pub(super) async fn poll_peers(shared: Arc<DnsServerState>) {
 }
 
 async fn poll_peer(address: SocketAddr, client: Client, shared: Arc<DnsServerState>) {
-    let own_instance = instance(&shared);
+    let own_instance = instance_name(&shared);
     loop {
         // If a peer does not respond, its votes expire.
         if let Some(status) = fetch_status(address, &client).await
@@ -74,7 +74,7 @@ async fn fetch_status(address: SocketAddr, client: &Client) -> Option<DnsServerS
     serde_json::from_slice(&text).ok()
 }
 
-/// Returns the peer's votes on the addresses that this server also watches.
+/// Returns the peer's votes on the addresses that this server also checks.
 fn peer_votes(
     status: &DnsServerStatus,
     watched: &[CheckTarget],
@@ -86,12 +86,12 @@ fn peer_votes(
             .addresses
             .iter()
             .find(|reported| reported.target == name)?;
-        let own = reported.own?;
-        let at = Time(now.0.saturating_sub(Span::from_ms(own.age_ms).0));
+        let vote = reported.own?;
+        let at = Time(now.0.saturating_sub(Span::from_ms(vote.age_ms).0));
         Some((
             target.clone(),
             HealthVote {
-                unhealthy: own.sick,
+                unhealthy: vote.sick,
                 at,
             },
         ))

@@ -14,7 +14,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
 /// How long a connection must stay open: HAProxy closes it earlier if no backend is left.
-const HOLD_OPEN: Duration = Duration::from_millis(300);
+const MIN_OPEN_TIME: Duration = Duration::from_millis(300);
 
 /// Why an address is not healthy.
 #[derive(Debug, thiserror::Error)]
@@ -82,7 +82,7 @@ impl<N: NetworkStack> HealthProber<N> {
     async fn connect(&self, time_limit: Duration) -> Result<(), ProbeError> {
         let at = SocketAddr::new(self.target.address, self.target.check.port);
         let mut stream = self.net.connect(at).await?;
-        match timeout(HOLD_OPEN.min(time_limit / 2), stream.read(&mut [0; 1])).await {
+        match timeout(MIN_OPEN_TIME.min(time_limit / 2), stream.read(&mut [0; 1])).await {
             // The server waits for a request, or has sent a greeting.
             Err(_) | Ok(Ok(1..)) => Ok(()),
             Ok(Ok(0)) => Err(ProbeError::Closed),

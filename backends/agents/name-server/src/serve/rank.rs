@@ -1,4 +1,4 @@
-//! Reads the rank that a load balancer publishes. See [`quorate_model::dns_checks`].
+//! Reads the rank that a load balancer publishes. DNS answers prefer lower ranks: see [`quorate_model::dns_checks`].
 
 use crate::check::CheckTarget;
 use crate::net::NetworkStack;

@@ -10,9 +10,9 @@ use std::time::Duration;
 /// How often the file is read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Loads the file when its content changes, and on request. `last_text` is the content that is being served.
+/// Loads the file when its content changes, and on request. `last_text` is the content that was last read.
 pub(super) async fn watch_file(path: PathBuf, mut last_text: Vec<u8>, shared: Arc<DnsServerState>) {
-    let mut unreadable = false;
+    let mut was_unreadable = false;
     loop {
         let is_requested = tokio::select! {
             () = shared.stopped() => return,
@@ -23,24 +23,24 @@ pub(super) async fn watch_file(path: PathBuf, mut last_text: Vec<u8>, shared: Ar
             Ok(text) => text,
             Err(error) => {
                 // Reported once, and again for each request to reload.
-                if is_requested || !unreadable {
+                if is_requested || !was_unreadable {
                     let problem = format!("{} cannot be read: {error}", path.display());
                     shared.emit(&DnsServerEvent::Refused(ConfigRefused {
                         problems: vec![problem],
                     }));
                 }
-                unreadable = true;
+                was_unreadable = true;
                 continue;
             }
         };
-        unreadable = false;
+        was_unreadable = false;
         if text == last_text && !is_requested {
             continue;
         }
         match config::load(&text) {
             Ok((file, zones)) => shared.load(file, zones),
-            Err(all) => {
-                let problems = format_diagnostics(&all);
+            Err(errors) => {
+                let problems = format_diagnostics(&errors);
                 shared.emit(&DnsServerEvent::Refused(ConfigRefused { problems }));
             }
         }

@@ -31,7 +31,7 @@ pub(super) struct DnsServerState {
     authority: Mutex<Authority>,
     query_context: RwLock<Arc<QueryContext>>,
     rate: Mutex<Option<RateLimit>>,
-    /// The watched addresses and the peers, which change with the configuration.
+    /// The addresses with a health check, and the other name servers. Both change with the configuration.
     pub(super) watched: watch::Sender<Arc<Vec<CheckTarget>>>,
     pub(super) peers: watch::Sender<Arc<Vec<SocketAddr>>>,
     stopped: watch::Sender<bool>,
@@ -46,17 +46,17 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl DnsServerState {
     pub(super) fn new(seed: u64, on_event: EventHandler) -> Self {
         let seed = Seed(seed);
-        let serving = QueryContext {
+        let context = QueryContext {
             view: ServedZones::default(),
             limiter: None,
         };
-        let order = seed.stream("answers", "order").bits();
+        let order_seed = seed.stream("answers", "order").bits();
         Self {
             seed,
             counters: QueryCounters::default(),
             reload: Notify::new(),
-            authority: Mutex::new(Authority::new(order)),
-            query_context: RwLock::new(Arc::new(serving)),
+            authority: Mutex::new(Authority::new(order_seed)),
+            query_context: RwLock::new(Arc::new(context)),
             rate: Mutex::new(None),
             watched: watch::Sender::new(Arc::default()),
             peers: watch::Sender::new(Arc::default()),
@@ -72,11 +72,11 @@ impl DnsServerState {
     }
 
     pub(super) fn query_context(&self) -> Arc<QueryContext> {
-        let serving = self
+        let context = self
             .query_context
             .read()
             .unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(&serving)
+        Arc::clone(&context)
     }
 
     pub(super) fn emit(&self, event: &DnsServerEvent) {
@@ -84,8 +84,8 @@ impl DnsServerState {
     }
 
     /// Replaces the configuration.
-    pub(super) fn load(&self, file: DnsConfig, zones: DnsZones) {
-        let limiter = self.limiter(file.rate_limit);
+    pub(super) fn load(&self, config: DnsConfig, zones: DnsZones) {
+        let limiter = self.limiter(config.rate_limit);
         let zones = Arc::new(zones);
         let notices = {
             let mut authority = locked(&self.authority);
@@ -101,7 +101,7 @@ impl DnsServerState {
             watched: zones.watches.len(),
         };
         self.watched.send_replace(Arc::new(zones.watches.clone()));
-        self.peers.send_replace(Arc::new(file.peers));
+        self.peers.send_replace(Arc::new(config.peers));
         self.emit(&DnsServerEvent::Loaded(loaded));
         self.report(notices);
     }
@@ -154,12 +154,12 @@ impl DnsServerState {
     /// Publishes the zones and their health to the query tasks. `limiter` is `Some` to replace the limiter.
     fn publish(&self, authority: &Authority, limiter: Option<Option<Arc<Mutex<Limiter>>>>) {
         let view = authority.view();
-        let mut serving = self
+        let mut context = self
             .query_context
             .write()
             .unwrap_or_else(PoisonError::into_inner);
-        let limiter = limiter.unwrap_or_else(|| serving.limiter.clone());
-        *serving = Arc::new(QueryContext { view, limiter });
+        let limiter = limiter.unwrap_or_else(|| context.limiter.clone());
+        *context = Arc::new(QueryContext { view, limiter });
     }
 
     pub(super) fn with_authority<T>(&self, read: impl FnOnce(&Authority, Time) -> T) -> T {

@@ -39,7 +39,7 @@ pub(super) struct ZoneStatus {
     pub(super) names: usize,
 }
 
-/// A watched address.
+/// An address with a health check. Each name server instance votes on its health.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct AddressStatus {
@@ -64,7 +64,7 @@ pub(super) struct OwnVoteStatus {
     pub(super) age_ms: u64,
 }
 
-pub(super) fn instance(shared: &DnsServerState) -> String {
+pub(super) fn instance_name(shared: &DnsServerState) -> String {
     format!("{:016x}", shared.seed.stream("instance", "name").bits())
 }
 
@@ -85,24 +85,24 @@ pub(super) async fn serve_status(listener: TcpListener, shared: Arc<DnsServerSta
 }
 
 async fn status(State(shared): State<Arc<DnsServerState>>) -> Json<DnsServerStatus> {
-    let instance = instance(&shared);
+    let instance = instance_name(&shared);
     Json(shared.with_authority(|authority, now| server_status(authority, now, instance)))
 }
 
 fn server_status(authority: &Authority, now: Time, instance: String) -> DnsServerStatus {
     let zones = authority.zones();
     let address = |target: &crate::health::CheckTarget| {
-        let condition = authority.target_health(now, target)?;
-        let own = condition.own.map(|own| OwnVoteStatus {
+        let health = authority.target_health(now, target)?;
+        let own = health.own.map(|own| OwnVoteStatus {
             sick: own.unhealthy,
             age_ms: now.since(own.at).as_ms(),
         });
         Some(AddressStatus {
             target: target.to_string(),
-            sick: condition.unhealthy,
+            sick: health.unhealthy,
             own,
-            votes_against: condition.votes.0,
-            votes: condition.votes.1,
+            votes_against: health.votes.0,
+            votes: health.votes.1,
         })
     };
     let zone = |zone: &crate::zone::DnsZone| ZoneStatus {

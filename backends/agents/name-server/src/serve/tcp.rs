@@ -69,8 +69,8 @@ where
         }
         let mut packet = vec![0; usize::from(u16::from_be_bytes(length))];
         timeout(IDLE_TIMEOUT, stream.read_exact(&mut packet)).await??;
-        let serving = shared.query_context();
-        let response = respond(&serving.view, &packet, Transport::Tcp, from);
+        let context = shared.query_context();
+        let response = respond(&context.view, &packet, Transport::Tcp, from);
         shared.counters.record_tcp(response.as_deref());
         let Some(response) = response else {
             // A client that does not speak DNS is disconnected.

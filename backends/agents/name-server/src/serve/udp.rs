@@ -55,30 +55,30 @@ struct UdpWorker {
 impl UdpWorker {
     /// Responds to about `limit` pending queries. Returns whether more may be pending.
     fn drain(&mut self, socket: &impl DatagramSocket, limit: usize) -> bool {
-        let serving = self.shared.query_context();
-        let mut taken = 0;
-        while taken < limit {
+        let context = self.shared.query_context();
+        let mut handled = 0;
+        while handled < limit {
             match socket.try_receive(&mut self.queries) {
                 Ok(received) => {
-                    taken += received;
-                    self.respond_to_batch(&serving);
+                    handled += received;
+                    self.respond_to_batch(&context);
                     socket.try_send(&self.responses);
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return false,
                 // For example, an ICMP error for an earlier response. The next packet is not affected.
-                Err(_) => taken += 1,
+                Err(_) => handled += 1,
             }
         }
         true
     }
 
     /// Builds the responses to the last batch of queries.
-    fn respond_to_batch(&mut self, serving: &QueryContext) {
+    fn respond_to_batch(&mut self, context: &QueryContext) {
         let (queries, allowances) = (&self.queries, &mut self.allowances);
         // No response can be sent to port 0.
         let queries = || queries.iter().filter(|(_, from)| from.port() != 0);
         allowances.clear();
-        match &serving.limiter {
+        match &context.limiter {
             None => allowances.extend(queries().map(|_| Allowance::Answer)),
             Some(limiter) => {
                 // Other tasks wait for this lock, so release it before building the responses.
@@ -91,10 +91,10 @@ impl UdpWorker {
         self.responses.clear();
         for ((query, from), &allowance) in queries().zip(&*allowances) {
             let cache = &mut self.cache;
-            let answer = self.responses.add(from, |to| {
-                answer_packet(&serving.view, cache, allowance, query, from, to);
+            let response = self.responses.add(from, |out| {
+                answer_packet(&context.view, cache, allowance, query, from, out);
             });
-            counts.add(answer);
+            counts.add(response);
         }
         // Count before sending, so that a client never sees a response that is not counted yet.
         self.shared.counters.record_udp(&counts);

@@ -20,8 +20,8 @@ pub(super) struct EngineClock {
 impl EngineClock {
     /// A clock that starts now, but no earlier than just after `latest`, the last timestamp of the previous run.
     pub(super) fn after(latest: u64) -> Self {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH);
-        let wall = since.map_or(0, |since| since.as_nanos() as u64);
+        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH);
+        let wall = since_epoch.map_or(0, |since_epoch| since_epoch.as_nanos() as u64);
         Self {
             base: Time(wall.max(latest + 1)),
             started: Instant::now(),
@@ -34,10 +34,10 @@ impl EngineClock {
 
     /// Sleeps until `at`, or for [`LONGEST_SLEEP`] if `at` is `None`.
     pub(super) fn sleep_until(&self, at: Option<Time>) -> tokio::time::Sleep {
-        let span = at.map(|at| Duration::from_nanos(at.since(self.base).0));
-        let until = span.map_or_else(
+        let offset = at.map(|at| Duration::from_nanos(at.since(self.base).0));
+        let until = offset.map_or_else(
             || Instant::now() + LONGEST_SLEEP,
-            |span| self.started + span,
+            |offset| self.started + offset,
         );
         tokio::time::sleep_until(until)
     }

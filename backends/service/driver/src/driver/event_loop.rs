@@ -69,14 +69,14 @@ impl<'a> EventLoop<'a> {
     pub(super) async fn run(mut self, signals: &mut StopRequests) -> Result<RunResult, DriveError> {
         let mut exit = self.handle_event(Event::Start)?;
         let mut listening = true;
-        let lost = self.recorder.as_ref().map(|recorder| recorder.lost());
-        let lost = async move {
-            match lost {
-                Some(lost) => lost.await,
+        let lease_lost = self.recorder.as_ref().map(|recorder| recorder.lease_lost());
+        let lease_lost = async move {
+            match lease_lost {
+                Some(lease_lost) => lease_lost.await,
                 None => std::future::pending().await,
             }
         };
-        tokio::pin!(lost);
+        tokio::pin!(lease_lost);
         loop {
             if let Some(exit) = exit {
                 self.assert_finished();
@@ -92,7 +92,7 @@ impl<'a> EventLoop<'a> {
             tokio::select! {
                 biased;
                 // Running calls are dropped with the driver.
-                error = &mut lost => return Err(error.into()),
+                error = &mut lease_lost => return Err(error.into()),
                 signal = signals.recv(), if listening => match signal {
                     Some(signal) => exit = self.stop_requested(signal)?,
                     None => listening = false,
@@ -108,20 +108,25 @@ impl<'a> EventLoop<'a> {
     /// The time of the next wake-up or deadline.
     fn next_timer(&self) -> Option<Time> {
         let wake = self.wake_ups.first().copied();
-        wake.into_iter().chain(self.calls.deadline()).min()
+        wake.into_iter().chain(self.calls.next_deadline()).min()
     }
 
     fn stop_requested(&mut self, signal: StopRequest) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
-        let first = !std::mem::replace(&mut self.cancelled, true);
+        let is_first = !std::mem::replace(&mut self.cancelled, true);
         let is_repeated =
             signal != StopRequest::Hangup && std::mem::replace(&mut self.interrupted, true);
-        if !first && !is_repeated {
+        if !is_first && !is_repeated {
             return Ok(None);
         }
-        self.observer
-            .notify(now, RunEvent::Signal { signal, first });
-        if first {
+        self.observer.notify(
+            now,
+            RunEvent::Signal {
+                signal,
+                first: is_first,
+            },
+        );
+        if is_first {
             return self.handle_event(Event::Cancel);
         }
         let in_flight = self.calls.titles();
@@ -135,9 +140,9 @@ impl<'a> EventLoop<'a> {
         recorder.map_or(Ok(()), |recorder| recorder.stop(why))
     }
 
-    fn call_finished(&mut self, end: CallOutcome) -> Result<Option<EngineExit>, DriveError> {
+    fn call_finished(&mut self, finished: CallOutcome) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
-        match end {
+        match finished {
             CallOutcome::Late => Ok(None),
             CallOutcome::Responded(running, outcome) => {
                 self.observer
@@ -171,9 +176,9 @@ impl<'a> EventLoop<'a> {
             let call = running.id;
             return self.handle_event(Event::Response { call, outcome });
         }
-        let before = self.wake_ups.len();
+        let count_before = self.wake_ups.len();
         self.wake_ups.retain(|at| *at > now);
-        if self.wake_ups.len() == before {
+        if self.wake_ups.len() == count_before {
             return Ok(None);
         }
         self.handle_event(Event::Wake)
@@ -208,7 +213,7 @@ impl<'a> EventLoop<'a> {
                     self.wake_ups.insert(at);
                 }
                 Effect::Notify(notice) => self.observer.notify(now, RunEvent::Notice(&notice)),
-                Effect::Done(how) => exit = Some(how),
+                Effect::Done(reason) => exit = Some(reason),
             }
         }
         let running: Vec<&RunningCall> = self.calls.iter().collect();
@@ -236,7 +241,7 @@ impl<'a> EventLoop<'a> {
         }
     }
 
-    /// Asserts rules 2 and 4 of the contract in `seam.rs` when the engine is done.
+    /// Asserts that every call got its response, and that the engine's state matches the journal (see `seam.rs`).
     fn assert_finished(&self) {
         assert!(
             self.calls.is_empty(),

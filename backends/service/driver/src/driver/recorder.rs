@@ -3,9 +3,9 @@
 //! Each event with journal entries costs one synced transaction, however many entries it has. Trace lines and
 //! observations of machines are buffered until the next such transaction.
 //!
-//! A service writes trace lines only together with journal entries, so the state does not grow while the cluster is
-//! idle. A replay needs every line up to a change, so the lines stay buffered in memory. A service's first convergence
-//! is noted in the record of its run.
+//! A service (`quorate run`) writes trace lines only together with journal entries, so the state does not grow while
+//! the cluster is idle. A replay needs every line up to a change, so the lines stay buffered in memory. A service's
+//! first convergence is noted in the record of its run.
 
 use crate::trace::TraceRecorder;
 use quorate_manifest::time::Time;
@@ -25,10 +25,9 @@ pub(super) struct RunWriter<'a> {
     run: u64,
     /// Whether the run continues after the cluster matches its manifest.
     is_service: bool,
-    /// The task that a service stores at its first convergence.
+    /// The serialized task that a service writes to the run's record when the cluster first converges.
     converged_task: Option<String>,
-    /// The number of events since the last write.
-    events: usize,
+    buffered_events: usize,
     recorder: TraceRecorder,
     observations: Vec<MachineObservation>,
     /// Machines that their providers are still deleting. Responses add them to the inventory again until they are gone.
@@ -43,15 +42,15 @@ impl<'a> RunWriter<'a> {
             run,
             is_service: converged_task.is_some(),
             converged_task,
-            events: 0,
+            buffered_events: 0,
             recorder: TraceRecorder::new(run),
             observations: Vec::new(),
             deleting: BTreeSet::new(),
         }
     }
 
-    /// Resolves when this process has lost the state, and so must not act any more.
-    pub(super) fn lost(&self) -> impl Future<Output = StoreError> + Send + use<> {
+    /// Resolves when this process has lost its lease on the state, and so must stop acting.
+    pub(super) fn lease_lost(&self) -> impl Future<Output = StoreError> + Send + use<> {
         self.store.lease_lost()
     }
 
@@ -84,15 +83,15 @@ impl<'a> RunWriter<'a> {
         for effect in effects {
             match effect {
                 Effect::Record(entry) => entries.push(entry.clone()),
-                Effect::Done(how) => {
-                    ending = Some(serde_json::to_string(how).expect("an ending is plain data"));
+                Effect::Done(exit) => {
+                    ending = Some(serde_json::to_string(exit).expect("an ending is plain data"));
                 }
                 Effect::Notify(Notice::Converged) => task = self.converged_task.take(),
                 Effect::Call { .. } | Effect::WakeAt(_) | Effect::Notify(_) => {}
             }
         }
-        self.events += 1;
-        let can_buffer = self.events < MAX_BUFFERED_EVENTS;
+        self.buffered_events += 1;
+        let can_buffer = self.buffered_events < MAX_BUFFERED_EVENTS;
         if entries.is_empty() && ending.is_none() && task.is_none() && can_buffer {
             return Ok(());
         }
@@ -134,7 +133,7 @@ impl<'a> RunWriter<'a> {
         if !is_idle {
             self.recorder.mark_written();
         }
-        self.events = 0;
+        self.buffered_events = 0;
         self.observations.clear();
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Running calls: each is a task that responds once or is dropped at its deadline.
+//! Running calls: each is a Tokio task that responds once or is dropped at its deadline.
 //!
 //! Does not know the content of calls.
 
@@ -38,8 +38,7 @@ impl RunningCalls {
         self.iter().map(RunningCall::title).collect()
     }
 
-    /// The earliest deadline.
-    pub(super) fn deadline(&self) -> Option<Time> {
+    pub(super) fn next_deadline(&self) -> Option<Time> {
         self.iter().map(|running| running.deadline).min()
     }
 
@@ -84,10 +83,10 @@ impl RunningCalls {
     /// Aborts one call whose deadline has passed, if there is one.
     pub(super) fn expire(&mut self, now: Time) -> Option<RunningCall> {
         let late = self.iter().filter(|running| running.deadline <= now);
-        let first = late
+        let id = late
             .min_by_key(|running| (running.deadline, running.id))?
             .id;
-        let (running, abort) = self.in_flight.remove(&first)?;
+        let (running, abort) = self.in_flight.remove(&id)?;
         abort.abort();
         Some(running)
     }
@@ -118,7 +117,7 @@ mod tests {
         let new = |id| RunningCall::new(CallId(id), Arc::new(call.clone()), Time(1), Time(9));
         let mut running = RunningCalls::default();
         running.start(new(1), &adapter);
-        assert_eq!(running.deadline(), Some(Time(9)));
+        assert_eq!(running.next_deadline(), Some(Time(9)));
         assert!(running.expire(Time(8)).is_none());
         tokio::task::yield_now().await;
         let expired = running.expire(Time(9)).expect("its deadline has passed");

@@ -13,8 +13,8 @@ pub enum StopRequest {
     Interrupt,
     /// SIGTERM.
     Terminate,
-    /// The terminal or the output has closed. This never aborts running calls, because it often accompanies another
-    /// request: Ctrl-C also terminates the reader of a pipe.
+    /// The terminal or the output has closed. This never counts as the second request, which aborts running calls,
+    /// because it often accompanies another one: Ctrl-C also terminates the reader of a pipe.
     Hangup,
 }
 

@@ -1,4 +1,4 @@
-//! Steps that take so much longer than normal that no estimate is valid.
+//! Finds steps that take so much longer than normal that their estimated duration no longer applies.
 
 use super::{PlanProgress, TrackedStep};
 use quorate_manifest::time::{Span, Time};
@@ -49,7 +49,7 @@ impl PlanProgress {
             return Some(format!("the storage system ({reason})"));
         }
         let step = &tracked.step;
-        let who = match &step.adapter {
+        let adapter = match &step.adapter {
             AdapterId::Provider(name) => &**name,
             AdapterId::Machines => "the machine",
             AdapterId::Cluster => "the cluster",
@@ -58,21 +58,23 @@ impl PlanProgress {
         let has_call = calls.any(|call| call.verb == step.verb && call.target == step.resource);
         Some(match step.until {
             Some(WaitCondition::Elapsed(_)) => return None,
-            Some(WaitCondition::Running) => format!("{who} to report that the machine is running"),
-            Some(WaitCondition::Off) => format!("{who} to confirm that it is off"),
-            Some(WaitCondition::Absent) => format!("{who} to report that it is deleted"),
+            Some(WaitCondition::Running) => {
+                format!("{adapter} to report that the machine is running")
+            }
+            Some(WaitCondition::Off) => format!("{adapter} to confirm that it is off"),
+            Some(WaitCondition::Absent) => format!("{adapter} to report that it is deleted"),
             Some(WaitCondition::Evacuated | WaitCondition::StorageUsable) => {
                 "the storage system".to_owned()
             }
             Some(WaitCondition::Replicated) => "the new replica".to_owned(),
             Some(WaitCondition::MeshChanged) | None if has_call => {
-                format!("a response from {who}")
+                format!("a response from {adapter}")
             }
             Some(WaitCondition::MeshChanged) | None if tracked.last_error.is_some() => {
                 "its next attempt".to_owned()
             }
             Some(WaitCondition::MeshChanged) => return None,
-            None => format!("its turn at {who}"),
+            None => format!("its turn at {adapter}"),
         })
     }
 }

@@ -1,9 +1,9 @@
 //! Replay: a new engine gets the events of an old run and must produce the same effects.
 //!
-//! Stops at the first difference and shows both sides. Another release may decide differently, so if its runs differ,
-//! they are only listed. Makes no call and writes nothing.
+//! Stops at the first difference and shows both sides. A run that another release recorded may rightly differ, so it is
+//! then only listed. Makes no call and writes nothing.
 
-use super::{EventForm, chain_start, effect_lines, next_chain};
+use super::{EventForm, effect_lines, initial_checksum, next_checksum};
 use quorate_manifest::time::Time;
 use quorate_reconcile::engine::Engine;
 use quorate_reconcile::journal::JournalEntry;
@@ -77,7 +77,7 @@ impl fmt::Display for ReplayDifference {
 pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
     let journal = store.journal()?;
     let runs = store.runs()?;
-    let mut replayed = ReplayResult {
+    let mut result = ReplayResult {
         runs: 0,
         events: 0,
         lines: Vec::new(),
@@ -90,31 +90,31 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
         if lines.is_empty() {
             continue;
         }
-        let checkpoint = (replayed.events, replayed.lines.len());
+        let checkpoint = (result.events, result.lines.len());
         let mut run_replay = RunReplay {
             run,
             journal: &journal,
-            end: runs
+            journal_end: runs
                 .get(at + 1)
                 .map_or(journal.len(), |next| next.journal as usize),
-            replayed: &mut replayed,
+            result: &mut result,
         };
         match run_replay.run(&lines) {
-            Ok(()) => replayed.runs += 1,
+            Ok(()) => result.runs += 1,
             Err(_) if run.program != PROGRAM => {
-                replayed.events = checkpoint.0;
-                replayed.lines.truncate(checkpoint.1);
+                result.events = checkpoint.0;
+                result.lines.truncate(checkpoint.1);
                 let other = (run.id, run.program.clone());
-                replayed.from_other_releases.push(other);
+                result.from_other_releases.push(other);
             }
             Err(difference) => {
-                replayed.runs += 1;
-                replayed.verdict = ReplayVerdict::Different(difference);
+                result.runs += 1;
+                result.verdict = ReplayVerdict::Different(difference);
                 break;
             }
         }
     }
-    Ok(replayed)
+    Ok(result)
 }
 
 /// The replay of one run.
@@ -122,18 +122,18 @@ struct RunReplay<'a> {
     run: &'a RunRecord,
     journal: &'a [JournalEntry],
     /// The number of journal entries when the next run started.
-    end: usize,
-    replayed: &'a mut ReplayResult,
+    journal_end: usize,
+    result: &'a mut ReplayResult,
 }
 
 impl RunReplay<'_> {
     fn run(&mut self, lines: &[TraceLine]) -> Result<(), Box<ReplayDifference>> {
         let id = self.run.id;
-        self.replayed
+        self.result
             .lines
             .push(format!("run {id}: {}", self.run.command));
         let mut engine = self.engine()?;
-        let (mut chain, mut entries) = (chain_start(id), self.run.journal as usize);
+        let (mut chain, mut cursor) = (initial_checksum(id), self.run.journal as usize);
         let mut last_time = 0;
         for (nth, line) in lines.iter().enumerate() {
             let differs = |recorded: &str, replayed: &str| {
@@ -170,7 +170,7 @@ impl RunReplay<'_> {
             if let Some((recorded, replayed)) = first_difference(&line.effects, &rendered) {
                 return differs(&recorded, &replayed);
             }
-            chain = next_chain(chain, Time(line.at), &line.event, &effects);
+            chain = next_checksum(chain, Time(line.at), &line.event, &effects);
             if line.chain != format!("{chain:016x}") {
                 return differs(
                     &format!("checksum {}", line.chain),
@@ -180,21 +180,24 @@ impl RunReplay<'_> {
                 );
             }
             for entry in journal_entries(&effects) {
-                if self.journal.get(entries) != Some(entry) {
-                    let stored = format!("{:?}", self.journal.get(entries));
-                    return differs(&stored, &format!("{entry:?} as entry {}", entries + 1));
+                if self.journal.get(cursor) != Some(entry) {
+                    let stored = format!("{:?}", self.journal.get(cursor));
+                    return differs(&stored, &format!("{entry:?} as entry {}", cursor + 1));
                 }
-                entries += 1;
+                cursor += 1;
             }
-            self.replayed.events += 1;
+            self.result.events += 1;
             self.append_lines(line, &rendered);
         }
-        let later = self.journal.get(entries..self.end).unwrap_or_default();
+        let later = self
+            .journal
+            .get(cursor..self.journal_end)
+            .unwrap_or_default();
         if later
             .iter()
             .any(|entry| matches!(entry, JournalEntry::Started { .. }))
         {
-            self.replayed.incomplete.push(id);
+            self.result.incomplete.push(id);
         }
         Ok(())
     }
@@ -222,7 +225,7 @@ impl RunReplay<'_> {
     }
 
     fn append_lines(&mut self, line: &TraceLine, effects: &[String]) {
-        let lines = &mut self.replayed.lines;
+        let lines = &mut self.result.lines;
         lines.push(format!("{} {} {}", line.run, line.seq, line.event));
         lines.extend(effects.iter().map(|effect| format!("  {effect}")));
     }
@@ -259,10 +262,10 @@ fn first_difference(recorded: &str, replayed: &[String]) -> Option<(String, Stri
     loop {
         match (recorded.next(), replayed.next()) {
             (None, None) => return None,
-            (Some(then), Some(replayed)) if then == replayed => {}
-            (then, replayed) => {
+            (Some(expected), Some(replayed)) if expected == replayed => {}
+            (expected, replayed) => {
                 return Some((
-                    then.unwrap_or_else(nothing),
+                    expected.unwrap_or_else(nothing),
                     replayed.unwrap_or_else(nothing),
                 ));
             }

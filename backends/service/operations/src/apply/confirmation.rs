@@ -21,16 +21,16 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let engine = world.observe().await?;
         let preview = engine.preview(self.mode)?;
         self.show_plan(world, &engine, &preview).await?;
-        let (found, saved) = (preview.plan.fingerprint(), self.options.saved_plan);
-        if let Some(shown) = saved.filter(|shown| *shown != found) {
-            return Err(OperationError::Problems(vec![stale_plan(shown, found)]));
+        let (current, saved) = (preview.plan.fingerprint(), self.options.saved_plan);
+        if let Some(shown) = saved.filter(|shown| *shown != current) {
+            return Err(OperationError::Problems(vec![stale_plan(shown, current)]));
         }
         if let Some(data) = writable_data {
             data.guard(&preview.removals, self.context.messages)?;
         }
         self.ask_if_needed(&engine, &preview).await?;
         let yes = self.options.yes;
-        Ok(binding_fingerprint(found, saved.is_some(), yes))
+        Ok(binding_fingerprint(current, saved.is_some(), yes))
     }
 
     /// Shows the plan and its problems. After an error the command exits.
@@ -67,8 +67,8 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         preview: &Preview,
     ) -> Result<(), OperationError> {
         let messages = self.context.messages;
-        let protected = preview.removals.unconfirmed();
-        if let Some(what) = &protected {
+        let protected_removals = preview.removals.unconfirmed();
+        if let Some(what) = &protected_removals {
             // CI jobs pass `--yes` and `--plan` for every plan, so neither shows that a person approved this one.
             if self.options.yes {
                 let code = preview.removals.code;
@@ -81,10 +81,11 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         }
         let destroys = self.mode == Mode::Destroy;
         // Even if the plan is empty, `destroy` removes the cluster from the state.
-        let forgets = destroys && !engine.journal_state().created.is_empty();
-        let deletes = protected.is_some() || destroys;
-        let has_effect = !preview.plan.is_empty() || protected.is_some() || forgets;
-        if has_effect && !self.options.yes && !self.frontend.confirm(deletes).await {
+        let forgets_cluster = destroys && !engine.journal_state().created.is_empty();
+        let deletes_data = protected_removals.is_some() || destroys;
+        let has_effect =
+            !preview.plan.is_empty() || protected_removals.is_some() || forgets_cluster;
+        if has_effect && !self.options.yes && !self.frontend.confirm(deletes_data).await {
             messages.write("Nothing was changed.\n");
             return Err(OperationError::Stopped);
         }
@@ -92,11 +93,11 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
     }
 }
 
-/// A plan that the user has seen is executed as it was shown, or not at all. `--yes` without a saved plan accepts any
-/// plan, because the world can change at any time: after a crash, for example, machines continue the work that they
-/// have started.
-fn binding_fingerprint(found: u64, saved: bool, yes: bool) -> Option<u64> {
-    (saved || !yes).then_some(found)
+/// The fingerprint that the executed plan must have: a plan that the user has seen is executed as shown, or not at all.
+/// `--yes` without a saved plan accepts any plan, because the world can change at any time: after a crash, for example,
+/// machines continue the work that they have started.
+fn binding_fingerprint(current: u64, has_saved_plan: bool, yes: bool) -> Option<u64> {
+    (has_saved_plan || !yes).then_some(current)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
-//! Lists the objects that only the search for ties needs. A list that fails is reported as not checked.
+//! Lists extra objects to find ties (dependencies on the current cloud). A failed list is reported as not checked.
 
-use super::paths;
+use super::list_paths;
 use quorate_cluster::ClusterListing;
 use quorate_kubernetes::ties::{Collector, EXTRA_KINDS};
 use serde::Deserialize;
@@ -25,12 +25,12 @@ pub(super) async fn list_all(
 ) {
     let mut lists = Vec::new();
     for (kind, root, resource) in EXTRA_KINDS {
-        let all = paths(
+        let api_paths = list_paths(
             format!("{root}/{resource}"),
             kind != "IngressClass",
             namespaces,
         );
-        lists.push((resource.to_owned(), all));
+        lists.push((resource.to_owned(), api_paths));
         collector.mark_listed(kind);
     }
     for (group, version) in collector.relevant_apis() {
@@ -48,15 +48,15 @@ pub(super) async fn list_all(
             // All versions of a resource have the same objects.
             if resource.verbs.iter().any(|it| it == "list") && lists.iter().all(|it| it.0 != name) {
                 let path = format!("{root}/{}", resource.name);
-                lists.push((name, paths(path, resource.namespaced, namespaces)));
+                lists.push((name, list_paths(path, resource.namespaced, namespaces)));
             }
         }
     }
-    for (name, all) in lists {
-        for path in all {
-            let mut take = |page: &[u8]| collector.read(page);
-            let listed = cluster.list(&path, &mut take).await;
-            if let Err(why) = listed {
+    for (name, api_paths) in lists {
+        for path in api_paths {
+            let mut read_page = |page: &[u8]| collector.read(page);
+            let result = cluster.list(&path, &mut read_page).await;
+            if let Err(why) = result {
                 collector.skip(&format!("{name} (not listed: {why})"));
             }
         }

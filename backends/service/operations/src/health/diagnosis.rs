@@ -18,23 +18,23 @@ pub fn diagnose(manifest: &Manifest, network: &NetworkView) -> Vec<Incident> {
         manifest,
         network,
         witnesses: network.witnesses(),
-        unexplained: network.links(),
+        unexplained_links: network.links(),
         incidents: Vec::new(),
     };
-    diagnosis.find(|it, scope| {
+    diagnosis.add_incidents(|it, scope| {
         it.cause_by_pings(scope)
             .filter(|it| *it == Cause::Unreachable)
     });
-    diagnosis.find(|it, scope| {
+    diagnosis.add_incidents(|it, scope| {
         it.cause_by_witnesses(scope)
             .or_else(|| it.cause_by_pings(scope))
     });
-    let active = diagnosis.incidents.len();
-    diagnosis.find(|it, scope| {
+    let active_count = diagnosis.incidents.len();
+    diagnosis.add_incidents(|it, scope| {
         let witnesses = it.witnesses_of(scope);
         witnesses.cause().filter(|_| witnesses.is_avoided())
     });
-    let mut recovered = diagnosis.incidents.split_off(active);
+    let mut recovered = diagnosis.incidents.split_off(active_count);
     for incident in &mut recovered {
         if let Some(seconds) = diagnosis.witnesses_of(&incident.scope).returns_in() {
             incident.traffic = TrafficResponse::ReturnsIn(seconds);
@@ -67,11 +67,11 @@ fn scopes(network: &NetworkView) -> Vec<IncidentScope> {
     scopes.extend(regions.filter(|it| network.members(it).len() > 1));
     scopes.extend(network.machines.keys().cloned().map(IncidentScope::Node));
     scopes.extend((providers.len() > 2).then_some(IncidentScope::AllPaths));
-    scopes.extend(paths(network));
+    scopes.extend(path_scopes(network));
     scopes
 }
 
-fn paths(network: &NetworkView) -> Vec<IncidentScope> {
+fn path_scopes(network: &NetworkView) -> Vec<IncidentScope> {
     let providers = network.providers();
     let mut paths = Vec::new();
     for one in &providers {
@@ -86,12 +86,12 @@ struct Diagnosis<'a> {
     network: &'a NetworkView,
     /// The witnesses that are outside the scopes of all faults found so far.
     witnesses: Vec<(&'a MeshMachine, AgentStatus)>,
-    unexplained: Vec<MeasuredLink<'a>>,
+    unexplained_links: Vec<MeasuredLink<'a>>,
     incidents: Vec<Incident>,
 }
 
 impl<'a> Diagnosis<'a> {
-    fn find(&mut self, cause_of: impl Fn(&Self, &IncidentScope) -> Option<Cause>) {
+    fn add_incidents(&mut self, cause_of: impl Fn(&Self, &IncidentScope) -> Option<Cause>) {
         for scope in scopes(self.network) {
             if let Some(cause) = cause_of(self, &scope).filter(|_| !self.is_explained(&scope)) {
                 self.add(scope, cause);
@@ -100,7 +100,7 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn add(&mut self, scope: IncidentScope, cause: Cause) {
-        let pings = PingTotals::of(self.crossing(&scope).map(|it| it.health));
+        let pings = PingTotals::of(self.crossing_links(&scope).map(|it| it.health));
         let witnesses = self.witnesses_of(&scope);
         let incident = Incident {
             cause,
@@ -119,7 +119,7 @@ impl<'a> Diagnosis<'a> {
             traffic: witnesses.traffic(self.manifest, cause),
             scope,
         };
-        self.unexplained
+        self.unexplained_links
             .retain(|it| !touches(&incident.scope, it.ends));
         self.witnesses.retain(|it| !it.0.is_in(&incident.scope));
         self.incidents.push(incident);
@@ -138,8 +138,8 @@ impl<'a> Diagnosis<'a> {
     }
 
     /// The unexplained tunnels along a path, or between a group of machines and all others.
-    fn crossing(&self, scope: &IncidentScope) -> impl Iterator<Item = &MeasuredLink<'a>> {
-        self.unexplained.iter().filter(move |link| {
+    fn crossing_links(&self, scope: &IncidentScope) -> impl Iterator<Item = &MeasuredLink<'a>> {
+        self.unexplained_links.iter().filter(move |link| {
             touches(scope, link.ends) && !link.ends.iter().all(|it| it.is_in(scope))
         })
     }
@@ -149,32 +149,32 @@ impl<'a> Diagnosis<'a> {
         let cause = witnesses.cause().filter(|_| witnesses.is_degraded())?;
         let is_degraded = |path: &IncidentScope| self.witnesses_of(path).is_degraded();
         let is_everywhere =
-            paths(self.network).iter().all(is_degraded) && self.network.providers().len() > 1;
-        let is_located = match scope {
+            path_scopes(self.network).iter().all(is_degraded) && self.network.providers().len() > 1;
+        let is_scope_at_fault = match scope {
             IncidentScope::AllPaths => is_everywhere,
             IncidentScope::Path(..) => true,
             _ => witnesses.is_avoided() || !is_everywhere,
         };
-        is_located.then_some(cause)
+        is_scope_at_fault.then_some(cause)
     }
 
     fn cause_by_pings(&self, scope: &IncidentScope) -> Option<Cause> {
-        let cause = PingTotals::of(self.crossing(scope).map(|it| it.health)).cause()?;
-        let is_located = match scope {
-            IncidentScope::AllPaths => paths(self.network)
+        let cause = PingTotals::of(self.crossing_links(scope).map(|it| it.health)).cause()?;
+        let is_scope_at_fault = match scope {
+            IncidentScope::AllPaths => path_scopes(self.network)
                 .iter()
                 .all(|it| self.cause_by_pings(it) == Some(cause)),
             IncidentScope::Path(..) => self.is_uniform(scope, cause),
             _ => self.is_uniform(scope, cause) && self.is_own_fault(scope),
         };
-        is_located.then_some(cause)
+        is_scope_at_fault.then_some(cause)
     }
 
     /// Whether the symptom affects nearly all machines in the scope, and most machines at each provider outside it.
     fn is_uniform(&self, scope: &IncidentScope, cause: Cause) -> bool {
         let mut machines = BTreeMap::<_, PingTotals>::new();
         let mut sides = BTreeMap::<_, PingTotals>::new();
-        for link in self.crossing(scope) {
+        for link in self.crossing_links(scope) {
             for end in link.ends {
                 let side = (end.is_in(scope), &end.provider);
                 machines
@@ -190,15 +190,22 @@ impl<'a> Diagnosis<'a> {
                 Cause::Loss => it.loss() >= totals.loss().map(|average| average / 3.0),
                 _ => it.cause() == Some(cause),
             };
-            let here = machines.iter().filter(|it| it.0.0 == *side).map(|it| it.1);
-            let (all, affected) = (here.clone().count(), here.filter(is_affected).count());
-            let needed = if side.0 { all - all / 10 } else { all / 2 + 1 };
+            let side_machines = machines.iter().filter(|it| it.0.0 == *side).map(|it| it.1);
+            let (count, affected) = (
+                side_machines.clone().count(),
+                side_machines.filter(is_affected).count(),
+            );
+            let needed = if side.0 {
+                count - count / 10
+            } else {
+                count / 2 + 1
+            };
             totals.cause() == Some(cause) && affected >= needed
         })
     }
 
-    /// A bad tunnel does not show which of its ends is at fault. A group of machines is at fault if it does not respond
-    /// to Quorate either, or if other groups of its kind have a healthy path to each other.
+    /// Whether the scope's machines are at fault, which a bad tunnel alone does not show. They are if none responds to
+    /// Quorate either, or if a path outside the scope is healthy (for a whole provider, one between two providers).
     fn is_own_fault(&self, scope: &IncidentScope) -> bool {
         let members = self.network.members(scope);
         let is_whole_provider = self
@@ -207,21 +214,21 @@ impl<'a> Diagnosis<'a> {
             .values()
             .all(|it| it.is_in(scope) || it.provider != members[0].provider);
         let needs_two_providers = is_whole_provider && !matches!(scope, IncidentScope::Node(_));
-        let mut others = BTreeMap::<_, PingTotals>::new();
+        let mut other_paths = BTreeMap::<_, PingTotals>::new();
         for link in self
-            .unexplained
+            .unexplained_links
             .iter()
             .filter(|it| !touches(scope, it.ends))
         {
             let mut providers = link.ends.map(|it| &it.provider);
             providers.sort_unstable();
             if !needs_two_providers || providers[0] != providers[1] {
-                others.entry(providers).or_default().add(link.health);
+                other_paths.entry(providers).or_default().add(link.health);
             }
         }
         members
             .iter()
             .all(|it| self.network.report(&it.id).is_none())
-            || others.values().any(|it| it.cause().is_none())
+            || other_paths.values().any(|it| it.cause().is_none())
     }
 }

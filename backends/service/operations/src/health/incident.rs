@@ -77,7 +77,7 @@ pub struct Incident {
     pub loss: Option<f64>,
     /// The shortest round-trip time, in milliseconds.
     pub rtt_ms: Option<f64>,
-    /// The seconds since the fault started. Only witnesses know this.
+    /// The seconds since the fault started. `None` unless witnesses report it.
     pub age_s: Option<u64>,
     /// The effect on traffic.
     pub traffic: TrafficResponse,

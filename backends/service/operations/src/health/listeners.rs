@@ -44,12 +44,12 @@ pub(super) fn listeners(
             .iter()
             .any(|it| it.cause == Cause::Unreachable && it.machines.contains(id))
     };
-    let mut all = Vec::new();
+    let mut statuses = Vec::new();
     for balancer in &manifest.spec.load_balancers {
         for listener in &balancer.listeners {
             let backend = format!("{}-{}", balancer.name, listener.name);
             let state_on = |id: &ResourceId| match network.report(id) {
-                Some(report) => state(listener, &backend, &report.backends),
+                Some(report) => listener_state(listener, &backend, &report.backends),
                 None if is_unreachable(id) => ListenerState::Unreachable,
                 None => ListenerState::Unknown,
             };
@@ -57,27 +57,35 @@ pub(super) fn listeners(
                 .machines
                 .keys()
                 .filter(|id| balancer.pools.iter().any(|it| it == id.pool()));
-            all.push(ListenerStatus {
+            statuses.push(ListenerStatus {
                 name: format!("{}/{}", balancer.name, listener.name),
                 machines: machines.map(|id| (id.clone(), state_on(id))).collect(),
             });
         }
     }
-    all.retain(|it| !it.machines.is_empty());
-    all
+    statuses.retain(|it| !it.machines.is_empty());
+    statuses
 }
 
-fn state(listener: &LbRole, backend: &str, healthy: &BTreeMap<String, u32>) -> ListenerState {
-    let serves = |suffix: &str| healthy.get(&format!("{backend}{suffix}")).map(|it| *it > 0);
+fn listener_state(
+    listener: &LbRole,
+    backend: &str,
+    healthy_counts: &BTreeMap<String, u32>,
+) -> ListenerState {
+    let serves = |suffix: &str| {
+        healthy_counts
+            .get(&format!("{backend}{suffix}"))
+            .map(|it| *it > 0)
+    };
     // An API server accepts connections even when it is not ready, so readiness has its own backend.
-    let own = serves(if listener.kind == LbKind::Api {
+    let is_serving = serves(if listener.kind == LbKind::Api {
         "-whole"
     } else {
         ""
     });
-    match own {
+    match is_serving {
         _ if !listener.protocol.is_tcp() => ListenerState::Unchecked,
-        Some(_) if listener.old_cluster.is_some() && serves("_old") != own => {
+        Some(_) if listener.old_cluster.is_some() && serves("_old") != is_serving => {
             ListenerState::Unchecked
         }
         Some(true) => ListenerState::Serving,

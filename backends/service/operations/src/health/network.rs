@@ -17,10 +17,10 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// The number of machines in a sample: half of the SSH sessions, so that an observation can run at the same time.
+/// The number of machines in a sample: half of the SSH session limit, so that an observation can run at the same time.
 const SAMPLE_SIZE: usize = 16;
 
-/// A service reads this many machines at once, and leaves the other SSH sessions to repairs.
+/// A background read queries this many machines at once, and leaves the other SSH sessions to repairs.
 const BACKGROUND_SESSIONS: usize = 8;
 
 /// The response of one machine.
@@ -123,10 +123,10 @@ impl NetworkView {
         machines.sort_by_key(|it| {
             [Role::ControlPlane, Role::LoadBalancer].map(|role| !it.roles.contains(&role))
         });
-        let mut ranks = BTreeMap::<_, usize>::new();
+        let mut region_counts = BTreeMap::<_, usize>::new();
         let mut ordered = BTreeSet::new();
         for machine in machines {
-            let rank = ranks
+            let rank = region_counts
                 .entry((&machine.provider, &machine.region))
                 .or_default();
             *rank += 1;
@@ -164,11 +164,15 @@ impl NetworkView {
     pub(super) fn links(&self) -> Vec<MeasuredLink<'_>> {
         let mut links = Vec::new();
         for from in self.machines.values() {
-            let all = self.report(&from.id).into_iter().flat_map(|it| &it.links);
-            links.extend(all.filter(|it| it.pings_sent > 0).filter_map(|health| {
-                let ends = [from, self.machines.get(&health.machine)?];
-                Some(MeasuredLink { ends, health })
-            }));
+            let reported = self.report(&from.id).into_iter().flat_map(|it| &it.links);
+            links.extend(
+                reported
+                    .filter(|it| it.pings_sent > 0)
+                    .filter_map(|health| {
+                        let ends = [from, self.machines.get(&health.machine)?];
+                        Some(MeasuredLink { ends, health })
+                    }),
+            );
         }
         links
     }
@@ -187,7 +191,7 @@ impl NetworkView {
     }
 
     /// The paths between providers. Witnesses' measurements take precedence, because they cover the direct path even
-    /// while it is relayed.
+    /// while traffic is relayed.
     pub fn provider_paths(&self) -> BTreeMap<[String; 2], ProviderPath> {
         let mut totals = BTreeMap::<_, PingTotals>::new();
         for link in self.links() {

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// After the first response, the other machines get half of its response time as a grace period, but at least this.
+/// The minimum grace period for the other machines after the first response. Normally it is half that response's time.
 const MIN_GRACE: Duration = Duration::from_secs(2);
 
 /// The timeout for Kubernetes during an outage. It is longer if the connection is slow or the cluster is large.
@@ -74,19 +74,19 @@ impl Outage {
 
 /// Adds the responses of the `queried` machines to `network`, until the only missing ones are from machines that are
 /// down.
-pub(super) async fn collect(
+pub(super) async fn collect_responses(
     network: &mut NetworkView,
     queried: &BTreeSet<ResourceId>,
     mut responses: JoinSet<MachineResponse>,
 ) -> Outage {
     let started = Instant::now();
-    let mut first: Option<Duration> = None;
+    let mut first_response: Option<Duration> = None;
     loop {
         let mut outage = Outage::detect(network, queried);
         let is_complete = queried
             .iter()
             .all(|it| network.reports.contains_key(it) || outage.machines.contains(it));
-        let baseline = first.unwrap_or_default();
+        let baseline = first_response.unwrap_or_default();
         let grace = if outage.machines.is_empty() {
             Duration::ZERO
         } else {
@@ -95,13 +95,13 @@ pub(super) async fn collect(
         tokio::select! {
             Some(response) = responses.join_next() => {
                 let (machine, report) = response.expect("a request does not panic");
-                first = first.or(report.is_ok().then(|| started.elapsed()));
+                first_response = first_response.or(report.is_ok().then(|| started.elapsed()));
                 network.reports.insert(machine, report);
             }
             () = sleep_until(started + baseline + grace), if is_complete => {
-                let for_pods = TIMEOUT_PER_MACHINE * network.machines.len() as u32;
-                let time = CLUSTER_TIMEOUT.max(for_pods).max(baseline * 5 / 2);
-                outage.cluster_deadline = (!outage.providers.is_empty()).then_some(started + time);
+                let size_timeout = TIMEOUT_PER_MACHINE * network.machines.len() as u32;
+                let timeout = CLUSTER_TIMEOUT.max(size_timeout).max(baseline * 5 / 2);
+                outage.cluster_deadline = (!outage.providers.is_empty()).then_some(started + timeout);
                 return outage;
             }
         }
@@ -179,8 +179,8 @@ impl OutageWatch {
     }
 
     /// Returns adapters that send each call through [`Self::read`].
-    pub(super) fn guard(&self, adapters: &Adapters) -> Adapters {
-        let guarded = |adapter: &Adapter| -> Adapter {
+    pub(super) fn wrap(&self, adapters: &Adapters) -> Adapters {
+        let wrap_one = |adapter: &Adapter| -> Adapter {
             let (watch, adapter) = (self.clone(), Arc::clone(adapter));
             Arc::new(move |call| {
                 let (watch, adapter) = (watch.clone(), Arc::clone(&adapter));
@@ -197,10 +197,10 @@ impl OutageWatch {
             providers: adapters
                 .providers
                 .iter()
-                .map(|(name, it)| (Arc::clone(name), guarded(it)))
+                .map(|(name, it)| (Arc::clone(name), wrap_one(it)))
                 .collect(),
-            machines: guarded(&adapters.machines),
-            cluster: adapters.cluster.as_ref().map(guarded),
+            machines: wrap_one(&adapters.machines),
+            cluster: adapters.cluster.as_ref().map(wrap_one),
         }
     }
 }

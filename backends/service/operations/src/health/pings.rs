@@ -11,8 +11,8 @@ const SLOW_ROUND_TRIP: Duration = Duration::from_millis(450);
 #[derive(Debug, Default)]
 pub(crate) struct PingTotals {
     links: u32,
-    relayed: u32,
-    losing_large: u32,
+    relayed_links: u32,
+    links_losing_large: u32,
     sent: u32,
     lost: u32,
     min_rtt: Option<Duration>,
@@ -29,8 +29,8 @@ impl PingTotals {
 
     pub(super) fn add(&mut self, link: &LinkHealth) {
         self.links += 1;
-        self.relayed += u32::from(link.relay.is_some());
-        self.losing_large += u32::from(link.ping_large_ok == Some(false));
+        self.relayed_links += u32::from(link.relay.is_some());
+        self.links_losing_large += u32::from(link.ping_large_ok == Some(false));
         self.sent += link.pings_sent;
         self.lost += link.pings_lost;
         self.min_rtt = self.min_rtt.into_iter().chain(link.min_rtt).min();
@@ -51,9 +51,9 @@ impl PingTotals {
         let causes = [
             (self.lost == self.sent, Cause::Unreachable),
             (is_lossy, Cause::Loss),
-            (self.losing_large == self.links, Cause::LargePackets),
+            (self.links_losing_large == self.links, Cause::LargePackets),
             (self.min_rtt >= Some(SLOW_ROUND_TRIP), Cause::Delay),
-            (self.relayed == self.links, Cause::Relayed),
+            (self.relayed_links == self.links, Cause::Relayed),
         ];
         causes
             .into_iter()

@@ -4,7 +4,7 @@ use super::diagnosis::{degraded_machines, diagnose};
 use super::incident::Incident;
 use super::listeners::{ListenerStatus, listeners};
 use super::network::{NetworkView, request_reports};
-use super::outage::{Outage, OutageWatch, collect};
+use super::outage::{Outage, OutageWatch, collect_responses};
 use crate::world::{RealWorld, provider_warnings};
 use quorate_cluster::WorkloadReplicas;
 use quorate_driver::DriveError;
@@ -40,29 +40,29 @@ pub async fn survey(
     tests_mesh: bool,
 ) -> Result<(Engine, ClusterHealth), DriveError> {
     let peers = world.peers();
-    let tested = if tests_mesh { &peers[..] } else { &[] };
+    let mesh_peers = if tests_mesh { &peers[..] } else { &[] };
     let (outage, watch) = watch::channel(Outage::default());
     let watch = OutageWatch(watch);
-    let adapters = watch.guard(&world.driver_adapters);
+    let adapters = watch.wrap(&world.driver_adapters);
     let mut task = world.task(Mode::Observe, None, false);
     // These adapters retry calls themselves.
     task.limits.attempts = 1;
     let (engine, mut network, workloads, account_warnings) = tokio::join!(
         Box::pin(world.observe_through(task, &adapters)),
-        measure_sample(world, tested, &outage),
+        measure_sample(world, mesh_peers, &outage),
         workloads(world, &peers, &watch),
         account_warnings(world, &watch),
     );
     let engine = engine?;
     // While a region is down, the sample must suffice: tests from all machines of a large cluster take too long.
     if outage.borrow().providers.is_empty() {
-        let seen = engine.observation().expect("the world was observed");
-        let others = tested.iter().map(|it| it.machine.clone());
-        let others: BTreeSet<_> = others
-            .filter(|it| seen.responds(it) && network.report(it).is_none())
+        let observed = engine.observation().expect("the world was observed");
+        let remaining = mesh_peers.iter().map(|it| it.machine.clone());
+        let remaining: BTreeSet<_> = remaining
+            .filter(|it| observed.responds(it) && network.report(it).is_none())
             .collect();
         network.reports.extend(
-            request_reports(world, &others, tested, tested, others.len())
+            request_reports(world, &remaining, mesh_peers, mesh_peers, remaining.len())
                 .join_all()
                 .await,
         );
@@ -87,7 +87,7 @@ async fn measure_sample(
     let mut network = NetworkView::from_peers(&world.manifest, peers);
     let sample = network.sample();
     let responses = request_reports(world, &sample, peers, peers, sample.len());
-    let mut outage = collect(&mut network, &sample, responses).await;
+    let mut outage = collect_responses(&mut network, &sample, responses).await;
     let mut degraded = degraded_machines(&diagnose(&world.manifest, &network));
     // No request can be using a machine that is down, so such a machine causes no rerouting.
     degraded.retain(|it| !outage.machines.contains(it));

@@ -1,5 +1,5 @@
 use super::listeners::listeners;
-use super::outage::{Outage, OutageWatch, collect};
+use super::outage::{Outage, OutageWatch, collect_responses};
 use super::*;
 use quorate_hosts::{LinkHealth, NetworkReport};
 use quorate_manifest::manifest::Manifest;
@@ -276,7 +276,7 @@ async fn outage_after(mut network: NetworkView, at_a: u64, others: u64) -> (Outa
             it
         });
     (
-        collect(&mut network, &sample, responses.collect()).await,
+        collect_responses(&mut network, &sample, responses.collect()).await,
         started.elapsed().as_secs(),
     )
 }

@@ -22,7 +22,7 @@ impl<'a> WitnessView<'a> {
         scope: &'a IncidentScope,
     ) -> Self {
         let outside = witnesses.iter().filter(|it| !it.0.is_in(scope));
-        let all = network
+        let control_planes = network
             .machines
             .values()
             .filter(|it| it.roles.contains(&Role::ControlPlane));
@@ -30,18 +30,22 @@ impl<'a> WitnessView<'a> {
             scope,
             members: network.members(scope),
             statuses: outside.map(|it| &it.1).collect(),
-            majority: (all.count() / 2 + 1).max(2),
+            majority: (control_planes.count() / 2 + 1).max(2),
         }
     }
 
     /// A witness's measurement of its link to the scope, or along the scope if that is a path.
     fn link(&self, status: &'a AgentStatus) -> Option<&'a LinkStatus> {
-        let own = status.provider.as_ref()?;
+        let own_provider = status.provider.as_ref()?;
         match self.scope {
             IncidentScope::Provider(name) => status.links.get(name),
-            IncidentScope::Path(one, other) if own == one => status.links.get(other),
-            IncidentScope::Path(one, other) if own == other => status.links.get(one),
-            IncidentScope::AllPaths => status.links.iter().find(|it| it.0 != own).map(|it| it.1),
+            IncidentScope::Path(one, other) if own_provider == one => status.links.get(other),
+            IncidentScope::Path(one, other) if own_provider == other => status.links.get(one),
+            IncidentScope::AllPaths => status
+                .links
+                .iter()
+                .find(|it| it.0 != own_provider)
+                .map(|it| it.1),
             _ => None,
         }
     }
@@ -50,11 +54,11 @@ impl<'a> WitnessView<'a> {
         if let Some(link) = self.link(status) {
             return link.degradation;
         }
-        let each = self
+        let per_member = self
             .members
             .iter()
             .map(|it| status.degraded_machines.get(&it.address).copied());
-        each.collect::<Option<Vec<_>>>()?.pop()
+        per_member.collect::<Option<Vec<_>>>()?.pop()
     }
 
     fn degradations(&self) -> impl Iterator<Item = Degradation> {
@@ -63,10 +67,10 @@ impl<'a> WitnessView<'a> {
 
     /// The symptom that the witnesses report, even if it has ended.
     pub(super) fn cause(&self) -> Option<Cause> {
-        let first = self
+        let primary = self
             .degradations()
             .min_by_key(|it| (it.returns_in_seconds.is_some(), it.symptom))?;
-        Some(match first.symptom {
+        Some(match primary.symptom {
             Symptom::Loss => Cause::Loss,
             Symptom::Delay => Cause::Delay,
             Symptom::LargePackets => Cause::LargePackets,
@@ -122,11 +126,11 @@ impl<'a> WitnessView<'a> {
     }
 
     /// The average of a measurement over the witnesses.
-    pub(super) fn average(&self, read: fn(&LinkStatus) -> Option<f32>) -> Option<f64> {
+    pub(super) fn average(&self, measurement: fn(&LinkStatus) -> Option<f32>) -> Option<f64> {
         let values: Vec<_> = self
             .statuses
             .iter()
-            .filter_map(|it| read(self.link(it)?).map(f64::from))
+            .filter_map(|it| measurement(self.link(it)?).map(f64::from))
             .collect();
         (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
     }
@@ -154,13 +158,13 @@ impl<'a> WitnessView<'a> {
         } else if self.statuses.is_empty() {
             TrafficResponse::Unknown
         } else {
-            let mut concerned = self
+            let mut reporting = self
                 .statuses
                 .iter()
                 .filter(|it| self.link(it).is_some_and(|it| it.degradation.is_some()));
             let disabled = (failover.is_some_and(|it| !it.degraded) && cause != Cause::Unreachable)
                 .then_some(Obstacle::Disabled);
-            let obstacle = concerned.find_map(|it| it.obstacle).or(disabled);
+            let obstacle = reporting.find_map(|it| it.obstacle).or(disabled);
             obstacle.map_or(TrafficResponse::Undecided, TrafficResponse::Refused)
         }
     }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// The timeout for one load balancer's response. The other load balancers do not wait for it.
+/// The timeout for one load balancer's response. Calls to the other load balancers run concurrently.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout of the first call, which includes the login. A jump host or a hardware key can make the login slow.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(25);
@@ -23,13 +23,13 @@ const FIRST_TIMEOUT: Duration = Duration::from_secs(25);
 pub(super) struct Balancers {
     hosts: Arc<MachineAdapter>,
     machines: Vec<ResourceId>,
-    limit: Cell<Duration>,
+    next_timeout: Cell<Duration>,
 }
 
 /// The pools that have a listener with `oldCluster`.
-pub(super) fn shifting_pools(manifest: &Manifest) -> Vec<&str> {
-    let all = manifest.spec.load_balancers.iter();
-    let shifting = all.filter(|it| {
+pub(super) fn migration_pools(manifest: &Manifest) -> Vec<&str> {
+    let balancers = manifest.spec.load_balancers.iter();
+    let shifting = balancers.filter(|it| {
         it.listeners
             .iter()
             .any(|listener| listener.old_cluster.is_some())
@@ -42,7 +42,7 @@ pub(super) fn shifting_pools(manifest: &Manifest) -> Vec<&str> {
 
 impl Balancers {
     pub(super) fn open(context: &ClusterContext) -> Result<Self, OperationError> {
-        let pools = shifting_pools(&context.manifest);
+        let pools = migration_pools(&context.manifest);
         let KnownMachines { ids, hosts, .. } =
             KnownMachines::open_with(context, MachineAdapter::with_fast_login)?;
         let machines: Vec<_> = ids
@@ -57,12 +57,12 @@ impl Balancers {
         Ok(Self {
             hosts,
             machines,
-            limit: Cell::new(FIRST_TIMEOUT),
+            next_timeout: Cell::new(FIRST_TIMEOUT),
         })
     }
 
     pub(super) async fn call(&self, call: BalancerCall) -> BalancerResponses {
-        let limit = self.limit.replace(TIMEOUT);
+        let limit = self.next_timeout.replace(TIMEOUT);
         let mut tasks = JoinSet::new();
         for machine in &self.machines {
             let (hosts, machine) = (Arc::clone(&self.hosts), machine.clone());

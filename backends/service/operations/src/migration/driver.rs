@@ -23,11 +23,11 @@ use tokio::runtime::Runtime;
 
 pub(super) struct MigrationDriver {
     pub(super) balancers: Option<Balancers>,
-    /// The target share of a shift. It is kept here until it is recorded together with the shift's first share.
+    /// The target percentage of a gradual traffic shift, kept here until the shift's first step records it.
     pub(super) shift_goal: Option<u8>,
     pub(super) store: StateStore,
     record: MigrationRecord,
-    share: ShareFile,
+    share_file: ShareFile,
     shell: Shell,
     messages: Messages,
     stops: Option<StopRequests>,
@@ -42,19 +42,19 @@ fn interrupted(why: impl Display) -> MigrationError {
 }
 
 impl MigrationDriver {
-    /// Opens an existing state. With `locks`, also locks it and waits until no earlier command is running. A new state
-    /// is never created, because it would not know about an unfinished switchover.
+    /// Opens an existing state. With `lock`, also locks it and waits for any shell command that a killed process has
+    /// left running. A new state is never created, because it would not know about an unfinished switchover.
     pub(super) fn open(
         context: &ClusterContext,
-        directory: &Path,
-        locks: bool,
+        work_dir: &Path,
+        lock: bool,
     ) -> Result<Self, OperationError> {
         let mut store = context.existing_state()?;
         let shell = Shell {
-            directory: directory.to_owned(),
-            scratch: state::local_dir_of(&store),
+            work_dir: work_dir.to_owned(),
+            scratch_dir: state::local_dir_of(&store),
         };
-        if locks {
+        if lock {
             store = context.lock_state("quorate traffic")?;
             shell.wait_for_orphan(context.messages)?;
         }
@@ -62,7 +62,7 @@ impl MigrationDriver {
         Ok(Self {
             balancers: None,
             shift_goal: None,
-            share: ShareFile::of(&store, &record),
+            share_file: ShareFile::of(&store, &record),
             store,
             record,
             shell,
@@ -73,7 +73,7 @@ impl MigrationDriver {
         })
     }
 
-    /// Waits until any command that another computer may still be running has timed out.
+    /// Waits until any shell command that another computer may still be running has timed out.
     pub(super) fn wait_for_other_computer(&mut self, command_timeout: Span) {
         let entries = unfinished(&self.record.journal);
         if entries.iter().any(|it| !self.shell.ran_phase(it.at_ms)) {
@@ -104,7 +104,7 @@ impl MigrationDriver {
         }
     }
 
-    /// Corrects the journal if the user has promoted a side without Quorate, because `destroy` relies on it.
+    /// Corrects the journal if the user has made a cluster writable without Quorate: `destroy` reads the journal.
     fn record_writer(&mut self, set: &MigratedDataSet, to: ClusterSide) -> MigrationResult<()> {
         let last = self
             .record
@@ -157,7 +157,7 @@ impl MigrationWorld for MigrationDriver {
     }
 
     fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()> {
-        // If the note is not written, a resumed switchover only waits longer.
+        // If the phase cannot be noted, a resumed switchover only waits longer.
         drop(self.shell.note_phase(entry.at_ms));
         self.record.journal.push(entry);
         let stored = self.store.save_migration(&self.record);
@@ -171,8 +171,8 @@ impl MigrationWorld for MigrationDriver {
         side: ClusterSide,
         limit: Span,
     ) -> MigrationResult<String> {
-        let changes = !command.is_read_only();
-        if changes {
+        let is_write = !command.is_read_only();
+        if is_write {
             self.store.check_lock().map_err(interrupted)?;
         }
         let variables = [
@@ -182,12 +182,12 @@ impl MigrationWorld for MigrationDriver {
         ];
         let output = self
             .shell
-            .run(command.line(&set.commands), variables, changes, limit);
+            .run(command.line(&set.commands), variables, is_write, limit);
         output.map_err(|error| MigrationError::Failed(error.to_string()))
     }
 
     fn recorded_share(&self) -> TrafficShare {
-        self.record.share.max(self.share.read())
+        self.record.share.max(self.share_file.read())
     }
 
     fn record_share(&mut self, share: TrafficShare) -> MigrationResult<()> {
@@ -206,10 +206,10 @@ impl MigrationWorld for MigrationDriver {
         if share.percent > 0 {
             stored.map_err(interrupted)?;
         }
-        self.share.write(share).map_err(|error| {
+        self.share_file.write(share).map_err(|error| {
             interrupted(format!(
                 "the share cannot be stored in {}: {error}",
-                self.shell.scratch.display()
+                self.shell.scratch_dir.display()
             ))
         })
     }

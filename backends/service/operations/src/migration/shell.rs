@@ -32,10 +32,9 @@ const PHASES_FILE: &str = "migration-phases";
 const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 
 pub(super) struct Shell {
-    /// The working directory of the commands.
-    pub(super) directory: PathBuf,
+    pub(super) work_dir: PathBuf,
     /// A private directory for the lock and the output.
-    pub(super) scratch: PathBuf,
+    pub(super) scratch_dir: PathBuf,
 }
 
 impl Shell {
@@ -50,25 +49,25 @@ impl Shell {
     }
 
     /// Records that the commands of a phase run on this computer, where the lock shows whether they have exited.
-    pub(super) fn note_phase(&self, at_ms: u64) -> io::Result<()> {
+    pub(super) fn note_phase(&self, phase_start_ms: u64) -> io::Result<()> {
         self.open(PHASES_FILE)?
-            .write_all(format!("{at_ms}\n").as_bytes())
+            .write_all(format!("{phase_start_ms}\n").as_bytes())
     }
 
-    pub(super) fn ran_phase(&self, at_ms: u64) -> bool {
+    pub(super) fn ran_phase(&self, phase_start_ms: u64) -> bool {
         let noted = self.open(PHASES_FILE).and_then(read_text);
-        noted.is_ok_and(|text| text.lines().any(|it| it.parse() == Ok(at_ms)))
+        noted.is_ok_and(|text| text.lines().any(|it| it.parse() == Ok(phase_start_ms)))
     }
 
-    /// Returns the output of a command. Only a command that `changes` something holds the lock.
+    /// Returns the output of a command. It holds the lock only if `is_write`.
     pub(super) fn run(
         &self,
-        line: &str,
+        script: &str,
         variables: [(&str, &str); 3],
-        changes: bool,
+        is_write: bool,
         limit: Span,
     ) -> io::Result<String> {
-        let code = if changes {
+        let code = if is_write {
             self.open(LOCK_FILE)?
         } else {
             self.temp_file()?
@@ -79,10 +78,10 @@ impl Shell {
         let (stdout, stderr) = (self.temp_file()?, self.temp_file()?);
         let mut supervisor = Command::new("sh");
         supervisor
-            .args(["-c", SUPERVISOR, "sh", line])
+            .args(["-c", SUPERVISOR, "sh", script])
             .arg((limit.as_secs() + 1).to_string())
             .envs(variables)
-            .current_dir(&self.directory)
+            .current_dir(&self.work_dir)
             .stdin(code.try_clone()?)
             .stdout(stdout.try_clone()?)
             .stderr(stderr.try_clone()?)
@@ -97,21 +96,21 @@ impl Shell {
             }
             thread::sleep(Duration::from_millis(2));
         }
-        let mut why = match read_text(code)?.trim() {
-            "0" if changes => return read_text(stdout),
-            "0" => return read_text(stdout).map(|it| redact(line, it)),
+        let mut reason = match read_text(code)?.trim() {
+            "0" if is_write => return read_text(stdout),
+            "0" => return read_text(stdout).map(|it| redact(script, it)),
             "" => "it was killed".to_owned(),
             code => format!("exit code {code}"),
         };
-        let errors = SecretFilter::for_command(line).redact_text(&read_text(stderr)?);
+        let errors = SecretFilter::for_command(script).redact_text(&read_text(stderr)?);
         let words: Vec<_> = errors.split_whitespace().collect();
         if !words.is_empty() {
-            why = format!(
-                "{why} ({:.600})",
+            reason = format!(
+                "{reason} ({:.600})",
                 words[words.len().saturating_sub(50)..].join(" ")
             );
         }
-        Err(io::Error::other(why))
+        Err(io::Error::other(reason))
     }
 
     fn open(&self, name: &str) -> io::Result<File> {
@@ -120,13 +119,13 @@ impl Shell {
             .append(true)
             .create(true)
             .mode(0o600)
-            .open(self.scratch.join(name))
+            .open(self.scratch_dir.join(name))
     }
 
     fn temp_file(&self) -> io::Result<File> {
         let name = format!("output-{:016x}", random_u64());
         let file = self.open(&name)?;
-        fs::remove_file(self.scratch.join(name))?;
+        fs::remove_file(self.scratch_dir.join(name))?;
         Ok(file)
     }
 }
@@ -139,14 +138,14 @@ fn spawn_unblocked(command: &mut Command) -> io::Result<Child> {
     child
 }
 
-/// Removes secrets from a query's output, because errors quote it. A Boolean or a position is never changed.
-fn redact(line: &str, output: String) -> String {
+/// Removes secrets from a query's output, because errors quote it. A Boolean or a replication position is left as is.
+fn redact(script: &str, output: String) -> String {
     let response = output.trim();
     let is_number = |it: &str| u32::from_str_radix(it, 16).is_ok() || it.parse::<u128>().is_ok();
     if response.len() <= "false".len() || response.split('/').all(is_number) {
         output
     } else {
-        SecretFilter::for_command(line).redact_text(&output)
+        SecretFilter::for_command(script).redact_text(&output)
     }
 }
 
@@ -165,11 +164,11 @@ mod tests {
     fn command_that_hangs_or_fails_has_no_output_and_releases_the_lock() {
         let dir = tempfile::tempdir().unwrap();
         let shell = Shell {
-            directory: dir.path().into(),
-            scratch: dir.path().into(),
+            work_dir: dir.path().into(),
+            scratch_dir: dir.path().into(),
         };
-        let run = |line: &str, ms| {
-            let result = shell.run(line, [("A", "$(a) b"); 3], true, Span::from_ms(ms));
+        let run = |script: &str, ms| {
+            let result = shell.run(script, [("A", "$(a) b"); 3], true, Span::from_ms(ms));
             result.unwrap_or_else(|error| error.to_string())
         };
         assert_eq!(run("echo 1; sleep 60", 20), "it timed out after 20ms");

@@ -12,7 +12,7 @@ use serde::Serialize;
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationStatus {
-    /// The newest share that is recorded or in effect, in percent.
+    /// The new cluster's share of the traffic, in percent: the newest one that is recorded or in effect.
     pub share: u8,
     /// Each listener on each load balancer that responded.
     pub listeners: Vec<ListenerStatus>,
@@ -39,7 +39,7 @@ pub struct ListenerStatus {
     pub new: SideTraffic,
 }
 
-/// The two sides of a data set.
+/// The state of a data set in the old and the new cluster.
 #[derive(Debug, Serialize)]
 pub struct DataSetStatus {
     /// The data set's name in the manifest.
@@ -138,8 +138,8 @@ impl MigrationStatus {
                     "{name} has a share of {share}%: run `quorate traffic shift` again"
                 ));
             }
-            for (side, traffic, idle_at) in [("old", old, 100), ("new", new, 0)] {
-                if traffic.healthy == 0 && *share != idle_at {
+            for (side, traffic, idle_share) in [("old", old, 100), ("new", new, 0)] {
+                if traffic.healthy == 0 && *share != idle_share {
                     self.problems.push(format!(
                         "{name}: the {side} cluster fails its health checks"
                     ));

@@ -24,18 +24,18 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
 
 async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
     let (programs, name) = (checks.hosts.programs(), &pool.name);
-    let missing = |architecture| match kind {
+    let program_error = |architecture| match kind {
         Kind::Standby => programs.standby(architecture).err(),
         _ => programs.agent(architecture).err(),
     };
     let machines = checks.installed(kind).map(|it| it.id.machine());
     let machines: Vec<_> = machines.filter(|it| *name == it.pool()).collect();
-    let is_requested = !checks.is_running || checks.requests_machines(pool);
-    let mut found = architectures_of_types(checks.manifest, pool);
+    let stops_plan = !checks.is_running || checks.requests_machines(pool);
+    let mut architectures = architectures_of_types(checks.manifest, pool);
     if machines.is_empty() {
         if kind == Kind::FailoverAgent
-            && is_requested
-            && let Some(error) = found.into_iter().find_map(missing)
+            && stops_plan
+            && let Some(error) = architectures.into_iter().find_map(program_error)
         {
             checks.report.notes.push(format!(
                 "node pool {name} needs an agent only for failover, or if its kernel has no \
@@ -45,36 +45,36 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
         return;
     }
     let mut unsupported = ARCHITECTURES.to_vec();
-    unsupported.retain(|it| missing(*it).is_some());
+    unsupported.retain(|it| program_error(*it).is_some());
     let Some(first) = unsupported.first().copied() else {
         return;
     };
-    if found.is_empty() && !pool.hosts.is_empty() {
-        found = architectures_of_hosts(checks, machines).await;
+    if architectures.is_empty() && !pool.hosts.is_empty() {
+        architectures = architectures_of_hosts(checks, machines).await;
     }
-    if found.is_empty() && unsupported == ARCHITECTURES {
-        found.push(first);
-    } else if found.is_empty() && is_requested {
+    if architectures.is_empty() && unsupported == ARCHITECTURES {
+        architectures.push(first);
+    } else if architectures.is_empty() && stops_plan {
         let reason = format!("it is not known yet, and Quorate has no {kind} for {first}");
         checks.report.note_unchecked(
             &format!("the CPU architecture of node pool {name}"),
             &reason,
         );
     }
-    unsupported.retain(|it| found.contains(it));
+    unsupported.retain(|it| architectures.contains(it));
     let problems = unsupported.into_iter().filter_map(|architecture| {
         Some(PreflightProblem {
             what: format!("node pool {name}: its machines need a {kind} for {architecture}"),
-            fix: missing(architecture)?.to_string(),
+            fix: program_error(architecture)?.to_string(),
         })
     });
-    checks.add(Vec::from_iter(problems).into(), is_requested);
+    checks.add(Vec::from_iter(problems).into(), stops_plan);
 }
 
 /// Returns an empty list if the names of the provider's machine types do not determine the architecture.
 fn architectures_of_types(manifest: &Manifest, pool: &NodePool) -> Vec<Architecture> {
     use ProviderKind::{Aws, Azure, Digitalocean, Exoscale, Gcp, Hetzner, Oci};
-    let is_known = manifest.spec.providers.iter().any(|it| {
+    let has_known_types = manifest.spec.providers.iter().any(|it| {
         it.name == pool.provider
             && matches!(
                 it.kind,
@@ -82,7 +82,7 @@ fn architectures_of_types(manifest: &Manifest, pool: &NodePool) -> Vec<Architect
             )
     });
     let types = pool.machine_type.iter().chain(&pool.machine_types);
-    let architectures = types.filter(|_| is_known).map(|name| {
+    let architectures = types.filter(|_| has_known_types).map(|name| {
         let site = NodeSite {
             machine: "",
             region: "",

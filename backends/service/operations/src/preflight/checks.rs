@@ -19,20 +19,20 @@ pub(super) struct Checks<'a> {
     /// Whether the cluster has a prepared machine.
     pub(super) is_running: bool,
     /// The last manifest that was applied to the running cluster.
-    pub(super) applied: Option<&'a Arc<Manifest>>,
+    pub(super) last_applied: Option<&'a Arc<Manifest>>,
     pub(super) messages: Messages,
     pub(super) report: PreflightReport,
 }
 
 impl Checks<'_> {
     /// Records the result of a check. Problems that do not stop the plan are printed as warnings.
-    pub(super) fn add(&mut self, mut found: PreflightReport, stops_plan: bool) {
+    pub(super) fn add(&mut self, mut result: PreflightReport, stops_plan: bool) {
         if !stops_plan {
-            for problem in found.problems.drain(..) {
+            for problem in result.problems.drain(..) {
                 self.messages.warning(&problem);
             }
         }
-        self.report.merge(found);
+        self.report.merge(result);
     }
 
     pub(super) fn created(&self) -> impl Iterator<Item = &Arc<Resource>> {
@@ -63,14 +63,14 @@ impl Checks<'_> {
         let mut machines = self
             .created()
             .filter(|it| matches!(it.spec.kind(), Kind::Machine | Kind::Host));
-        self.applied
+        self.last_applied
             .is_none_or(|it| !it.spec.node_pools.contains(pool))
             && machines.any(|it| pool.name == it.id.machine().pool())
     }
 
     /// Whether a provider, or one of its node pools or DNS entries, is new or changed.
     pub(super) fn changes_provider(&self, name: &str) -> bool {
-        let Some(applied) = self.applied else {
+        let Some(applied) = self.last_applied else {
             return true;
         };
         let (old, new) = (&applied.spec, &self.manifest.spec);

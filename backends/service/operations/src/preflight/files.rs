@@ -16,23 +16,23 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
         .installed(Kind::StoragePool)
         .next()
         .map(|it| &it.spec);
-    let mut releases = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
+    let mut errors = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
     for (verb, resource) in &checks.steps {
         if let ResourceSpec::Addon(addon) = &resource.spec
             && let Some(builtin) = addon.builtin
         {
-            releases.extend(builtin_problem(manifest, builtin, *verb, messages).await);
+            errors.extend(builtin_problem(manifest, builtin, *verb, messages).await);
         }
     }
-    let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
+    let errors = errors.into_iter().map(|(field, fault)| PreflightProblem {
         what: format!("{field}: {}", fault.detail),
         fix: "specify a file with the Kubernetes objects of a release; relative paths start at the current \
               directory"
             .to_owned(),
     });
-    checks.report.problems.extend(releases);
-    let prepares = checks.installs(Kind::Host);
-    let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {
+    checks.report.problems.extend(errors);
+    let prepares_hosts = checks.installs(Kind::Host);
+    let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares_hosts) else {
         return;
     };
     // The other machines, such as load balancers, download no Kubernetes.

@@ -8,18 +8,18 @@ use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceSpec;
 use std::collections::BTreeSet;
 
-/// Reports unreadable sources as problems if the plan needs them, and otherwise as warnings.
+/// Reports unreadable files and credentials as problems if the plan needs them, and otherwise as warnings.
 pub(super) fn check(checks: &mut Checks<'_>) {
     let (manifest, messages) = (checks.manifest, checks.messages);
     let pools = &manifest.spec.node_pools;
-    let updated = pools.iter().filter(|pool| {
+    let updated_pools = pools.iter().filter(|pool| {
         let mut resources = checks.steps.iter().map(|it| &it.1);
         resources.any(|it| {
             matches!(it.spec, ResourceSpec::HostSettings { .. })
                 && pool.name == it.id.machine().pool()
         })
     });
-    let needed = unreadable_sources(manifest, updated);
+    let needed = unreadable_sources(manifest, updated_pools);
     for why in unreadable_sources(manifest, pools).difference(&needed) {
         messages.write(&format!(
             "warning: {}; it is unknown whether the machines have its current content\n",
@@ -32,7 +32,7 @@ pub(super) fn check(checks: &mut Checks<'_>) {
     ));
 }
 
-/// Reports the sources that are missing on a standby, which may have to replace a machine of any pool.
+/// Reports the files and credentials that are missing on a standby, which may have to replace a machine of any pool.
 pub fn missing_on_standby(manifest: &Manifest) -> Vec<PreflightProblem> {
     let missing = unreadable_sources(manifest, &manifest.spec.node_pools);
     with_fix(missing, "add it to the directory `spec.standbys.home`")

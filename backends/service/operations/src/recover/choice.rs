@@ -9,8 +9,7 @@ pub(super) struct BackupRequest<'a> {
     pub(super) cluster: &'a str,
     pub(super) uid: Option<u64>,
     pub(super) snapshot: Option<&'a str>,
-    /// The cluster UID in the state.
-    pub(super) known: Option<u64>,
+    pub(super) state_uid: Option<u64>,
 }
 
 /// Why no backup was chosen.
@@ -23,10 +22,10 @@ pub(super) enum BackupChoiceError {
         requested: String,
         names: Vec<String>,
     },
-    #[error("{reason}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.all, *known))]
+    #[error("{reason}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.available, *known))]
     Unclear {
         reason: BackupAmbiguity,
-        all: Vec<StoredBackup>,
+        available: Vec<StoredBackup>,
         known: Option<u64>,
     },
 }
@@ -49,32 +48,38 @@ pub(super) fn whose(uid: Option<u64>) -> String {
 }
 
 impl BackupRequest<'_> {
-    /// `all` must be sorted by cluster, then by time.
-    pub(super) fn choose(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
-        let (Some(first), Some(last)) = (all.first(), all.last()) else {
+    /// `available` must be sorted by cluster, then by time.
+    pub(super) fn choose(
+        &self,
+        available: &[StoredBackup],
+    ) -> Result<StoredBackup, BackupChoiceError> {
+        let (Some(first), Some(last)) = (available.first(), available.last()) else {
             return Err(BackupChoiceError::NoBackups(self.cluster.to_owned()));
         };
         if self.uid.is_some() || self.snapshot.is_some() {
-            return self.find_requested(all);
+            return self.find_requested(available);
         }
         if first.uid != last.uid {
-            return Err(self.ambiguous(BackupAmbiguity::SeveralClusters, all));
+            return Err(self.ambiguous(BackupAmbiguity::SeveralClusters, available));
         }
         if last
             .uid
-            .zip(self.known)
-            .is_some_and(|(its, own)| its != own)
+            .zip(self.state_uid)
+            .is_some_and(|(backup_uid, state_uid)| backup_uid != state_uid)
         {
-            return Err(self.ambiguous(BackupAmbiguity::OtherCluster, all));
+            return Err(self.ambiguous(BackupAmbiguity::OtherCluster, available));
         }
         Ok(last.clone())
     }
 
-    fn find_requested(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
+    fn find_requested(
+        &self,
+        available: &[StoredBackup],
+    ) -> Result<StoredBackup, BackupChoiceError> {
         let of_cluster = |backup: &&StoredBackup| self.uid.is_none() || backup.uid == self.uid;
-        let backups: Vec<_> = all.iter().filter(of_cluster).collect();
+        let backups: Vec<_> = available.iter().filter(of_cluster).collect();
         let Some(newest) = backups.last() else {
-            return Err(self.ambiguous(BackupAmbiguity::UnknownUid { uid: self.uid }, all));
+            return Err(self.ambiguous(BackupAmbiguity::UnknownUid { uid: self.uid }, available));
         };
         let requested = self.snapshot.unwrap_or(&newest.name);
         let found = backups.iter().find(|backup| backup.name == requested);
@@ -86,27 +91,30 @@ impl BackupRequest<'_> {
             })
     }
 
-    fn ambiguous(&self, reason: BackupAmbiguity, all: &[StoredBackup]) -> BackupChoiceError {
+    fn ambiguous(&self, reason: BackupAmbiguity, available: &[StoredBackup]) -> BackupChoiceError {
         BackupChoiceError::Unclear {
             reason,
-            all: all.to_vec(),
-            known: self.known,
+            available: available.to_vec(),
+            known: self.state_uid,
         }
     }
 }
 
 /// Lists the newest backup of each cluster, for messages.
-fn clusters(all: &[StoredBackup], known: Option<u64>) -> String {
-    let clusters = all.chunk_by(|one, next| one.uid == next.uid);
+fn clusters(available: &[StoredBackup], state_uid: Option<u64>) -> String {
+    let clusters = available.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
         let StoredBackup { uid, name } = backups.last()?;
-        let own = if uid.is_some() && *uid == known {
+        let match_note = if uid.is_some() && *uid == state_uid {
             ", which matches the state"
         } else {
             ""
         };
         let count = backups.len();
-        Some(format!("{name} (newest of {count}, {}{own})", whose(*uid)))
+        Some(format!(
+            "{name} (newest of {count}, {}{match_note})",
+            whose(*uid)
+        ))
     });
     joined(clusters, "; ")
 }
@@ -119,7 +127,7 @@ mod tests {
         cluster: "shop",
         uid: None,
         snapshot: None,
-        known: None,
+        state_uid: None,
     };
     const OLD: [(Option<u64>, &str); 2] = [(None, "a"), (None, "b")];
     const PRODUCTION: [(Option<u64>, &str); 2] = [(Some(7), "c"), (Some(7), "d")];
@@ -127,9 +135,9 @@ mod tests {
 
     fn chosen(
         request: &BackupRequest<'_>,
-        all: &[[(Option<u64>, &str); 2]],
+        available: &[[(Option<u64>, &str); 2]],
     ) -> Result<String, BackupChoiceError> {
-        let backups = all.iter().flatten().map(|(uid, name)| StoredBackup {
+        let backups = available.iter().flatten().map(|(uid, name)| StoredBackup {
             uid: *uid,
             name: (*name).to_owned(),
         });
@@ -139,8 +147,8 @@ mod tests {
 
     #[test]
     fn newest_backup_of_the_only_cluster_is_chosen() {
-        for known in [None, Some(7)] {
-            let request = BackupRequest { known, ..ANY };
+        for state_uid in [None, Some(7)] {
+            let request = BackupRequest { state_uid, ..ANY };
             assert_eq!(chosen(&request, &[OLD]).unwrap(), "b");
             assert_eq!(chosen(&request, &[PRODUCTION]).unwrap(), "d");
         }
@@ -157,8 +165,8 @@ mod tests {
         let listed = "d (newest of 2, uid 0000000000000007); f (newest of 2, uid 0000000000000008)";
         assert!(error.ends_with(listed), "{error}");
         assert!(chosen(&ANY, &[OLD, REHEARSAL]).is_err());
-        let known = Some(7);
-        let error = chosen(&BackupRequest { known, ..ANY }, &[REHEARSAL]).unwrap_err();
+        let state_uid = Some(7);
+        let error = chosen(&BackupRequest { state_uid, ..ANY }, &[REHEARSAL]).unwrap_err();
         let error = error.to_string();
         assert!(error.contains("belong to different clusters"), "{error}");
     }

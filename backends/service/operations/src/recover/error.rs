@@ -37,14 +37,14 @@ pub(super) enum RecoverError {
     )]
     Volumes(Vec<String>),
     #[error(
-        "this cluster still exists in the state in {place}. If any control plane nodes remain, \
-         run `{restore}`. Otherwise run `{destroy}`, which deletes the rest of the cluster, and \
+        "this cluster still exists in the state in {location}. If any control plane nodes remain, \
+         run `{restore_command}`. Otherwise run `{destroy_command}`, which deletes the rest of the cluster, and \
          then run this command again"
     )]
     ClusterExists {
-        place: PathBuf,
-        restore: String,
-        destroy: String,
+        location: PathBuf,
+        restore_command: String,
+        destroy_command: String,
     },
     #[error(
         "the interrupted restore is part of a recovery, and pods could start with empty volumes. Continue it with `{0}`"

@@ -23,7 +23,7 @@ pub(crate) async fn drive_until_initialized(
     signals: &mut StopRequests,
 ) -> Result<RunResult, DriveError> {
     let (stop, mut stops) = unbounded_channel();
-    let ports = adapters_stopping_after_init(world, cas, &stop);
+    let adapters = adapters_stopping_after_init(world, cas, &stop);
     let forward = async {
         while let Some(signal) = signals.recv().await {
             let _ended = stop.send(signal);
@@ -32,7 +32,7 @@ pub(crate) async fn drive_until_initialized(
     };
     tokio::select! {
         biased;
-        result = drive(task, store, &ports, observer, &mut stops) => result,
+        result = drive(task, store, &adapters, observer, &mut stops) => result,
         () = forward => unreachable!("it waits for ever"),
     }
 }
@@ -50,27 +50,27 @@ fn adapters_stopping_after_init(
     cas: &Arc<ClusterCas>,
     stop: &UnboundedSender<StopRequest>,
 ) -> Adapters {
-    let mut ports = world.driver_adapters.clone();
-    let (Some(port), Some(cluster)) = (ports.cluster.take(), &world.cluster) else {
-        return ports;
+    let mut adapters = world.driver_adapters.clone();
+    let (Some(inner), Some(cluster)) = (adapters.cluster.take(), &world.cluster) else {
+        return adapters;
     };
     let (cluster, cas) = (Arc::clone(cluster), Arc::clone(cas));
     let stop = stop.clone();
     let wrapped: Adapter = Arc::new(move |call| {
         if call.verb != Verb::Init {
-            return port(call);
+            return inner(call);
         }
-        let (port, cluster) = (Arc::clone(&port), Arc::clone(&cluster));
+        let (inner, cluster) = (Arc::clone(&inner), Arc::clone(&cluster));
         let (cas, stop) = (Arc::clone(&cas), stop.clone());
         Box::pin(async move {
             cluster.put_cas(&call, &cas).await?;
-            let response = port(call).await;
+            let response = inner(call).await;
             if response.is_ok() {
                 let _ended = stop.send(StopRequest::Terminate);
             }
             response
         })
     });
-    ports.cluster = Some(wrapped);
-    ports
+    adapters.cluster = Some(wrapped);
+    adapters
 }

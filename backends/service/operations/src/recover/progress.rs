@@ -28,7 +28,6 @@ pub(crate) struct RecoveryProgress {
 }
 
 impl RecoveryProgress {
-    /// The claims that still have to be restored.
     pub(crate) fn pending_claims(&self) -> &[String] {
         self.claims.as_ref().map_or(&[], |it| &it.pending)
     }

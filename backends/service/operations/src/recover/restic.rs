@@ -113,7 +113,7 @@ impl EtcdRepository {
         let repository = format!("{}/etcd", self.location.repositories);
         let (key, secret) = self.login.split_once(':').unwrap_or_default();
         let mut command = Command::new("restic");
-        // The user's own settings would take precedence, or be combined with this key.
+        // The user's environment variables would override these settings, or be combined with these credentials.
         for (name, _) in env::vars_os() {
             if ["RESTIC_", "AWS_"]
                 .iter()

@@ -3,7 +3,7 @@
 use super::RecoverOptions;
 use super::error::RecoverError;
 use super::restic::EtcdRepository;
-use crate::backup::backup_of;
+use crate::backup::backup_settings;
 use crate::runtime;
 use quorate_backup::{BackupBucket, OpenedBackup, StoredBackup};
 use quorate_bucket::BucketUrl;
@@ -31,13 +31,13 @@ impl<'a> BackupSource<'a> {
                 .ok_or(RecoverError::NoIdentity)?;
             return Ok(Self::Restic(EtcdRepository::open(backups, cluster)?));
         };
-        let configured = backup_of(manifest).map(|backups| &backups.to);
-        let from = options
+        let configured = backup_settings(manifest).map(|backups| &backups.to);
+        let url = options
             .from
             .as_ref()
             .or(configured)
             .ok_or(RecoverError::NoBucket)?;
-        let bucket = BackupBucket::open(&BucketUrl::parse(from)?, cluster)?;
+        let bucket = BackupBucket::open(&BucketUrl::parse(url)?, cluster)?;
         Ok(Self::Age(Box::new(bucket), identity))
     }
 

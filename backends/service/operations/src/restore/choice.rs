@@ -23,7 +23,7 @@ pub(super) struct RestoreSources<'a> {
 /// The user's options that affect the choice.
 #[derive(Default)]
 pub(super) struct RestoreRequest<'a> {
-    pub(super) snapshot: bool,
+    pub(super) has_snapshot: bool,
     pub(super) survivor: Option<&'a str>,
     pub(super) onto: Option<&'a str>,
     pub(super) lost_nodes: &'a [String],
@@ -60,13 +60,14 @@ pub(super) fn choose(
     if reachable.is_empty() {
         return Err(RestoreRefusal::NoneReachable);
     }
-    let best = most_recent_member(&reachable);
-    let is_newest =
-        |snapshot: &StoredSnapshot| best.is_none_or(|(_, revision)| snapshot.revision >= revision);
+    let newest_disk = most_recent_member(&reachable);
+    let is_newest = |snapshot: &StoredSnapshot| {
+        newest_disk.is_none_or(|(_, revision)| snapshot.revision >= revision)
+    };
     let chosen_snapshot = match (request.survivor, sources.snapshot) {
         (Some(_), _) | (None, None) => None,
         (None, Some(snapshot)) => {
-            let is_requested = request.snapshot || request.onto.is_some();
+            let is_requested = request.has_snapshot || request.onto.is_some();
             (is_requested || is_newest(snapshot)).then_some(snapshot)
         }
     };
@@ -81,10 +82,10 @@ pub(super) fn choose(
                 revision: Some(snapshot.revision),
                 onto: onto.clone(),
                 lost_nodes,
-                loss: loss_of_snapshot(snapshot, best),
+                loss: loss_of_snapshot(snapshot, newest_disk),
             })
         }
-        None => from_disk(&reachable, request, best, lost_nodes),
+        None => from_disk(&reachable, request, newest_disk, lost_nodes),
     }
 }
 
@@ -96,26 +97,25 @@ fn first_with_etcd<'a>(reachable: &[(&'a ResourceId, SurvivingMember)]) -> &'a R
     reachable.iter().find(has_etcd).unwrap_or(&reachable[0]).0
 }
 
-/// The member with the newest data.
 fn most_recent_member<'a>(
     reachable: &[(&'a ResourceId, SurvivingMember)],
 ) -> Option<(&'a ResourceId, u64)> {
-    let known = reachable.iter();
-    let known = known.filter_map(|(machine, member)| Some((*machine, member.revision?)));
+    let revisions = reachable.iter();
+    let revisions = revisions.filter_map(|(machine, member)| Some((*machine, member.revision?)));
     // Among members with the same revision, the first wins.
-    known.rev().max_by_key(|(_, revision)| *revision)
+    revisions.rev().max_by_key(|(_, revision)| *revision)
 }
 
 fn from_disk(
     reachable: &[(&ResourceId, SurvivingMember)],
     request: &RestoreRequest<'_>,
-    best: Option<(&ResourceId, u64)>,
+    newest_disk: Option<(&ResourceId, u64)>,
     lost_nodes: Vec<ResourceId>,
 ) -> Result<RestoreChoice, RestoreRefusal> {
     if let Some(name) = request.onto {
         return Err(RestoreRefusal::NoSnapshot(name.to_owned()));
     }
-    let (onto, revision) = match (request.survivor, best) {
+    let (onto, revision) = match (request.survivor, newest_disk) {
         (Some(name), _) => {
             let (machine, member) = find_reachable(reachable, name)?;
             if member.revision.is_none() && !member.running {
@@ -126,7 +126,7 @@ fn from_disk(
         (None, Some((machine, revision))) => (machine, Some(revision)),
         (None, None) => return Err(RestoreRefusal::NoData),
     };
-    let loss = match (revision, best) {
+    let loss = match (revision, newest_disk) {
         (Some(restored), Some((other, newest))) if newest > restored => format!(
             "Lost: {} revisions that are on the disk of {other}, but not on that of {onto}.",
             newest - restored
@@ -146,9 +146,9 @@ fn from_disk(
     })
 }
 
-fn loss_of_snapshot(snapshot: &StoredSnapshot, best: Option<(&ResourceId, u64)>) -> String {
+fn loss_of_snapshot(snapshot: &StoredSnapshot, newest_disk: Option<(&ResourceId, u64)>) -> String {
     let restored = snapshot.revision;
-    match best {
+    match newest_disk {
         Some((machine, newest)) if newest > restored => format!(
             "Lost: everything after revision {restored} of {:.0}. The disk of {machine} is {} \
              revisions ahead: to keep them, use `--survivor {machine}` in place of --snapshot \

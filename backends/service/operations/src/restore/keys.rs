@@ -14,24 +14,24 @@ pub fn read_keys(path: &Path) -> Result<EncryptionKeys, RestoreError> {
 }
 
 impl RestoreContext {
-    /// Finds the keys for a snapshot, or returns why it could not be read. A restore from a disk needs none, because
-    /// the keys are already on that node.
+    /// Finds the keys for a snapshot, or fails if its Secrets could not be decrypted. A restore from a disk needs no
+    /// keys, because they are already on that node.
     pub(super) async fn find_keys(
         &self,
         progress: &RestoreProgress,
-        given: Option<&EncryptionKeys>,
+        user_keys: Option<&EncryptionKeys>,
     ) -> Result<Option<RestoredKeys>, RestoreError> {
         let EtcdRestoreSource::Snapshot(snapshot) = &progress.source else {
             return Ok(None);
         };
-        let all = progress.control_planes.keys();
-        let others: Vec<_> = all.filter(|id| **id != progress.onto).cloned().collect();
+        let nodes = progress.control_planes.keys();
+        let others: Vec<_> = nodes.filter(|id| **id != progress.onto).cloned().collect();
         let found = self.cluster.find_restored_keys(
             &self.addresses,
             &progress.onto,
             &others,
             snapshot,
-            given,
+            user_keys,
         );
         found.await.map_err(RestoreError::FindKeys)
     }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// The pause between attempts of a step, and the number of attempts. etcd may take 30 s to stop.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-const RETRIES_MAX: u32 = 6;
+const ATTEMPTS_MAX: u32 = 6;
 
 /// How long the first control plane node may take to load the data and serve the API.
 const API_TIMEOUT: Duration = Duration::from_secs(300);
@@ -23,14 +23,14 @@ impl RestoreContext {
         step: &RestoreStep,
     ) -> Result<(), RestoreError> {
         let mesh_address = progress.control_planes[&step.machine];
-        let id = &progress.id;
-        let mut attempts_left = RETRIES_MAX;
+        let restore_id = &progress.id;
+        let mut attempts_left = ATTEMPTS_MAX;
         loop {
             self.store.check_lock()?;
             attempts_left -= 1;
             let error = match self
                 .cluster
-                .restore(&self.addresses, step, id, mesh_address)
+                .restore(&self.addresses, step, restore_id, mesh_address)
                 .await
             {
                 Ok(()) => return Ok(()),
@@ -38,7 +38,7 @@ impl RestoreContext {
             };
             // An upload can take hours, so it may be interrupted any number of times if it makes progress.
             if error.made_progress {
-                attempts_left = RETRIES_MAX;
+                attempts_left = ATTEMPTS_MAX;
             }
             if attempts_left == 0 || !is_retryable(&error) {
                 return Err(RestoreError::Step(step.clone(), error));
@@ -61,10 +61,10 @@ impl RestoreContext {
             "    waiting until {} serves the API ...\n",
             progress.onto
         ));
-        let only = |(machine, _): &&(ResourceId, Ipv4Addr)| *machine == progress.onto;
-        let only: Vec<_> = self.addresses.iter().filter(only).cloned().collect();
+        let target = |(machine, _): &&(ResourceId, Ipv4Addr)| *machine == progress.onto;
+        let target: Vec<_> = self.addresses.iter().filter(target).cloned().collect();
         let served = async {
-            while !self.cluster.api_responds(&only).await {
+            while !self.cluster.api_responds(&target).await {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         };

@@ -2,7 +2,7 @@
 
 use super::choice::{RestoreRequest, RestoreSources, choose};
 use super::{RestoreContext, RestoreError};
-use crate::messages::size;
+use crate::messages::format_size;
 use crate::restore::RestoreOptions;
 use quorate_cluster::{RestoreProgress, SnapshotDir, StoredSnapshot, SurveyedMachine};
 use quorate_manifest::text::plain;
@@ -21,7 +21,7 @@ impl RestoreContext {
         let machines: Vec<_> = self.control_planes.keys().cloned().collect();
         self.messages.write(&format!(
             "cluster {}: reading the etcd data of {} control plane nodes\n",
-            self.name,
+            self.cluster_name,
             machines.len()
         ));
         let surveyed = self.cluster.survey(&self.addresses, &machines).await;
@@ -35,12 +35,12 @@ impl RestoreContext {
                 snapshot.path.display(),
                 snapshot.taken,
                 snapshot.revision,
-                size(snapshot.bytes),
+                format_size(snapshot.bytes),
                 plain(state)
             ));
         }
         let request = RestoreRequest {
-            snapshot: options.snapshot.is_some(),
+            has_snapshot: options.snapshot.is_some(),
             survivor: options.survivor.as_deref(),
             onto: options.onto.as_deref(),
             lost_nodes: &options.lost_nodes,
@@ -56,32 +56,30 @@ impl RestoreContext {
         let chosen = choose(&sources, &request)?;
         self.messages.write(&format!("\n{}\n", plain(&chosen.loss)));
         let is_reachable = |machine: &ResourceId| !chosen.lost_nodes.contains(machine);
-        let planes = self.control_planes.clone().into_iter();
+        let nodes = self.control_planes.clone().into_iter();
         Ok(RestoreProgress {
             id: format!("{:016x}", random_u64()),
-            cluster: self.name.clone(),
+            cluster: self.cluster_name.clone(),
             source: chosen.source,
             revision: chosen.revision,
             onto: chosen.onto,
-            control_planes: planes
-                .filter(|(machine, _)| is_reachable(machine))
-                .collect(),
+            control_planes: nodes.filter(|(machine, _)| is_reachable(machine)).collect(),
             gone: chosen.lost_nodes,
             done: 0,
         })
     }
 
-    /// Returns the given snapshot, or all local snapshots, oldest first. Each file is read completely.
-    fn snapshots(&self, given: Option<&Path>) -> Result<Vec<StoredSnapshot>, RestoreError> {
-        let Some(path) = given else {
-            let listed = SnapshotDir::new(&self.snapshot_dir, 1).list(&self.name);
-            return match listed {
+    /// Returns the snapshot at `file`, or all local snapshots, oldest first. Each file is read completely.
+    fn snapshots(&self, file: Option<&Path>) -> Result<Vec<StoredSnapshot>, RestoreError> {
+        let Some(path) = file else {
+            let result = SnapshotDir::new(&self.snapshot_dir, 1).list(&self.cluster_name);
+            return match result {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-                listed => listed.map_err(RestoreError::SnapshotDir),
+                result => result.map_err(RestoreError::SnapshotDir),
             };
         };
         let path = std::path::absolute(path).map_err(RestoreError::SnapshotPath)?;
-        let snapshot = StoredSnapshot::from_path(&self.name, &path)
+        let snapshot = StoredSnapshot::from_path(&self.cluster_name, &path)
             .map_err(|error| RestoreError::File(path.clone(), error))?;
         match &snapshot.damage {
             None => Ok(vec![snapshot]),

@@ -57,8 +57,8 @@ impl Responses {
         name: &str,
     ) -> Result<SecretValues, ListingError> {
         let path = format!("/api/v1/namespaces/{namespace}/secrets/{name}");
-        if let Some(known) = self.secrets.get(&path) {
-            return Ok(known.clone());
+        if let Some(cached) = self.secrets.get(&path) {
+            return Ok(cached.clone());
         }
         if let Some((time, error)) = &self.failure
             && time.elapsed() < RETRY_DELAY

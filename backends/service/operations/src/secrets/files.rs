@@ -23,7 +23,7 @@ pub(super) struct SecretFiles {
 }
 
 struct Definition {
-    /// Whether the namespace is missing, and whether it is outside the manifest's file. The lowest rank wins.
+    /// Whether it omits the namespace, and whether it is outside the manifest's file. The lowest rank wins.
     rank: (bool, bool),
     position: String,
     values: SecretValues,
@@ -46,10 +46,10 @@ impl SecretFiles {
 
     /// Searches the manifest and its directory. For a pipe, searches `contents` and the current directory.
     pub(super) fn near_manifest(file: &Path, contents: &[u8]) -> Self {
-        let current = read_limited(file).ok();
-        let is_usable = |it: &&Path| current.is_some() && !it.as_os_str().is_empty();
+        let reread = read_limited(file).ok();
+        let is_usable = |it: &&Path| reread.is_some() && !it.as_os_str().is_empty();
         let directory = file.parent().filter(is_usable).unwrap_or(Path::new("."));
-        let contents = current.unwrap_or_else(|| contents.to_vec());
+        let contents = reread.unwrap_or_else(|| contents.to_vec());
         Self {
             manifest: Some((
                 directory.join(file.file_name().unwrap_or_default()),
@@ -70,12 +70,12 @@ impl SecretFiles {
             found: Vec::new(),
             skipped: Vec::new(),
         };
-        let mut others = files_at(&self.path);
+        let mut other_files = files_at(&self.path);
         if let Some((file, contents)) = &self.manifest {
             search.read(file, contents, false);
-            others.retain(|it| it != file);
+            other_files.retain(|it| it != file);
         }
-        for file in others {
+        for file in other_files {
             match read_limited(&file) {
                 Ok(contents) => search.read(&file, &contents, true),
                 Err(error) => search
@@ -144,8 +144,8 @@ impl Search<'_> {
             parts.extend(self.skipped);
             return Err(problem(parts.join("; "), NOT_FOUND_FIX));
         };
-        let mut all = self.found.iter();
-        match all.find(|it| it.rank == best.rank && it.values != best.values) {
+        let mut definitions = self.found.iter();
+        match definitions.find(|it| it.rank == best.rank && it.values != best.values) {
             None => Ok(best.values.clone()),
             Some(other) => Err(problem(
                 format!(

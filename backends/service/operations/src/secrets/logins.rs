@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 pub(super) fn login(
     kind: ProviderKind,
     secret: &SecretValues,
-    user: &UserEnvironment,
+    user_env: &UserEnvironment,
 ) -> Result<String, PreflightProblem> {
     let login = match kind {
         ProviderKind::Static => return ssh_key(secret),
@@ -29,7 +29,7 @@ pub(super) fn login(
             "clientId": secret.required("clientid")?,
             "clientSecret": secret.required("clientsecret")?,
         }),
-        ProviderKind::Gcp => google(secret)?,
+        ProviderKind::Gcp => google_key(secret)?,
         ProviderKind::Ovh if secret.optional("applicationcredentialid")?.is_none() => {
             return Err(problem(
                 "has no OpenStack credentials, and Quorate uses the OpenStack API of OVHcloud",
@@ -41,7 +41,7 @@ pub(super) fn login(
             "auth_url": secret.required("authurl")?,
             "application_credential_id": secret.required("applicationcredentialid")?,
             "application_credential_secret": secret.required("applicationcredentialsecret")?,
-            "external_network": user.first_var(&["OS_EXTERNAL_NETWORK"]).unwrap_or_default(),
+            "external_network": user_env.first_var(&["OS_EXTERNAL_NETWORK"]).unwrap_or_default(),
         }}}),
         ProviderKind::Oci => {
             let keys = [
@@ -67,8 +67,8 @@ pub(super) fn ssh_key(secret: &SecretValues) -> Result<String, PreflightProblem>
     Ok(format!("{key}\n"))
 }
 
-/// A service account can belong to a different project than the machines.
-fn google(secret: &SecretValues) -> Result<Value, PreflightProblem> {
+/// Overrides the project in the key, because a service account can belong to a different project than the machines.
+fn google_key(secret: &SecretValues) -> Result<Value, PreflightProblem> {
     let Ok(mut key) = serde_json::from_str::<Map<String, Value>>(secret.required("credentials")?)
     else {
         let fix = "use the whole key file of the service account";

@@ -7,7 +7,7 @@ use quorate_manifest::text::to_utf8;
 use quorate_manifest::yaml::{YamlEntry, YamlNode, YamlValue};
 use std::collections::BTreeMap;
 
-/// `what` continues a sentence whose subject is the Secret.
+/// `what` continues a sentence that starts with "the Secret NAME".
 pub(super) fn problem(what: impl Into<String>, fix: impl Into<String>) -> PreflightProblem {
     PreflightProblem {
         what: what.into(),

@@ -48,23 +48,23 @@ type Addresses = Vec<(ResourceId, Ipv4Addr)>;
 
 /// Runs all checks, on different machines concurrently. The world's manifest has the user's `spec.kubernetes`.
 pub(super) async fn check_all(world: Arc<RealWorld>, inventory: Inventory) -> Vec<CheckResult> {
-    let known = inventory.iter();
-    let addresses: Addresses = known
+    let entries = inventory.iter();
+    let addresses: Addresses = entries
         .filter_map(|(id, it)| Some((id.clone(), it.public.or(it.private)?)))
         .collect();
-    let (mut machines, mut results) = (JoinSet::new(), Vec::new());
+    let (mut tasks, mut results) = (JoinSet::new(), Vec::new());
     for pool in &world.manifest.spec.node_pools {
-        let mut all = inventory.iter();
-        let found = all.find(|(id, facts)| id.pool() == pool.name && facts.provider.is_some());
+        let mut machines = inventory.iter();
+        let found = machines.find(|(id, facts)| id.pool() == pool.name && facts.provider.is_some());
         let created = found.map(drop).ok_or("it was not created");
         results.push(CheckResult::new(&pool.provider, "machine", created));
         if let Some((id, facts)) = found {
             let (world, addresses) = (Arc::clone(&world), addresses.clone());
             let (id, facts) = (id.clone(), facts.clone());
-            machines.spawn(async move { check_machine(&world, &id, &facts, &addresses).await });
+            tasks.spawn(async move { check_machine(&world, &id, &facts, &addresses).await });
         }
     }
-    results.extend(machines.join_all().await.into_iter().flatten());
+    results.extend(tasks.join_all().await.into_iter().flatten());
     let peers = world.peers();
     for peer in peers.iter().filter(|_| peers.len() > 1) {
         let provider = inventory
@@ -132,17 +132,20 @@ async fn check_machine(
     }
     if record("reboot", machine.reboot().await) {
         // The logins before and after the reboot accepted only the pinned key.
-        let is_delivered = facts
+        let is_from_provider = facts
             .pin
             .as_ref()
             .is_some_and(|pin| pin.source == PinSource::Provider);
-        let unknown = || {
+        let no_key_error = || {
             ApiError::new(
                 ErrorClass::Auth,
                 "the provider does not report the host key that it was given",
             )
         };
-        record("host key", is_delivered.then_some(()).ok_or_else(unknown));
+        record(
+            "host key",
+            is_from_provider.then_some(()).ok_or_else(no_key_error),
+        );
     }
     results
 }

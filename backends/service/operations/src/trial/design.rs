@@ -19,15 +19,15 @@ pub(super) fn trial_manifest(source: &Manifest, name: &str) -> Option<Manifest> 
     if pools.is_empty() {
         return None;
     }
-    let public = pools.iter().find(|pool| !pool.is_private());
-    let target = public.map(|pool| LoadBalancer {
+    let public_pool = pools.iter().find(|pool| !pool.is_private());
+    let balancer = public_pool.map(|pool| LoadBalancer {
         name: name.to_owned(),
         pools: vec![pool.name.clone()],
         listeners: Vec::new(),
         health_check: quorate_manifest::manifest::BackendCheck::default(),
     });
     // A record needs a public address.
-    let records = public.map_or_else(Vec::new, |_| records(source, name));
+    let records = public_pool.map_or_else(Vec::new, |_| records(source, name));
     let is_used = |provider: &&Provider| {
         let mut users = pools
             .iter()
@@ -57,7 +57,7 @@ pub(super) fn trial_manifest(source: &Manifest, name: &str) -> Option<Manifest> 
         firewall: source.spec.firewall.clone(),
         egress: source.spec.egress.clone(),
         mesh: source.spec.mesh.clone(),
-        load_balancers: target.into_iter().collect(),
+        load_balancers: balancer.into_iter().collect(),
         dns: records,
         ..empty.expect("all other fields have defaults")
     };
@@ -83,15 +83,17 @@ fn trial_pools(source: &Manifest, provider: &Provider) -> Vec<NodePool> {
 fn smallest_pool(
     source: &Manifest,
     provider: &Provider,
-    fits: impl Fn(&NodePool) -> bool,
+    is_eligible: impl Fn(&NodePool) -> bool,
 ) -> Option<NodePool> {
     let size = |pool: &&NodePool| {
-        let known = catalog::machine(provider.kind, pool.machine_type.as_deref()?);
-        known.or(pool.capacity).map(|size| (size.cpu, size.memory))
+        let catalog_size = catalog::machine(provider.kind, pool.machine_type.as_deref()?);
+        catalog_size
+            .or(pool.capacity)
+            .map(|size| (size.cpu, size.memory))
     };
     let pools = source.spec.node_pools.iter();
     let candidates = pools.filter(|pool| pool.provider == provider.name && pool.hosts.is_empty());
-    let candidates = candidates.filter(|pool| fits(pool));
+    let candidates = candidates.filter(|pool| is_eligible(pool));
     let pool = candidates.min_by_key(|pool| (size(pool).is_none(), size(pool)))?;
     Some(NodePool {
         name: provider.name.clone(),

@@ -16,13 +16,13 @@ pub(super) struct Watchdog(Child);
 
 impl Watchdog {
     /// Starts the watchdog for the state in this directory, where it also writes its log.
-    pub(super) fn start(state: &Path) -> io::Result<Self> {
-        let log = File::create(state.join("cleanup.log"))?;
+    pub(super) fn start(state_dir: &Path) -> io::Result<Self> {
+        let log = File::create(state_dir.join("cleanup.log"))?;
         let mut command = Command::new("sh");
         command
             .args(["-c", SCRIPT])
             .arg(std::env::current_exe()?)
-            .arg(state);
+            .arg(state_dir);
         command
             .stdin(Stdio::piped())
             .stdout(log.try_clone()?)

@@ -109,7 +109,7 @@ fn addons(
     Some(UnfinishedOperation::new(Addon, what, command("apply")))
 }
 
-/// Returns the releases that were changed with Helm after their add-on was ready. No plan has a step for them.
+/// Unfinished Helm releases that were changed outside Quorate after their add-on was ready. No plan covers them.
 fn foreign_releases(observation: &Observation) -> Vec<UnfinishedOperation> {
     let Some(view) = observation.cluster().map(|it| &it.addons) else {
         return Vec::new();

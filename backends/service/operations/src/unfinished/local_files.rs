@@ -34,13 +34,13 @@ pub(super) fn restore(
             });
         }
     };
-    let (done, steps) = (progress.done, progress.steps().len());
+    let (done, total) = (progress.done, progress.steps().len());
     let what = format!(
-        "the etcd restore onto {} ({done} of {steps} steps are done)",
+        "the etcd restore onto {} ({done} of {total} steps are done)",
         progress.onto
     );
     let mut operation = UnfinishedOperation::new(Restore, what, command("etcd restore"));
-    if done < steps && has_converged_since(store, &file) {
+    if done < total && has_converged_since(store, &file) {
         operation.command = None;
         operation.fix = format!(
             "delete {}, because the cluster has worked since, and finishing the restore would lose newer data",
@@ -50,7 +50,7 @@ pub(super) fn restore(
     }
     // The cluster is unchanged until etcd is stopped. After the last step, a plan makes the other nodes join.
     let mut started = progress.steps().into_iter().take(done + 1);
-    operation.blocks_changes = done < steps && started.any(|it| it.action == RestoreAction::Stop);
+    operation.blocks_changes = done < total && started.any(|it| it.action == RestoreAction::Stop);
     Some(match done {
         0 => operation.with_advice(&format!("to cancel it, delete {}", file.display())),
         _ => operation,
@@ -75,13 +75,13 @@ pub(super) fn recovery(
     let progress = RecoveryProgress::load(dir).transpose()?;
     // The file also stays if the user declines the plan, or builds another cluster instead. Advice to continue
     // would then overwrite that cluster's data.
-    let is_last =
+    let ends_with_recover =
         |runs: Vec<RunRecord>| runs.last().is_some_and(|it| it.command == RECOVER_COMMAND);
-    let is_current = store.runs().map_or(true, is_last);
+    let is_current = store.runs().map_or(true, ends_with_recover);
     let has_pending_claims = progress.iter().any(|it| !it.pending_claims().is_empty());
-    let mut line = command("recover");
+    let mut recover_command = command("recover");
     if !progress.iter().any(|it| it.from_volume_backups) {
-        line.push_str(" --identity FILE");
+        recover_command.push_str(" --identity FILE");
     }
     let (state, blocks_changes) = match progress.map(|it| it.restored) {
         Ok(false) if is_current => ("etcd does not have the data of the backup yet", true),
@@ -98,7 +98,7 @@ pub(super) fn recovery(
     let what = format!("the recovery from a backup; {state}");
     Some(UnfinishedOperation {
         blocks_changes,
-        ..UnfinishedOperation::new(Recovery, what, line)
+        ..UnfinishedOperation::new(Recovery, what, recover_command)
     })
 }
 
@@ -129,7 +129,7 @@ pub(super) fn mesh_rotation(
 ) -> Option<UnfinishedOperation> {
     let journal = store.journal().map_err(io::Error::other);
     let pending = journal.and_then(|it| rotation_record::pending(dir, &JournalState::replay(&it)));
-    let line = command("mesh rotate");
+    let rotate_command = command("mesh rotate");
     Some(match pending {
         Ok(machines) if machines.is_empty() => return None,
         Ok(machines) => {
@@ -138,11 +138,11 @@ pub(super) fn mesh_rotation(
             UnfinishedOperation::new(
                 MeshRotation,
                 what,
-                format!("{line} {}", joined(machines, " ")),
+                format!("{rotate_command} {}", joined(machines, " ")),
             )
         }
         Err(why) => {
-            let fix = format!("rotate all keys with `{line}`");
+            let fix = format!("rotate all keys with `{rotate_command}`");
             UnfinishedOperation::unknown(MeshRotation, "a rotation of the mesh keys", why, fix)
         }
     })
@@ -165,7 +165,7 @@ pub(crate) fn discard_restores(store: &StateStore, messages: Messages) {
 
 fn unreadable(
     kind: OperationKind,
-    subject: &str,
+    description: &str,
     file: &Path,
     why: &io::Error,
 ) -> UnfinishedOperation {
@@ -173,7 +173,7 @@ fn unreadable(
         "repair {}, or delete it if you know that the operation has ended",
         file.display()
     );
-    UnfinishedOperation::unknown(kind, subject, why, fix)
+    UnfinishedOperation::unknown(kind, description, why, fix)
 }
 
 /// Whether a run that started after the file's last change is known to have converged.

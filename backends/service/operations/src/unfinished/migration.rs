@@ -1,4 +1,4 @@
-//! Unfinished switchovers and shifts, and the data that a migration has moved into the cluster.
+//! Unfinished switchovers of data sets and shifts of traffic, and the data that a migration has moved into the cluster.
 
 use super::OperationKind::{Shift, Switchover};
 use super::{CommandLine, UnfinishedOperation};
@@ -31,12 +31,12 @@ pub(super) fn operations(
         }
     };
     let entries = unfinished(&record.journal);
-    let mut all: Vec<_> = entries.iter().map(|it| switchover(it, command)).collect();
-    // Without an old cluster, the share has no effect.
+    let mut operations: Vec<_> = entries.iter().map(|it| switchover(it, command)).collect();
+    // Without an old cluster, the new cluster's traffic share has no effect.
     if has_old_cluster(manifest) {
-        all.extend(shift(store, &record, command));
+        operations.extend(shift(store, &record, command));
     }
-    all
+    operations
 }
 
 fn has_old_cluster(manifest: &Manifest) -> bool {
@@ -71,7 +71,7 @@ fn shift(
     record: &MigrationRecord,
     command: CommandLine<'_>,
 ) -> Option<UnfinishedOperation> {
-    let line = |percent: u8| format!("{} {percent}", command("traffic shift"));
+    let shift_command = |percent: u8| format!("{} {percent}", command("traffic shift"));
     let share = match ShareFile::of(store, record).try_read() {
         Ok(share) => share.max(record.share),
         Err(why) => {
@@ -92,13 +92,13 @@ fn shift(
             "the traffic shift to {}%; the share of the new cluster is {}%",
             goal.percent, share.percent
         );
-        let operation = UnfinishedOperation::new(Shift, what, line(goal.percent));
+        let operation = UnfinishedOperation::new(Shift, what, shift_command(goal.percent));
         return Some(operation.with_advice("a shift to another share also ends it"));
     }
     // A rollback cannot store a goal without the state lock. Its last step takes the new cluster out of service.
     (share.percent == 0 && share.step > 0).then(|| {
         let what = "the traffic shift to 0%; the new cluster may still have connections".to_owned();
-        UnfinishedOperation::new(Shift, what, line(0))
+        UnfinishedOperation::new(Shift, what, shift_command(0))
     })
 }
 

@@ -21,7 +21,7 @@ const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 struct Login {
     /// The provider's key in the state. It includes the provider's type, because that can change.
     key: String,
-    expected: Option<String>,
+    expected_account: Option<String>,
     /// The provider's last response to the account query, if it was queried.
     reported: Option<Result<Option<String>, ApiError>>,
 }
@@ -34,7 +34,7 @@ impl Logins {
     /// Wraps each adapter in the account check.
     pub(super) fn guard(
         manifest: &Manifest,
-        known: &Accounts,
+        stored: &Accounts,
         adapters: &mut OpenedAdapters,
     ) -> Arc<Self> {
         let logins = Arc::new(Self::default());
@@ -43,12 +43,12 @@ impl Logins {
                 continue;
             };
             let key = format!("{}/{}", provider.kind, provider.name);
-            let expected = known.get(&key).cloned();
+            let expected_account = stored.get(&key).cloned();
             logins.lock().insert(
                 provider.name.clone(),
                 Login {
                     key,
-                    expected,
+                    expected_account,
                     reported: None,
                 },
             );
@@ -68,17 +68,17 @@ impl Logins {
     /// Accepts any account for this provider.
     pub(crate) fn allow_any_account(&self, provider: &str) {
         if let Some(login) = self.lock().get_mut(provider) {
-            login.expected = None;
+            login.expected_account = None;
         }
     }
 
     /// Records the account of each provider that was listed successfully, unless one is already expected.
-    pub(super) fn accept(&self, observation: &Observation) {
+    pub(super) fn record_accounts(&self, observation: &Observation) {
         for (name, login) in self.lock().iter_mut() {
             if let (Some(Ok(_)), Some(Ok(Some(found)))) =
                 (observation.providers.get(name), &login.reported)
             {
-                login.expected.get_or_insert_with(|| found.clone());
+                login.expected_account.get_or_insert_with(|| found.clone());
             }
         }
     }
@@ -90,7 +90,7 @@ impl Logins {
 
     /// Returns the accounts to store in the state.
     pub fn accounts(&self) -> Accounts {
-        let account = |it: &Login| Some((it.key.clone(), it.expected.clone()?));
+        let account = |it: &Login| Some((it.key.clone(), it.expected_account.clone()?));
         self.lock().values().filter_map(account).collect()
     }
 
@@ -123,22 +123,22 @@ impl GuardedAdapter {
         )
     }
 
-    /// Queries the account until the provider has responded once, and compares it. An unknown account is no error.
-    async fn check(&self) -> Result<(), ApiError> {
+    /// Compares the login's account with the expected one. Queries it until the first success; an unknown one passes.
+    async fn check_account(&self) -> Result<(), ApiError> {
         if !self.with_login(|it| matches!(it.reported, Some(Ok(_)))) {
-            let found = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
+            let account = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
             let unreachable = |_| {
                 Err(ApiError::new(
                     ErrorClass::Unknown,
                     "its API does not respond",
                 ))
             };
-            self.with_login(|it| it.reported = Some(found.unwrap_or_else(unreachable)));
+            self.with_login(|it| it.reported = Some(account.unwrap_or_else(unreachable)));
         }
-        self.with_login(|it| match (&it.expected, &it.reported) {
-            (Some(expected), Some(Ok(Some(found)))) if expected != found => {
+        self.with_login(|it| match (&it.expected_account, &it.reported) {
+            (Some(expected), Some(Ok(Some(account)))) if expected != account => {
                 let detail =
-                    format!("the login is for the {found}, but the cluster is in the {expected}");
+                    format!("the login is for the {account}, but the cluster is in the {expected}");
                 Err(ApiError::new(ErrorClass::Auth, detail))
             }
             _ => Ok(()),
@@ -149,7 +149,7 @@ impl GuardedAdapter {
         &self,
         read: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
-        let (checked, response) = tokio::join!(self.check(), read);
+        let (checked, response) = tokio::join!(self.check_account(), read);
         checked.and(response)
     }
 }

@@ -17,7 +17,7 @@ use quorate_vendor_http::UserEnvironment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub(super) fn adapters_for(
+pub(super) fn driver_adapters(
     adapters: &ProviderAdapters,
     hosts: &Arc<MachineAdapter>,
     cluster: Option<&Arc<ClusterAdapter>>,
@@ -89,7 +89,7 @@ pub(super) fn open_adapters(
     } else {
         login_keys(&manifest.spec.ssh, problems)
     };
-    let user = UserEnvironment::of_process();
+    let user_env = UserEnvironment::of_process();
     let open = |provider: &Provider| {
         let mut own_problems = Vec::new();
         let instance = ProviderInstance {
@@ -100,7 +100,7 @@ pub(super) fn open_adapters(
             },
             provider: provider.clone(),
             regions: regions_at(&provider.name, former.iter().chain([manifest])),
-            secret: credentials::token(provider, &user, &mut own_problems),
+            secret: credentials::token(provider, &user_env, &mut own_problems),
             ssh_user: manifest.spec.ssh.user.clone(),
             ssh_keys: ssh_keys.clone(),
             cluster_ranges: ProviderInstance::ranges_of(manifest),
@@ -110,7 +110,7 @@ pub(super) fn open_adapters(
             // The adapter would advise environment variables, which do not replace a Secret.
             return Err(own_problems);
         }
-        let opened = open_adapter(manifest, former_records, instance, &user);
+        let opened = open_adapter(manifest, former_records, instance, &user_env);
         match opened {
             Ok(adapter) if own_problems.is_empty() => Ok(adapter),
             Ok(_) => Err(own_problems),
@@ -141,19 +141,19 @@ fn open_adapter(
     manifest: &Manifest,
     former_records: &[Dns],
     instance: ProviderInstance,
-    user: &UserEnvironment,
+    user_env: &UserEnvironment,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
     let zones = |records: &[Dns]| -> Vec<String> {
-        let here = records
+        let own_records = records
             .iter()
             .filter(|dns| dns.provider == instance.owner.provider);
-        let zones: BTreeSet<String> = here.map(|dns| dns.zone.clone()).collect();
+        let zones: BTreeSet<String> = own_records.map(|dns| dns.zone.clone()).collect();
         zones.into_iter().collect()
     };
-    let (zones, former) = (zones(&manifest.spec.dns), zones(former_records));
+    let (zones, former_zones) = (zones(&manifest.spec.dns), zones(former_records));
     match instance.provider.kind {
         ProviderKind::Rfc2136 => Ok(Arc::new(
-            Rfc2136::new(instance, &zones)?.with_former_zones(&former),
+            Rfc2136::new(instance, &zones)?.with_former_zones(&former_zones),
         )),
         ProviderKind::Builtin => Ok(Arc::new(Builtin::new(instance, health_checks(manifest))?)),
         ProviderKind::Hetzner
@@ -175,17 +175,17 @@ fn open_adapter(
             let new_zones =
                 records.filter(|dns| dns.provider == instance.owner.provider && dns.create_zone);
             let new_zones: Vec<_> = new_zones.map(|dns| dns.zone.clone()).collect();
-            let by_provider = manifest.spec.dns.iter().filter(|dns| {
+            let provider_checked = manifest.spec.dns.iter().filter(|dns| {
                 let is_requested = dns.health_check.is_some_and(|check| check.by_provider);
                 is_requested && dns.provider == instance.owner.provider
             });
-            let zones = ClusterZones::new(&zones, &former)?
+            let zones = ClusterZones::new(&zones, &former_zones)?
                 .with_checks(checks)
-                .with_provider_checks(by_provider.flat_map(|dns| dns.full_names()))
-                .with_new(&new_zones)
+                .with_provider_checks(provider_checked.flat_map(|dns| dns.full_names()))
+                .with_to_create(&new_zones)
                 .with_resolver(hosted::system_resolver());
-            hosted::open(instance, user, zones, |instance| {
-                let endpoint = quorate_providers::endpoint(instance.provider.kind, user);
+            hosted::open(instance, user_env, zones, |instance| {
+                let endpoint = quorate_providers::endpoint(instance.provider.kind, user_env);
                 quorate_providers::open(instance, endpoint)
             })
         }

@@ -19,22 +19,22 @@ const KEY_FILES: [&str; 3] = ["id_ed25519", "id_ecdsa", "id_rsa"];
 /// The token or key of a provider, if it needs one.
 pub fn token(
     provider: &Provider,
-    user: &UserEnvironment,
+    user_env: &UserEnvironment,
     problems: &mut Vec<PreflightProblem>,
 ) -> Option<Secret> {
-    let mut user = user.clone();
+    let mut user_env = user_env.clone();
     let configured = match &provider.credentials {
         Some(Credentials::Secret(name)) => {
             // These variables belong to another login, and would select another cloud or region.
-            user.variables.remove("OS_CLOUD");
-            user.variables.remove("OS_REGION_NAME");
-            secrets::provider_login(provider, name, &user).map(Some)
+            user_env.variables.remove("OS_CLOUD");
+            user_env.variables.remove("OS_REGION_NAME");
+            secrets::provider_login(provider, name, &user_env).map(Some)
         }
         Some(credentials) => read_credentials(credentials, &format!("provider {}", provider.name)),
         None => Ok(None),
     };
     match configured
-        .and_then(|configured| quorate_providers::credentials(provider, configured, &user))
+        .and_then(|configured| quorate_providers::credentials(provider, configured, &user_env))
     {
         Ok(secret) => secret,
         Err(problem) => {
@@ -70,9 +70,9 @@ pub(super) fn ssh_identity(
 
 /// Public keys that new machines accept from their first boot.
 pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec<String> {
-    let listed = ssh.authorized_keys.as_deref().unwrap_or_default();
+    let authorized = ssh.authorized_keys.as_deref().unwrap_or_default();
     let found = match &ssh.credentials {
-        None => offered_keys().map(|keys| listed_keys(keys, listed)),
+        None => offered_keys().map(|keys| prefer_authorized(keys, authorized)),
         Some(Credentials::File(path)) => public_key_of_file(&expand_home(path)),
         Some(other) => {
             read_credentials(other, "spec.ssh").and_then(|t| public_key_of(&t.unwrap_or_default()))
@@ -87,13 +87,20 @@ pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec
     }
 }
 
-/// Returns the agent's keys that the manifest lists, because others may be for other machines. If it lists none of
-/// them, returns all, because some key must be able to log in.
-fn listed_keys(keys: Vec<String>, listed: &[String]) -> Vec<String> {
-    let listed: BTreeSet<_> = listed.iter().filter_map(|line| key_data(line)).collect();
-    let is_listed = |key: &&String| key_data(key).is_some_and(|data| listed.contains(&data));
-    let ours: Vec<_> = keys.iter().filter(is_listed).cloned().collect();
-    if ours.is_empty() { keys } else { ours }
+/// Returns the offered keys that the manifest authorizes, because others may be for other machines. If it authorizes
+/// none of them, returns all, because some key must be able to log in.
+fn prefer_authorized(keys: Vec<String>, authorized: &[String]) -> Vec<String> {
+    let authorized: BTreeSet<_> = authorized
+        .iter()
+        .filter_map(|line| key_data(line))
+        .collect();
+    let is_listed = |key: &&String| key_data(key).is_some_and(|data| authorized.contains(&data));
+    let preferred: Vec<_> = keys.iter().filter(is_listed).cloned().collect();
+    if preferred.is_empty() {
+        keys
+    } else {
+        preferred
+    }
 }
 
 /// Returns a public key without its type, options and comment.
@@ -111,19 +118,17 @@ fn read_credentials(
             what: format!("{owner}: the environment variable {name} is not set"),
             fix: format!("export {name}, or name a file with `credentials: {{ file: ... }}`"),
         }),
-        Credentials::File(path) => {
-            read_plain(&expand_home(path))
-                .map(Some)
-                .map_err(|error| PreflightProblem {
-                    what: format!("{owner}: {path} cannot be read: {error}"),
-                    fix: "specify a readable file".to_owned(),
-                })
-        }
+        Credentials::File(path) => read_plaintext(&expand_home(path))
+            .map(Some)
+            .map_err(|error| PreflightProblem {
+                what: format!("{owner}: {path} cannot be read: {error}"),
+                fix: "specify a readable file".to_owned(),
+            }),
         Credentials::Secret(name) => secrets::private_key(name, owner).map(Some),
     }
 }
 
-fn read_plain(path: &Path) -> io::Result<String> {
+fn read_plaintext(path: &Path) -> io::Result<String> {
     let bytes = fs::read(path)?;
     match Opaque::of(&bytes) {
         Some(opaque) => Err(io::Error::other(format!("it {opaque}"))),
@@ -135,10 +140,10 @@ fn read_plain(path: &Path) -> io::Result<String> {
 fn public_key_of_file(path: &Path) -> Result<Vec<String>, PreflightProblem> {
     let mut public_path = path.as_os_str().to_owned();
     public_path.push(".pub");
-    if let Ok(text) = read_plain(public_path.as_ref()) {
+    if let Ok(text) = read_plaintext(public_path.as_ref()) {
         return Ok(vec![text.trim().to_owned()]);
     }
-    let text = read_plain(path).map_err(|error| PreflightProblem {
+    let text = read_plaintext(path).map_err(|error| PreflightProblem {
         what: format!("spec.ssh: {} cannot be read: {error}", path.display()),
         fix: "specify a readable private key file".to_owned(),
     })?;
@@ -198,7 +203,7 @@ mod tests {
         let loaded = ["ssh-ed25519 AAAAa me", "ssh-rsa AAAAb me@customer"].map(str::to_owned);
         let keys = |listed: &[&str]| {
             let listed: Vec<_> = listed.iter().map(|line| (*line).to_owned()).collect();
-            listed_keys(loaded.to_vec(), &listed)
+            prefer_authorized(loaded.to_vec(), &listed)
         };
         assert_eq!(
             keys(&["restrict,pty ssh-ed25519 AAAAa ann", "ssh-rsa AAAAc"]),

@@ -26,9 +26,9 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
     {
         return vec![problem("`ssh` is not in PATH", "install an OpenSSH client")].into();
     }
-    let accepted = login_keys(ssh, &mut Vec::new()).join("\n");
+    let accepted_keys = login_keys(ssh, &mut Vec::new()).join("\n");
     let identity = ssh_identity(ssh.credentials.as_ref(), "spec.ssh");
-    let Some(identity) = identity.ok().filter(|_| !accepted.is_empty()) else {
+    let Some(identity) = identity.ok().filter(|_| !accepted_keys.is_empty()) else {
         return report;
     };
     if let SshIdentity::File(path) = &identity
@@ -37,10 +37,13 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
         let what = format!("{} cannot be read: {error}", path.display());
         return vec![problem(&what, OTHER_KEY_FIX)].into();
     }
-    if agent_keys().iter().any(|it| contains_key(&accepted, it)) {
+    if agent_keys()
+        .iter()
+        .any(|it| contains_key(&accepted_keys, it))
+    {
         return report;
     }
-    let (path, found) = match identity {
+    let (path, key_problem) = match identity {
         SshIdentity::Text(text) => {
             let is_locked =
                 ssh_key::PrivateKey::from_openssh(text).is_ok_and(|it| it.is_encrypted());
@@ -49,23 +52,23 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
                 Ok(is_locked.then(|| passphrase_problem("the key"))),
             )
         }
-        SshIdentity::File(path) => (path.clone(), file_problem(&path, &accepted)),
+        SshIdentity::File(path) => (path.clone(), file_problem(&path, &accepted_keys)),
         SshIdentity::Agent => {
             let (path, _) = default_key().unwrap_or_default();
-            (path.clone(), file_problem(&path, &accepted))
+            (path.clone(), file_problem(&path, &accepted_keys))
         }
     };
-    match found {
+    match key_problem {
         Ok(None) => {}
-        Ok(Some(found)) => match other_key_source(&configuration(ssh, &path), &path) {
+        Ok(Some(key_problem)) => match other_key_source(&configuration(ssh, &path), &path) {
             Some(option) => report.note_unchecked(
                 "the SSH login",
                 &format!(
                     "{}, but the SSH option `{option}` might provide a key",
-                    found.what
+                    key_problem.what
                 ),
             ),
-            None => report.problems.push(found),
+            None => report.problems.push(key_problem),
         },
         Err(error) => report.note_unchecked(
             "the SSH key",
@@ -104,10 +107,10 @@ fn derive_public_key(path: &Path) -> io::Result<Result<String, String>> {
     })
 }
 
-fn file_problem(path: &Path, accepted: &str) -> io::Result<Option<PreflightProblem>> {
+fn file_problem(path: &Path, accepted_keys: &str) -> io::Result<Option<PreflightProblem>> {
     let name = path.display();
     Ok(Some(match derive_public_key(path)? {
-        Ok(public) if contains_key(accepted, &public) => return Ok(None),
+        Ok(public) if contains_key(accepted_keys, &public) => return Ok(None),
         Ok(_) => problem(
             &format!("{name}.pub is not the public key of {name}"),
             &format!("run `ssh-keygen -y -f {name} >{name}.pub`"),

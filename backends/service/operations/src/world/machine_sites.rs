@@ -16,9 +16,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub(crate) struct MachineSites {
     manifest: Arc<Manifest>,
-    known: Mutex<BTreeMap<ResourceId, KnownSite>>,
+    sites: Mutex<BTreeMap<ResourceId, KnownSite>>,
     /// The machines in the state. Their host keys come from the state only.
-    stored: BTreeSet<ResourceId>,
+    stored_ids: BTreeSet<ResourceId>,
 }
 
 struct KnownSite {
@@ -43,8 +43,8 @@ impl MachineSites {
         });
         let sites = Self {
             manifest: Arc::clone(manifest),
-            known: Mutex::new(known.collect()),
-            stored: inventory.keys().cloned().collect(),
+            sites: Mutex::new(known.collect()),
+            stored_ids: inventory.keys().cloned().collect(),
         };
         for (machine, facts) in inventory {
             if let Some(state) = facts.state {
@@ -54,8 +54,8 @@ impl MachineSites {
         sites
     }
 
-    fn known(&self) -> MutexGuard<'_, BTreeMap<ResourceId, KnownSite>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<ResourceId, KnownSite>> {
+        self.sites.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn record_listed(
@@ -65,7 +65,7 @@ impl MachineSites {
         public: Option<Ipv4Addr>,
         private: Option<Ipv4Addr>,
     ) {
-        let mut known = self.known();
+        let mut known = self.lock();
         let known = known.entry(machine.clone()).or_insert_with(|| KnownSite {
             site: MachineSite {
                 machine: machine.clone(),
@@ -94,7 +94,7 @@ impl MachineSites {
     }
 
     fn set_mesh_address(&self, machine: &ResourceId, address: Option<Ipv4Addr>) {
-        if let Some(known) = self.known().get_mut(machine) {
+        if let Some(known) = self.lock().get_mut(machine) {
             known.site.mesh = address;
         }
     }
@@ -105,15 +105,15 @@ impl MachineSites {
             match observation {
                 MachineObservation::Listed(_, it) => {
                     self.record_listed(&it.id, it.state, it.address, it.private);
-                    if let Some(known) = self.known().get_mut(&it.id) {
-                        known.host_key = it.host_key.filter(|_| !self.stored.contains(&it.id));
+                    if let Some(known) = self.lock().get_mut(&it.id) {
+                        known.host_key = it.host_key.filter(|_| !self.stored_ids.contains(&it.id));
                     }
                 }
                 MachineObservation::Responded(machine, report) if call.verb == Verb::Probe => {
                     self.set_mesh_address(&machine, report.mesh_address);
                 }
                 MachineObservation::Responded(..) => {}
-                MachineObservation::Removed(machine) => drop(self.known().remove(&machine)),
+                MachineObservation::Removed(machine) => drop(self.lock().remove(&machine)),
             }
         }
         if (&call.adapter, call.kind) == (&AdapterId::Machines, Kind::Peer)
@@ -126,33 +126,33 @@ impl MachineSites {
     }
 
     pub(super) fn public_address(&self, machine: &ResourceId) -> Option<Ipv4Addr> {
-        self.known().get(machine)?.public
+        self.lock().get(machine)?.public
     }
 
     /// Returns the address of a private machine, and None for any other machine.
     pub(super) fn private_address(&self, machine: &ResourceId) -> Option<Ipv4Addr> {
-        let known = self.known();
+        let known = self.lock();
         known.get(machine).filter(|it| it.is_private)?.site.private
     }
 
     /// Returns the host key that the provider reports for a private machine that the state does not know. It lets
     /// `quorate adopt` use the direct route.
     pub(super) fn reported_host_key(&self, machine: &ResourceId) -> Option<String> {
-        let known = self.known();
+        let known = self.lock();
         let known = known.get(machine).filter(|it| it.is_private)?;
         known.host_key.clone()
     }
 
     /// Returns whether this is only the private address of a public machine, which Quorate does not connect to.
     pub(super) fn is_internal_address(&self, machine: &ResourceId, address: Ipv4Addr) -> bool {
-        let known = self.known();
+        let known = self.lock();
         let known = known.get(machine);
         known.is_some_and(|it| it.public.is_none() && it.site.private == Some(address))
     }
 
     /// Returns the routes to a private machine. Other machines have none.
     pub(super) fn routes(&self, machine: &ResourceId) -> Vec<SshRoute> {
-        let known = self.known();
+        let known = self.lock();
         let target = known.get(machine).filter(|it| it.is_private);
         target.map_or_else(Vec::new, |target| {
             jump_nodes::routes(&target.site, known.values().map(|it| &it.site))

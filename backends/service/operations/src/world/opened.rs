@@ -22,7 +22,7 @@ use std::sync::Arc;
 /// How many ssh sessions may run at the same time.
 const SSH_SESSIONS_MAX: usize = 32;
 
-/// The node pools whose first boot is a script, which runs after sshd has started.
+/// The node pools whose machines are set up by a script that runs after sshd has started, so logins work late.
 fn late_login_pools(manifest: &Manifest) -> Vec<String> {
     let providers = &manifest.spec.providers;
     let late = manifest.spec.node_pools.iter().filter(|pool| {
@@ -65,8 +65,8 @@ impl OpenedProviders {
         let mut problems = abandoned_providers(manifest, &stored.inventory, state);
         problems.extend(abandoned_records(manifest, former, state));
         let mut adapters = open_adapters(manifest, former, &records, uid, &mut problems);
-        let running = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
-        let accounts = running.map_or(Ok(Accounts::new()), StateStore::accounts);
+        let used_store = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
+        let accounts = used_store.map_or(Ok(Accounts::new()), StateStore::accounts);
         let logins = Logins::guard(manifest, &accounts.map_err(unreadable)?, &mut adapters);
         let hosts = Arc::new(stored.open_hosts(manifest, store, agent, &mut problems));
         Ok(Self {
@@ -119,7 +119,7 @@ impl StoredCluster {
         problems: &mut Vec<PreflightProblem>,
     ) -> MachineAdapter {
         let pins = store.map_or_else(PinnedKeys::default, StateStore::pins);
-        let machines = ssh_access::destinations(
+        let ssh_destinations = ssh_access::destinations(
             manifest,
             &self.former,
             &self.inventory,
@@ -131,7 +131,7 @@ impl StoredCluster {
         let hosts = MachineAdapter::new(MachineSettings {
             cluster: manifest.metadata.name.clone(),
             uid: self.uid,
-            destinations: machines,
+            destinations: ssh_destinations,
             host_keys: Arc::new(ssh_access::StoredHostKeys::new(
                 pins,
                 manifest,
@@ -147,9 +147,9 @@ impl StoredCluster {
         let has_ceph =
             manifest.spec.storage.as_ref().map(|it| it.engine) == Some(StorageEngine::RookCeph);
         let pools = manifest.spec.node_pools.iter();
-        let mounting = pools.filter(|pool| has_ceph && pool.roles.contains(&Role::Worker));
+        let ceph_clients = pools.filter(|pool| has_ceph && pool.roles.contains(&Role::Worker));
         with_shares(hosts, manifest, store)
-            .with_ceph_pools(mounting.map(|pool| pool.name.to_string()).collect())
+            .with_ceph_pools(ceph_clients.map(|pool| pool.name.to_string()).collect())
             .with_late_login_pools(late_login_pools(manifest))
             .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
             .with_host_settings(HostSettingsSource {
@@ -186,7 +186,7 @@ fn with_shares(
 fn standby_setup(manifest: &Manifest, store: &StateStore) -> Option<StandbySetup> {
     let standbys = manifest.spec.standbys.as_ref()?;
     let state = quorate_bucket::BucketUrl::parse(store.location().to_str()?).ok()?;
-    // A standby passes on its own home directory.
+    // A standby passes its own home directory, which is its working directory, on to new standbys.
     let is_standby = store.command() == LockHolder::STANDBY;
     let home = expand_home(if is_standby { "." } else { &standbys.home });
     Some(StandbySetup::new(

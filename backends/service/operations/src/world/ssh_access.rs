@@ -27,7 +27,7 @@ pub(super) fn destinations(
     problems: &mut Vec<PreflightProblem>,
 ) -> Arc<dyn SshDestinations> {
     let ssh = &manifest.spec.ssh;
-    let created_login = SshDestination {
+    let default_login = SshDestination {
         address: String::new(),
         port: Some(ssh.port),
         user: Some(ssh.user.clone()),
@@ -46,7 +46,7 @@ pub(super) fn destinations(
         .filter_map(|(id, machine)| Some((id.clone(), machine.public?)))
         .collect();
     Arc::new(ClusterDestinations {
-        created_login,
+        default_login,
         static_hosts_by_id,
         public_addresses,
         sites: Arc::clone(sites),
@@ -55,7 +55,7 @@ pub(super) fn destinations(
 
 struct ClusterDestinations {
     /// The login of machines that Quorate creates, without an address.
-    created_login: SshDestination,
+    default_login: SshDestination,
     static_hosts_by_id: BTreeMap<ResourceId, SshDestination>,
     /// The public addresses in the state.
     public_addresses: BTreeMap<ResourceId, Ipv4Addr>,
@@ -68,12 +68,12 @@ impl ClusterDestinations {
         machine: &ResourceId,
         address: Option<Ipv4Addr>,
     ) -> Option<SshDestination> {
-        if let Some(static_hosts_by_id) = self.static_hosts_by_id.get(machine) {
-            return Some(static_hosts_by_id.clone());
+        if let Some(destination) = self.static_hosts_by_id.get(machine) {
+            return Some(destination.clone());
         }
         Some(SshDestination {
             address: address?.to_string(),
-            ..self.created_login.clone()
+            ..self.default_login.clone()
         })
     }
 
@@ -99,13 +99,13 @@ impl SshDestinations for ClusterDestinations {
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Option<SshDestination> {
-        let given = addresses.iter().find(|(id, _)| id == machine);
-        let given = given.map(|(_, address)| *address);
-        let given = given.filter(|it| !self.sites.is_internal_address(machine, *it));
-        let known = self.public_addresses.get(machine).copied();
+        let from_call = addresses.iter().find(|(id, _)| id == machine);
+        let from_call = from_call.map(|(_, address)| *address);
+        let from_call = from_call.filter(|it| !self.sites.is_internal_address(machine, *it));
+        let stored = self.public_addresses.get(machine).copied();
         self.destination_at(
             machine,
-            self.sites.private_address(machine).or(given).or(known),
+            self.sites.private_address(machine).or(from_call).or(stored),
         )
     }
 
@@ -119,7 +119,7 @@ fn static_destinations(
     manifest: &Manifest,
     problems: &mut Vec<PreflightProblem>,
 ) -> BTreeMap<ResourceId, SshDestination> {
-    let mut static_hosts_by_id = BTreeMap::new();
+    let mut destinations = BTreeMap::new();
     for (machine, pool, host) in static_hosts(manifest) {
         let mut providers = manifest.spec.providers.iter();
         let provider = providers.find(|provider| provider.name == pool.provider);
@@ -132,9 +132,9 @@ fn static_destinations(
             user: Some(host.ssh_user.clone()),
             key: key_or_problem(ssh_identity(credentials, &host.address), problems),
         };
-        static_hosts_by_id.insert(machine, destination);
+        destinations.insert(machine, destination);
     }
-    static_hosts_by_id
+    destinations
 }
 
 fn key_or_problem(
@@ -153,7 +153,7 @@ fn key_or_problem(
 pub(super) struct StoredHostKeys {
     pins: PinnedKeys,
     /// The static hosts, with the keys that the manifest gives them.
-    static_hosts_by_id: BTreeMap<ResourceId, Option<String>>,
+    static_host_keys: BTreeMap<ResourceId, Option<String>>,
     sites: Arc<MachineSites>,
 }
 
@@ -165,17 +165,17 @@ impl StoredHostKeys {
         former: &[Manifest],
         sites: Arc<MachineSites>,
     ) -> Self {
-        let mut static_hosts_by_id = BTreeMap::new();
+        let mut static_host_keys = BTreeMap::new();
         for manifest in std::iter::once(manifest).chain(former) {
             for (machine, _, host) in static_hosts(manifest) {
-                static_hosts_by_id
+                static_host_keys
                     .entry(machine)
                     .or_insert_with(|| host.host_key.clone());
             }
         }
         Self {
             pins,
-            static_hosts_by_id,
+            static_host_keys,
             sites,
         }
     }
@@ -183,8 +183,8 @@ impl StoredHostKeys {
 
 impl HostKeyStore for StoredHostKeys {
     fn get(&self, machine: &ResourceId) -> Option<String> {
-        let given = self.static_hosts_by_id.get(machine).cloned().flatten();
-        given.or_else(|| self.pins.get(machine).map(|pin| pin.key))
+        let from_manifest = self.static_host_keys.get(machine).cloned().flatten();
+        from_manifest.or_else(|| self.pins.get(machine).map(|pin| pin.key))
     }
 
     fn put(&self, machine: &ResourceId, key: &str) -> io::Result<()> {
@@ -193,8 +193,8 @@ impl HostKeyStore for StoredHostKeys {
 
     /// Uses the user's known hosts only for static hosts, to which the user may have logged in before. The address of
     /// any other machine may have belonged to someone else's machine.
-    fn known(&self, machine: &ResourceId, destination: &SshDestination) -> Vec<String> {
-        if self.static_hosts_by_id.contains_key(machine) {
+    fn known_keys(&self, machine: &ResourceId, destination: &SshDestination) -> Vec<String> {
+        if self.static_host_keys.contains_key(machine) {
             keys_known_to_user(destination)
         } else {
             self.sites.reported_host_key(machine).into_iter().collect()
@@ -238,6 +238,6 @@ spec:
             user: None,
             key: SshIdentity::Agent,
         };
-        assert_eq!(keys.known(&machine(3), &elsewhere), [""; 0]);
+        assert_eq!(keys.known_keys(&machine(3), &elsewhere), [""; 0]);
     }
 }

@@ -21,13 +21,13 @@ struct ClaimLabels {
 #[derive(Default)]
 pub(super) struct DataMetrics {
     /// Has no series while there is no replicated volume, because any value would be read as a failure tolerance.
-    slack: Family<SlackLabels, Gauge>,
-    unprotected: Family<ClaimLabels, Gauge>,
+    tolerance: Family<SlackLabels, Gauge>,
+    unprotected_claims: Family<ClaimLabels, Gauge>,
     backup_failures: Gauge,
     local_volumes: Gauge,
     bytes_to_copy: Gauge,
-    unread: Gauge,
-    unusable: Gauge,
+    storage_unread: Gauge,
+    storage_unusable: Gauge,
 }
 
 impl DataMetrics {
@@ -35,10 +35,14 @@ impl DataMetrics {
         let metrics = Self::default();
         let help = "Machines that can fail `before` the least redundant replicated volume stops accepting \
                     writes (`unwritable`) or loses its data (`lost`)";
-        registry.register("data_slack", help, metrics.slack.clone());
+        registry.register("data_slack", help, metrics.tolerance.clone());
         let help =
             "1 for each PersistentVolumeClaim that has neither a replica nor a recent backup";
-        registry.register("claim_unprotected", help, metrics.unprotected.clone());
+        registry.register(
+            "claim_unprotected",
+            help,
+            metrics.unprotected_claims.clone(),
+        );
         for (name, help, gauge) in [
             (
                 "volume_backup_failures",
@@ -58,12 +62,12 @@ impl DataMetrics {
             (
                 "storage_unread",
                 "1 if the status of the replicated storage cannot be read",
-                &metrics.unread,
+                &metrics.storage_unread,
             ),
             (
                 "storage_unusable",
                 "1 if the replicated storage cannot provision a volume",
-                &metrics.unusable,
+                &metrics.storage_unusable,
             ),
         ] {
             registry.register(name, help, gauge.clone());
@@ -73,13 +77,13 @@ impl DataMetrics {
 
     pub(super) fn observe(&self, view: &ClusterView) {
         match DataGuard::of(view).tolerance() {
-            None => self.slack.clear(),
+            None => self.tolerance.clear(),
             Some(tolerance) => {
                 for (before, slack) in [
                     ("unwritable", tolerance.writable),
                     ("lost", tolerance.durable),
                 ] {
-                    self.slack
+                    self.tolerance
                         .get_or_create(&SlackLabels { before })
                         .set(slack.into());
                 }
@@ -87,9 +91,9 @@ impl DataMetrics {
         }
         let data = &view.data;
         let backups = &data.backups;
-        self.unprotected.clear();
+        self.unprotected_claims.clear();
         for claim in backups.unprotected.keys().cloned() {
-            self.unprotected
+            self.unprotected_claims
                 .get_or_create(&ClaimLabels { claim })
                 .set(1);
         }
@@ -102,8 +106,8 @@ impl DataMetrics {
             .filter(|volume| volume.system == VolumeSystem::Local);
         self.local_volumes.set(local.count() as i64);
         self.bytes_to_copy.set(data.bytes_to_copy as i64);
-        self.unread.set(data.unread.is_some().into());
-        self.unusable.set(data.unusable.is_some().into());
+        self.storage_unread.set(data.unread.is_some().into());
+        self.storage_unusable.set(data.unusable.is_some().into());
     }
 }
 

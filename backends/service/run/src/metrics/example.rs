@@ -28,10 +28,10 @@ pub fn example_metrics() -> String {
         ..ClusterView::default()
     });
     let text = metrics.render();
-    let served = text.matches("# TYPE ").count();
+    let served_count = text.matches("# TYPE ").count();
     // A registry exposes its contents only through `Debug`.
     let registered = format!("{:?}", metrics.registry);
     let registered = registered.matches("Descriptor {").count();
-    assert_eq!(served, registered, "give each metric a value above");
+    assert_eq!(served_count, registered, "give each metric a value above");
     text
 }

@@ -17,7 +17,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 type PathLabels = [(&'static str, String); 2];
 type ProviderGauge = Family<[(&'static str, String); 1], Gauge>;
 
-/// The gauges for each provider, in the order in which they are calculated.
+/// The name and help text of each per-provider gauge, in the order of the values in `set_providers`.
 const PROVIDER_GAUGES: [(&str, &str); 4] = [
     ("provider_machines", "Machines in the mesh, by `provider`"),
     (
@@ -39,7 +39,7 @@ const PROVIDER_GAUGES: [(&str, &str); 4] = [
 pub(crate) struct NetworkMetrics {
     loss: Family<PathLabels, Gauge<f64, AtomicU64>>,
     rtt: Family<PathLabels, Gauge<f64, AtomicU64>>,
-    sent: Family<PathLabels, Counter>,
+    sent_bytes: Family<PathLabels, Counter>,
     providers: [ProviderGauge; 4],
     lost_redundancy: Gauge,
     history: Mutex<NetworkHistory>,
@@ -48,7 +48,7 @@ pub(crate) struct NetworkMetrics {
 #[derive(Default)]
 struct NetworkHistory {
     /// The last value of WireGuard's counter for each tunnel, by sender and receiver.
-    sent: BTreeMap<[ResourceId; 2], u64>,
+    last_sent: BTreeMap<[ResourceId; 2], u64>,
     /// The machines that responded to the last observation, each with the address that was used.
     responding: BTreeMap<ResourceId, Option<Ipv4Addr>>,
 }
@@ -61,7 +61,7 @@ impl NetworkMetrics {
         let help = "Shortest recent round trip `from` one provider `to` another";
         registry.register("mesh_rtt_seconds", help, metrics.rtt.clone());
         let help = "Bytes sent through the mesh `from` one provider `to` another";
-        registry.register("mesh_sent_bytes", help, metrics.sent.clone());
+        registry.register("mesh_sent_bytes", help, metrics.sent_bytes.clone());
         for ((name, help), gauge) in PROVIDER_GAUGES.into_iter().zip(&metrics.providers) {
             registry.register(name, help, gauge.clone());
         }
@@ -154,9 +154,9 @@ impl NetworkMetrics {
         }
     }
 
-    /// Adds the increase of each tunnel. A sum of the counters would fall whenever a machine restarts or is missing.
+    /// Adds each tunnel counter's increase. A sum of the counters would fall whenever a machine restarts or is missing.
     fn count_bytes(&self, network: &NetworkView) {
-        let last = &mut self.history().sent;
+        let last = &mut self.history().last_sent;
         last.retain(|ends, _| ends.iter().all(|it| network.machines.contains_key(it)));
         for from in network.machines.values() {
             for link in network
@@ -169,7 +169,7 @@ impl NetworkMetrics {
                 };
                 let previous = last.insert([from, to].map(|it| it.id.clone()), link.tx);
                 let increase = previous.map_or(0, |it| link.tx.checked_sub(it).unwrap_or(link.tx));
-                self.sent
+                self.sent_bytes
                     .get_or_create(&path_labels([from, to].map(|it| it.provider.clone())))
                     .inc_by(increase);
             }
@@ -187,7 +187,7 @@ impl NetworkMetrics {
         let path = path_labels(["aws", "gcp"].map(str::to_owned));
         self.loss.get_or_create(&path).set(0.0);
         self.rtt.get_or_create(&path).set(0.02);
-        self.sent.get_or_create(&path).inc();
+        self.sent_bytes.get_or_create(&path).inc();
         for gauge in &self.providers {
             gauge
                 .get_or_create(&[("provider", "aws".to_owned())])

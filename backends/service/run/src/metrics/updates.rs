@@ -17,7 +17,7 @@ pub(crate) struct MetricsObserver {
     /// The blocked resources that were already logged. Each plan repeats them.
     logged_blocked: BTreeSet<String>,
     has_planned: bool,
-    /// Why the last round changed nothing. This reason was already logged.
+    /// The last reason that was logged for a plan that waits.
     logged_wait_reason: Option<String>,
     /// The notes about machines that were already logged.
     logged_notes: BTreeSet<String>,
@@ -90,9 +90,9 @@ impl MetricsObserver {
             return;
         }
         match cause {
-            WaitReason::Notice(left) => self
+            WaitReason::Notice(remaining) => self
                 .messages
-                .line(&format!("in {} {why}", left - RELOAD_DELAY_MAX)),
+                .line(&format!("in {} {why}", remaining - RELOAD_DELAY_MAX)),
             WaitReason::OtherState => self.messages.line(&format!("changes are blocked: {why}")),
             WaitReason::Pause | WaitReason::Confirmation => self.messages.line(why),
         }
@@ -165,8 +165,8 @@ impl RunObserver for MetricsObserver {
                 if let Ok(Reply::Machine(report)) = outcome
                     && let Some(certificates) = report.certificates
                 {
-                    let all = self.certificates.map(|known| known.merge(certificates));
-                    self.certificates = Some(all.unwrap_or(certificates));
+                    let merged = self.certificates.map(|known| known.merge(certificates));
+                    self.certificates = Some(merged.unwrap_or(certificates));
                 }
             }
             RunEvent::InFlight(calls) => {

@@ -45,7 +45,7 @@ impl WaitingPlanMetric {
     }
 
     /// Sets whether a changed manifest waits for a confirmation.
-    pub(super) fn set_for_manifest(&self, is_waiting: bool) {
+    pub(super) fn set_unconfirmed(&self, is_waiting: bool) {
         let unconfirmed = &self.has_unconfirmed_manifest;
         unconfirmed.store(is_waiting, Ordering::Relaxed);
         self.gauge(CONFIRMATION).set(i64::from(is_waiting));

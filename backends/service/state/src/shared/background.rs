@@ -9,12 +9,12 @@ use tokio::time::{sleep, timeout};
 /// The timeout of one request, in addition to the time that its bytes need at 100 kB/s.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(2_500);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(300);
-/// The number of attempts for a request that no lease limits.
+/// The number of attempts for a request whose retries are not limited by a lease.
 pub(super) const ATTEMPTS_MAX: u32 = 8;
 /// The key of the object with which conditional writes are tested.
 const PROBE_KEY: &str = "probe";
 
-/// The object store. Only `read`, `download`, `announce` and `has_conditional_writes` retry.
+/// The object store. Only `read`, `download`, `put_marker` and `has_conditional_writes` retry.
 #[derive(Clone)]
 pub(super) struct BucketRequests(Arc<dyn ObjectStore>);
 
@@ -40,13 +40,12 @@ impl BucketRequests {
         with_timeout(object.len(), self.0.put(key, object)).await
     }
 
-    /// `bytes` is an estimate of the object's size.
     pub(super) async fn get(
         &self,
         key: &str,
-        bytes: usize,
+        expected_bytes: usize,
     ) -> Result<Option<Vec<u8>>, ObjectError> {
-        with_timeout(bytes, self.0.get(key)).await
+        with_timeout(expected_bytes, self.0.get(key)).await
     }
 
     pub(super) async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError> {
@@ -68,7 +67,7 @@ impl BucketRequests {
     }
 
     /// Stores a marker object, whose contents do not matter.
-    pub(super) async fn announce(&self, key: &str) -> Result<(), ObjectError> {
+    pub(super) async fn put_marker(&self, key: &str) -> Result<(), ObjectError> {
         with_retries(|| self.put(key, b"yes")).await
     }
 

@@ -1,11 +1,11 @@
 //! The lease, which limits how long the holder of a shared state may act.
 //!
-//! Clocks of different computers are never compared. The holder counts from before it sent its last heartbeat. The
-//! other processes count from after they saw it, and wait longer. So the holder has stopped before another process
-//! starts.
+//! Clocks of different computers are never compared. The holder measures its lease from before it sent its last
+//! heartbeat. Other processes measure their wait from after they saw that heartbeat, and wait longer. So the holder has
+//! stopped before another process starts.
 //!
-//! The next command shows its plan within 30 s after a holder has died: it waits for [`TAKEOVER_DELAY`], and observes
-//! the cluster, where an unreachable machine costs 15 s. That leaves 3 s for its own requests.
+//! The next command must show its plan within 30 s after a holder has died. It waits for [`TAKEOVER_DELAY`], and
+//! observes the cluster, where an unreachable machine costs 15 s. That leaves 3 s for its bucket requests.
 
 use nix::time::{ClockId, clock_gettime};
 use std::sync::Arc;
@@ -45,11 +45,11 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    /// Starts a lease with a takeover that was sent at `sent`.
-    pub(super) fn new(clock: Clock, sent: Duration) -> Self {
+    /// Starts a lease for a takeover request that was sent at `sent_at`.
+    pub(super) fn new(clock: Clock, sent_at: Duration) -> Self {
         Self {
             clock,
-            expires_at: AtomicU64::new(nanos(sent + LEASE_DURATION)),
+            expires_at: AtomicU64::new(nanos(sent_at + LEASE_DURATION)),
         }
     }
 
@@ -64,13 +64,13 @@ impl Lease {
         Duration::from_nanos(until.saturating_sub(nanos((self.clock)())))
     }
 
-    /// Extends the lease for a heartbeat that was sent at `sent` and is acknowledged now. An expired lease is not
-    /// renewed, because other processes may have checked just before the heartbeat arrived.
-    pub(super) fn renew(&self, sent: Duration) -> bool {
+    /// Extends the lease for a heartbeat that was sent at `sent_at` and is acknowledged now. Returns false for an
+    /// expired lease, which is not renewed: other processes may have checked just before the heartbeat arrived.
+    pub(super) fn renew(&self, sent_at: Duration) -> bool {
         let valid = self.is_valid();
         if valid {
             self.expires_at
-                .store(nanos(sent + LEASE_DURATION), Ordering::SeqCst);
+                .store(nanos(sent_at + LEASE_DURATION), Ordering::SeqCst);
         }
         valid
     }

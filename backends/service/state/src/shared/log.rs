@@ -5,8 +5,8 @@
 //! next number taken. So no record of an earlier term can enter the log after a takeover.
 //!
 //! `snapshot/N` is the whole file after record N. Old records are deleted only if a newer snapshot exists. So a process
-//! that reaches the end of the log looks for such a snapshot. If there is one, it continues from there, and a record
-//! that it has just written under a reused number does not count.
+//! that reaches the end of the log looks for such a snapshot, and continues from it. If the process has just written a
+//! record under the number of a deleted one, that record does not count.
 //!
 //! Reading order: this file (reads and writes records), `takeover` (the lock), `pruning` (snapshots and deletion). This
 //! module knows neither SQLite nor threads. The tests simulate it with lost responses, delays and crashes.
@@ -127,10 +127,10 @@ impl SharedLog {
     pub(super) async fn catch_up(&mut self) -> Result<(), LogError> {
         self.load_newer_snapshot().await?;
         loop {
-            let read = self.read_records().await;
+            let result = self.read_records().await;
             // A newer snapshot means that the log continues past the gap or stale record that this process found.
             if !self.load_newer_snapshot().await? {
-                return read;
+                return result;
             }
         }
     }
@@ -189,13 +189,13 @@ impl SharedLog {
     }
 
     /// Creates the next record, or returns false if another process has done so. After a lost response, it retries
-    /// while `should_retry` returns true, and recognizes its own record.
+    /// while `should_retry` returns true. A record that an earlier attempt has created counts as success.
     async fn create_next(
         &mut self,
         record: &[u8],
         mut should_retry: impl FnMut() -> bool,
     ) -> Result<bool, ObjectError> {
-        let sent = (self.clock)();
+        let sent_at = (self.clock)();
         loop {
             match self.try_to_create(record).await {
                 Ok(true) => break,
@@ -204,7 +204,7 @@ impl SharedLog {
             }
         }
         self.next_index += 1;
-        self.unpruned_until = sent + LEASE_DURATION;
+        self.unpruned_until = sent_at + LEASE_DURATION;
         Ok(true)
     }
 
@@ -224,7 +224,7 @@ impl SharedLog {
         if (self.clock)() < self.unpruned_until {
             return Ok(true);
         }
-        // Another process may have written this number long ago, and deleted it since.
+        // Another process may have written a record with this number long ago, and pruned it since.
         Ok(self.newest_snapshot().await? < self.next_index)
     }
 

@@ -1,7 +1,7 @@
 //! One record of a shared state: the pages of the SQLite file that a transaction has changed.
 //!
 //! A line of JSON names the writer and the pages that follow, which are compressed with zlib. Records know nothing of
-//! tables: applying them in order reproduces the file byte for byte.
+//! SQL tables: applying the records in order reproduces the file byte for byte.
 
 use crate::lock::LockHolder;
 use flate2::Compression;
@@ -63,10 +63,12 @@ pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Ve
     let mut record = serde_json::to_vec(&header).expect("a header is plain data");
     record.push(b'\n');
     let mut packed = ZlibEncoder::new(record, Compression::default());
-    let mut put = |bytes: &[u8]| packed.write_all(bytes).expect("memory takes it");
+    let mut compress = |bytes: &[u8]| packed.write_all(bytes).expect("memory takes it");
     match pages {
-        None => put(after),
-        Some(pages) => pages.iter().for_each(|page| put(page_of(after, *page))),
+        None => compress(after),
+        Some(pages) => pages
+            .iter()
+            .for_each(|page| compress(page_of(after, *page))),
     }
     packed.finish().expect("memory takes it")
 }
@@ -74,9 +76,9 @@ pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Ve
 /// Applies a record to a file. Returns the term in which the record was written.
 pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, RecordError> {
     let damaged = RecordError::Damaged;
-    let end = record.iter().position(|byte| *byte == b'\n');
-    let end = end.ok_or(damaged("it is incomplete"))?;
-    let (line, packed) = (&record[..end], &record[end + 1..]);
+    let header_end = record.iter().position(|byte| *byte == b'\n');
+    let header_end = header_end.ok_or(damaged("it is incomplete"))?;
+    let (line, packed) = (&record[..header_end], &record[header_end + 1..]);
     let raw: serde_json::Value =
         serde_json::from_slice(line).map_err(|_| damaged("it is not a state record"))?;
     if raw["format"] != FORMAT {
@@ -100,12 +102,12 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
             file.resize(header.bytes as usize, 0);
             let mut rest = &content[..];
             for page in pages {
-                let at = page as usize * PAGE_BYTES;
-                let length = PAGE_BYTES.min(file.len().saturating_sub(at));
+                let offset = page as usize * PAGE_BYTES;
+                let length = PAGE_BYTES.min(file.len().saturating_sub(offset));
                 if length == 0 || rest.len() < length {
                     return Err(damaged("a page is missing"));
                 }
-                file[at..at + length].copy_from_slice(&rest[..length]);
+                file[offset..offset + length].copy_from_slice(&rest[..length]);
                 rest = &rest[length..];
             }
         }
@@ -119,16 +121,16 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
 fn changed_pages(before: &[u8], after: &[u8]) -> Vec<u32> {
     let count = after.len().div_ceil(PAGE_BYTES) as u32;
     let changed = |page: &u32| {
-        let at = *page as usize * PAGE_BYTES;
+        let offset = *page as usize * PAGE_BYTES;
         let new = page_of(after, *page);
-        before.get(at..at + new.len()) != Some(new)
+        before.get(offset..offset + new.len()) != Some(new)
     };
     (0..count).filter(changed).collect()
 }
 
 fn page_of(file: &[u8], page: u32) -> &[u8] {
-    let at = page as usize * PAGE_BYTES;
-    &file[at..(at + PAGE_BYTES).min(file.len())]
+    let offset = page as usize * PAGE_BYTES;
+    &file[offset..(offset + PAGE_BYTES).min(file.len())]
 }
 
 fn checksum(bytes: &[u8]) -> u32 {
@@ -169,7 +171,7 @@ mod tests {
             before = after;
         }
         for length in [9 * PAGE_BYTES, 2 * PAGE_BYTES, 0, PAGE_BYTES + 100] {
-            let after: Vec<u8> = (0..length).map(|at| (at / 100) as u8).collect();
+            let after: Vec<u8> = (0..length).map(|offset| (offset / 100) as u8).collect();
             for known in [None, Some(&before[..])] {
                 let mut file = before.clone();
                 let record = encode(&term, known, &after);

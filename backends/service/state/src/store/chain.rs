@@ -12,7 +12,6 @@ pub(super) struct JournalTip {
 }
 
 impl JournalTip {
-    /// The end of an empty journal.
     pub(super) fn empty(lineage: &str) -> Self {
         Self {
             length: 0,
@@ -30,6 +29,6 @@ impl JournalTip {
 }
 
 /// The checksum before the first entry of a journal.
-fn chain_start(name: &str) -> u64 {
-    hash_name(name)
+fn chain_start(lineage: &str) -> u64 {
+    hash_name(lineage)
 }

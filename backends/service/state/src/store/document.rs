@@ -87,7 +87,7 @@ impl StateDocument {
         let mut document: Self = serde_json::from_str(text)
             .map_err(|error| invalid(format!("it has an invalid part: {error}")))?;
         document.drop_old_traces();
-        if document.chain != format!("{:016x}", document.tip().chain) {
+        if document.chain != format!("{:016x}", document.journal_tip().chain) {
             let message = "its journal was changed after the export: the checksum does not match";
             return Err(invalid(message.to_owned()));
         }
@@ -101,7 +101,7 @@ impl StateDocument {
         text + "\n"
     }
 
-    /// Earlier releases kept and exported traces of any size.
+    /// Drops the traces beyond the retention limits, because earlier releases kept and exported traces of any size.
     fn drop_old_traces(&mut self) {
         let mut sizes = BTreeMap::new();
         for line in &self.trace {
@@ -111,12 +111,12 @@ impl StateDocument {
         self.trace.retain(|line| line.run >= oldest);
     }
 
-    fn tip(&self) -> JournalTip {
+    fn journal_tip(&self) -> JournalTip {
         let text = |entry| serde_json::to_string(entry).expect("an entry is plain data");
-        let first = JournalTip::empty(&self.lineage);
+        let empty = JournalTip::empty(&self.lineage);
         self.journal
             .iter()
-            .fold(first, |tip, entry| tip.next(&text(entry)))
+            .fold(empty, |tip, entry| tip.next(&text(entry)))
     }
 }
 
@@ -142,8 +142,8 @@ impl StateStore {
         })
     }
 
-    /// Replaces the state at `location` with the document. Without `force`, the document must be a later state of the
-    /// same lineage.
+    /// Replaces the state at `location` with the document. Without `force`, the document must be a later state with the
+    /// same [`StateStore::lineage`].
     ///
     /// # Errors
     /// If the document has an impossible journal or is not a later state, or as with

@@ -104,7 +104,7 @@ pub enum StoreError {
     /// The document cannot be imported.
     #[error("the document cannot be imported: {0}")]
     Document(String),
-    /// The document has another lineage.
+    /// The document is from an unrelated state: its lineage, the random ID of a state, differs.
     #[error(
         "{path} has the lineage {ours}, and the document has {theirs}: it belongs to another \
          cluster, or to a state that was lost; `--force` replaces this state with it"
@@ -117,7 +117,7 @@ pub enum StoreError {
         /// The document's lineage.
         theirs: String,
     },
-    /// The document is not newer than the state.
+    /// The document is not newer than the state, according to their serials, which count writes.
     #[error(
         "{path} has the serial {ours}, and the document has {theirs}, so it is not newer; \
          `--force` replaces the state with it and discards all later changes"

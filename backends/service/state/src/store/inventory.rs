@@ -60,10 +60,10 @@ impl MachineObservation {
     /// Extracts the observations of machines from the response to a call.
     pub fn from_response(call: &Call, outcome: &CallResult) -> Vec<Self> {
         let is_removal = call.verb == Verb::Delete && call.kind == Kind::Machine;
-        let gone = || vec![Self::Removed(call.target.clone())];
+        let removed = || vec![Self::Removed(call.target.clone())];
         match (&call.adapter, outcome) {
-            (_, Ok(Reply::Done | Reply::Absent)) if is_removal => gone(),
-            (_, Err(error)) if is_removal && error.class == ErrorClass::NotFound => gone(),
+            (_, Ok(Reply::Done | Reply::Absent)) if is_removal => removed(),
+            (_, Err(error)) if is_removal && error.class == ErrorClass::NotFound => removed(),
             (AdapterId::Provider(name), Ok(Reply::Exists(resource))) => {
                 Self::listed(name, std::slice::from_ref(resource))
             }
@@ -107,18 +107,18 @@ impl MachineObservation {
             }),
             Self::Listed(provider, resource) => {
                 // A new id at the provider means a new machine: the old facts do not apply to it.
-                let is_same_machine = |known: &MachineFacts| {
-                    known
+                let is_same_machine = |facts: &MachineFacts| {
+                    facts
                         .external
                         .as_ref()
                         .is_none_or(|id| *id == resource.provider_id)
                 };
-                let known = previous.filter(is_same_machine).unwrap_or_default();
-                let delivered = resource
+                let facts = previous.filter(is_same_machine).unwrap_or_default();
+                let provider_pin = resource
                     .host_key
                     .as_ref()
-                    .filter(|_| !known.delivered_key_given_up);
-                let delivered = delivered.map(|key| PinnedKey {
+                    .filter(|_| !facts.delivered_key_given_up);
+                let provider_pin = provider_pin.map(|key| PinnedKey {
                     key: key.clone(),
                     source: PinSource::Provider,
                 });
@@ -128,9 +128,9 @@ impl MachineObservation {
                     state: Some(resource.state),
                     public: resource.address,
                     private: resource.private,
-                    pin: delivered.or(known.pin),
-                    delivered_key_given_up: known.delivered_key_given_up,
-                    mesh_key: known.mesh_key,
+                    pin: provider_pin.or(facts.pin),
+                    delivered_key_given_up: facts.delivered_key_given_up,
+                    mesh_key: facts.mesh_key,
                     seen_ms: now_ms,
                 })
             }
@@ -214,17 +214,16 @@ fn parse(store: &StateStore, id: &str, text: &str) -> Result<MachineFacts, Store
 }
 
 impl WriteTransaction<'_> {
-    /// Updates the inventory from observations.
     pub(crate) fn record_observations(
         &self,
         observations: &[MachineObservation],
     ) -> Result<(), StoreError> {
         for observation in observations {
             let id = observation.machine();
-            let after = observation.apply_to(self.machine(id)?, unix_ms());
+            let updated = observation.apply_to(self.machine(id)?, unix_ms());
             self.pins
-                .set(id, after.as_ref().and_then(|m| m.pin.as_ref()));
-            match after {
+                .set(id, updated.as_ref().and_then(|m| m.pin.as_ref()));
+            match updated {
                 Some(machine) => self.put_machine(id, &machine)?,
                 None => {
                     let sql = "DELETE FROM inventory WHERE machine = ?1";
@@ -238,8 +237,8 @@ impl WriteTransaction<'_> {
     /// Writes the host keys that were pinned since the last write.
     pub(super) fn put_unsaved_pins(&self) -> Result<(), StoreError> {
         for (id, pin) in self.pins.take_unsaved() {
-            let known = self.machine(&id)?.unwrap_or_default();
-            self.put_machine(&id, &MachineFacts { pin, ..known })?;
+            let facts = self.machine(&id)?.unwrap_or_default();
+            self.put_machine(&id, &MachineFacts { pin, ..facts })?;
         }
         Ok(())
     }

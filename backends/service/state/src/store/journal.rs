@@ -13,7 +13,6 @@ use rusqlite::{Connection, params};
 use std::path::Path;
 
 impl WriteTransaction<'_> {
-    /// Adds entries to the journal.
     pub(crate) fn append(&mut self, entries: &[JournalEntry]) -> Result<(), StoreError> {
         let sql = "INSERT INTO journal (seq, entry, chain) VALUES (?1, ?2, ?3)";
         for entry in entries {
@@ -28,24 +27,24 @@ impl WriteTransaction<'_> {
 
 impl StateStore {
     pub(crate) fn journal_length(&self) -> u64 {
-        self.tip.length
+        self.journal_tip.length
     }
 
     /// The checksum of the last entry.
     pub(super) fn chain(&self) -> u64 {
-        self.tip.chain
+        self.journal_tip.chain
     }
 }
 
 /// Every entry with its number and its checksum, as text.
 fn rows(connection: &Connection) -> rusqlite::Result<Vec<(u64, String, String)>> {
-    let _gate = super::lock_file();
+    let _guard = super::lock_file();
     let mut statement = connection.prepare("SELECT seq, entry, chain FROM journal ORDER BY seq")?;
     let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
     rows.collect()
 }
 
-/// Checks all checksums.
+/// Checks all checksums, and returns the end of the journal.
 pub(super) fn verify(
     connection: &Connection,
     path: &Path,
@@ -78,11 +77,10 @@ pub(super) fn verify(
 /// Checks that the engine accepts the entries in this order.
 pub(super) fn verify_order(connection: &Connection, path: &Path) -> Result<(), StoreError> {
     let entries = read(connection, path)?;
-    let read = JournalState::read(&entries).map(drop);
-    read.map_err(|error| StoreError::corrupt(path, error.to_string()))
+    let result = JournalState::read(&entries).map(drop);
+    result.map_err(|error| StoreError::corrupt(path, error.to_string()))
 }
 
-/// Reads and parses all entries.
 pub(super) fn read(connection: &Connection, path: &Path) -> Result<Vec<JournalEntry>, StoreError> {
     let rows =
         rows(connection).map_err(|e| ErrorContext::new(path, "read the journal of").sql(e))?;

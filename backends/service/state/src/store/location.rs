@@ -41,11 +41,11 @@ impl StateStore {
         }
         let shared = BucketState::take(location, command, if_held);
         let shared = shared.map_err(|error| StoreError::from_log_error(location, error))?;
-        let io = |error| StoreError::io(location, "copy", error);
-        let copy = shared::new_temp_dir().map_err(io)?;
+        let io_error = |error| StoreError::io(location, "copy", error);
+        let copy = shared::new_temp_dir().map_err(io_error)?;
         shared
             .write_copy(&copy.path().join(STATE_FILE))
-            .map_err(io)?;
+            .map_err(io_error)?;
         Ok(LockedDir {
             dir: copy.path().to_owned(),
             lock: Self::lock_dir(copy.path(), command)?,
@@ -55,8 +55,8 @@ impl StateStore {
 
     /// Creates the directory if necessary, checks its permissions, and locks it.
     fn lock_dir(dir: &Path, command: &str) -> Result<StateLock, StoreError> {
-        let io = |error| StoreError::io(dir, "create", error);
-        make_private_dir(dir).map_err(io)?;
+        let io_error = |error| StoreError::io(dir, "create", error);
+        make_private_dir(dir).map_err(io_error)?;
         require_private(dir)?;
         Ok(StateLock::take(dir, command)?)
     }
@@ -170,9 +170,9 @@ impl StateStore {
             return Ok(unlock(location, force)?);
         }
         let if_held = if force { IfHeld::Force } else { IfHeld::Refuse };
-        let taken = BucketState::take(location, "quorate state unlock", if_held);
-        let taken = taken.map_err(|error| StoreError::from_log_error(location, error))?;
-        let previous_holder = taken.previous_holder().cloned();
+        let bucket = BucketState::take(location, "quorate state unlock", if_held);
+        let bucket = bucket.map_err(|error| StoreError::from_log_error(location, error))?;
+        let previous_holder = bucket.previous_holder().cloned();
         Ok(if force {
             UnlockResult::Forced(previous_holder)
         } else {

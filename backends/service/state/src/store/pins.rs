@@ -19,7 +19,7 @@ pub struct PinnedKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PinSource {
-    /// The provider delivered it to the machine, so nothing in between can have changed it.
+    /// The provider installed it on the machine, so a man in the middle cannot have replaced it.
     Provider,
     /// The machine presented it at the first connection.
     FirstUse,
@@ -31,7 +31,7 @@ pub struct PinnedKeys(Arc<Mutex<PinTable>>);
 
 #[derive(Debug, Default)]
 struct PinTable {
-    known: BTreeMap<ResourceId, PinnedKey>,
+    keys: BTreeMap<ResourceId, PinnedKey>,
     /// Machines whose keys were pinned since the last write.
     unsaved: BTreeSet<ResourceId>,
 }
@@ -57,7 +57,7 @@ impl PinnedKeys {
     /// The pinned key of a machine.
     #[must_use]
     pub fn get(&self, machine: &ResourceId) -> Option<PinnedKey> {
-        self.lock_table().known.get(machine).cloned()
+        self.lock_table().keys.get(machine).cloned()
     }
 
     /// Pins the key that a machine presents. The pin becomes durable with the driver's next write.
@@ -66,7 +66,7 @@ impl PinnedKeys {
     /// If another key is pinned.
     pub fn trust(&self, machine: &ResourceId, key: &str) -> Result<(), HostKeyChanged> {
         let mut table = self.lock_table();
-        match table.known.get(machine) {
+        match table.keys.get(machine) {
             Some(pin) if pin.key == key => Ok(()),
             Some(_) => Err(HostKeyChanged {
                 machine: machine.clone(),
@@ -76,7 +76,7 @@ impl PinnedKeys {
                     key: key.to_owned(),
                     source: PinSource::FirstUse,
                 };
-                table.known.insert(machine.clone(), pin);
+                table.keys.insert(machine.clone(), pin);
                 table.unsaved.insert(machine.clone());
                 Ok(())
             }
@@ -87,15 +87,15 @@ impl PinnedKeys {
     pub(super) fn take_unsaved(&self) -> Vec<(ResourceId, Option<PinnedKey>)> {
         let mut table = self.lock_table();
         let ids = std::mem::take(&mut table.unsaved);
-        let pin = |id: ResourceId| (id.clone(), table.known.get(&id).cloned());
+        let pin = |id: ResourceId| (id.clone(), table.keys.get(&id).cloned());
         ids.into_iter().map(pin).collect()
     }
 
     pub(super) fn set(&self, machine: &ResourceId, pin: Option<&PinnedKey>) {
         let mut table = self.lock_table();
         match pin {
-            Some(pin) => table.known.insert(machine.clone(), pin.clone()),
-            None => table.known.remove(machine),
+            Some(pin) => table.keys.insert(machine.clone(), pin.clone()),
+            None => table.keys.remove(machine),
         };
         table.unsaved.remove(machine);
     }

@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The program version that runs record. It includes a checksum, because builds of one version can differ in engine.
+/// The program version that each run records. It has a checksum, because builds of one version can differ in engine.
 pub const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
 
 /// How many runs keep their traces; older ones keep only the record.
 const MAX_TRACES: usize = 50;
-/// The most bytes in the trace of one run, and in those of all earlier runs together.
+/// The size limit for the trace of one run, and also for the traces of all earlier runs together.
 pub const MAX_TRACE_BYTES: usize = 32 << 20;
 /// A file with more unused bytes than this is rewritten without them.
 const MAX_UNUSED_BYTES: u64 = 16 << 20;
@@ -70,11 +70,11 @@ impl TraceLine {
 
 /// Returns the oldest run whose trace is kept, given the size of each run's trace in bytes.
 pub(super) fn oldest_kept_run(sizes: &BTreeMap<u64, usize>) -> u64 {
-    let mut sum = 0;
+    let mut total_bytes = 0;
     let newest = sizes.iter().rev().take(MAX_TRACES);
     let kept = newest.take_while(|(_, bytes)| {
-        sum += **bytes;
-        sum <= MAX_TRACE_BYTES
+        total_bytes += **bytes;
+        total_bytes <= MAX_TRACE_BYTES
     });
     kept.last().map_or(NO_RUN, |(run, _)| *run)
 }
@@ -143,9 +143,9 @@ impl StateStore {
         Ok(self.query_all(sql, |row| row.get(0))?.pop().unwrap_or(0))
     }
 
-    /// Records the start of a run and returns its number. Only a service has a `converged_task`, which later replaces
-    /// its task. A service's run replaces the last run if that had the same command and task and changed nothing. It
-    /// keeps the task text of that run, so that an earlier convergence stays recorded.
+    /// Records the start of a run and returns its number. Only a service passes `converged_task`, which replaces `task`
+    /// once the cluster converges. A service's run replaces the last run if that had the same command and task and
+    /// changed nothing, and keeps the old task text, so that an earlier convergence stays recorded.
     pub fn start_run(
         &mut self,
         task: String,
@@ -153,12 +153,12 @@ impl StateStore {
     ) -> Result<u64, StoreError> {
         let last = self.runs()?.pop();
         let id = last.as_ref().map_or(1, |run| run.id + 1);
-        let idle = last.filter(|run| {
+        let idle_run = last.filter(|run| {
             converged_task.is_some_and(|converged| run.task == converged || run.task == task)
                 && run.command == self.command()
                 && run.journal == self.journal_length()
         });
-        let task = idle.as_ref().map_or(task, |run| run.task.clone());
+        let task = idle_run.as_ref().map_or(task, |run| run.task.clone());
         let run = RunRecord {
             id,
             command: self.command().to_owned(),
@@ -172,8 +172,8 @@ impl StateStore {
         };
         let oldest = self.oldest_kept_trace()?;
         self.write("begin a run in", |transaction| {
-            if let Some(idle) = idle {
-                transaction.execute("DELETE FROM runs WHERE id = ?1", [idle.id])?;
+            if let Some(idle_run) = idle_run {
+                transaction.execute("DELETE FROM runs WHERE id = ?1", [idle_run.id])?;
             }
             transaction.execute("DELETE FROM trace WHERE run < ?1", [oldest])?;
             transaction.put_run(&run)
@@ -198,12 +198,12 @@ impl StateStore {
     pub(super) fn query_all<T>(
         &self,
         sql: &str,
-        row: impl FnMut(&Row<'_>) -> rusqlite::Result<T>,
+        map_row: impl FnMut(&Row<'_>) -> rusqlite::Result<T>,
     ) -> Result<Vec<T>, StoreError> {
         let _guard = super::lock_file();
         let query = || {
             let mut query = self.connection.prepare_cached(sql)?;
-            let rows = query.query_map([], row)?;
+            let rows = query.query_map([], map_row)?;
             rows.collect::<rusqlite::Result<Vec<T>>>()
         };
         query().map_err(|e| ErrorContext::new(&self.path, "read").sql(e))
@@ -232,7 +232,6 @@ impl WriteTransaction<'_> {
         Ok(())
     }
 
-    /// Adds a line to a run's trace.
     pub(crate) fn put_line(&self, line: &TraceLine) -> Result<(), StoreError> {
         let sql = "INSERT INTO trace (run, seq, at, event, effects, chain)
                    VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
@@ -250,7 +249,6 @@ impl WriteTransaction<'_> {
         Ok(())
     }
 
-    /// Replaces the text of a run's task.
     pub(crate) fn set_task(&self, run: u64, task: &str) -> Result<(), StoreError> {
         let sql = "UPDATE runs SET task = ?2 WHERE id = ?1";
         let changed = self.execute(sql, params![run, task])?;
@@ -258,7 +256,6 @@ impl WriteTransaction<'_> {
         Ok(())
     }
 
-    /// Records the end of a run.
     pub(crate) fn end_run(&self, run: u64, ending: &str) -> Result<(), StoreError> {
         let sql = "UPDATE runs SET ended_ms = ?2, ending = ?3 WHERE id = ?1";
         let changed = self.execute(sql, params![run, unix_ms(), ending])?;

@@ -66,15 +66,15 @@ pub(super) fn version_of(path: &Path) -> Result<u32, StoreError> {
         }
         Err(error) => return Err(StoreError::io(path, "read", error)),
     }
-    let number = |at: usize| {
+    let u32_at = |at: usize| {
         let bytes = header[at..at + 4].try_into().expect("four bytes");
         u32::from_be_bytes(bytes)
     };
     let path = path.to_owned();
-    if !header.starts_with(b"SQLite format 3\0") || number(68) != APPLICATION_ID {
+    if !header.starts_with(b"SQLite format 3\0") || u32_at(68) != APPLICATION_ID {
         return Err(StoreError::Foreign { path });
     }
-    match number(60) {
+    match u32_at(60) {
         0 => Err(StoreError::Foreign { path }),
         found if found > VERSION => Err(StoreError::Newer {
             path,
@@ -104,7 +104,7 @@ pub(super) struct NewState {
 }
 
 impl NewState {
-    /// Generates a new lineage.
+    /// Generates a new lineage: the random ID that distinguishes this state from unrelated ones.
     pub(super) fn generate(cluster: &str) -> Self {
         let lineage = format!("{:016x}{:016x}", random_u64(), random_u64());
         Self::with_lineage(cluster, &lineage)
@@ -142,11 +142,14 @@ pub(super) fn create(
 /// Migrates an older state, each version in one transaction.
 pub(super) fn migrate(connection: &mut Connection, path: &Path) -> Result<(), StoreError> {
     let first_column = |row: &rusqlite::Row<'_>| row.get(0);
-    let from: u32 = connection
+    let from_version: u32 = connection
         .query_row("PRAGMA user_version", [], first_column)
         .map_err(|e| ErrorContext::new(path, "read the version of").sql(e))?;
-    assert!((1..=VERSION).contains(&from), "the header was checked");
-    for version in from..VERSION {
+    assert!(
+        (1..=VERSION).contains(&from_version),
+        "the header was checked"
+    );
+    for version in from_version..VERSION {
         migrate_once(connection, path, version, |_| Ok(()))?;
     }
     Ok(())
@@ -155,15 +158,15 @@ pub(super) fn migrate(connection: &mut Connection, path: &Path) -> Result<(), St
 fn migrate_once(
     connection: &mut Connection,
     path: &Path,
-    from: u32,
-    fill: impl FnOnce(&Transaction<'_>) -> rusqlite::Result<()>,
+    from_version: u32,
+    insert_rows: impl FnOnce(&Transaction<'_>) -> rusqlite::Result<()>,
 ) -> Result<(), StoreError> {
     let work = || {
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        transaction.execute_batch(MIGRATIONS[from as usize])?;
-        fill(&transaction)?;
+        transaction.execute_batch(MIGRATIONS[from_version as usize])?;
+        insert_rows(&transaction)?;
         transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
-        transaction.pragma_update(None, "user_version", from + 1)?;
+        transaction.pragma_update(None, "user_version", from_version + 1)?;
         transaction.commit()
     };
     work().map_err(|e| ErrorContext::new(path, "migrate").sql(e))

@@ -1,4 +1,4 @@
-//! Write transactions. Each increments the serial, and fails if another process has written in the meantime.
+//! Write transactions. Each increments the serial, a write counter, and fails if another process has written since.
 
 use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
@@ -15,7 +15,6 @@ pub(crate) struct WriteTransaction<'a> {
 }
 
 impl WriteTransaction<'_> {
-    /// Runs one statement.
     pub(crate) fn execute(
         &self,
         sql: &str,
@@ -33,11 +32,11 @@ impl WriteTransaction<'_> {
         &self,
         sql: &str,
         values: impl rusqlite::Params,
-        row: impl FnOnce(&Row<'_>) -> rusqlite::Result<T>,
+        map_row: impl FnOnce(&Row<'_>) -> rusqlite::Result<T>,
     ) -> Result<Option<T>, StoreError> {
         let statement = self.transaction.prepare_cached(sql);
         let response =
-            statement.and_then(|mut statement| statement.query_row(values, row).optional());
+            statement.and_then(|mut statement| statement.query_row(values, map_row).optional());
         response.map_err(|e| self.context.sql(e))
     }
 }
@@ -59,7 +58,7 @@ impl StateStore {
         let _guard = lock_file();
         let (result, tip, lineage, serial) = self.commit(operation, work)?;
         self.save_to_bucket()?;
-        (self.tip, self.lineage, self.serial) = (tip, lineage, serial);
+        (self.journal_tip, self.lineage, self.serial) = (tip, lineage, serial);
         Ok(result)
     }
 
@@ -83,7 +82,7 @@ impl StateStore {
         let mut writing = WriteTransaction {
             transaction,
             context,
-            tip: self.tip,
+            tip: self.journal_tip,
             lineage: self.lineage.clone(),
             serial: self.serial + 1,
             pins: &self.pins,

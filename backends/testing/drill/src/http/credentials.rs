@@ -118,18 +118,19 @@ impl AdminCredentials {
         let context = find(&config.contexts, &config.current, "context")?;
         let cluster = find(&config.clusters, &context.cluster, "cluster")?;
         let user = find(&config.users, &context.user, "user")?;
-        let read_pem =
-            |data: &Option<String>, file: &Option<String>, what: &'static str| match (data, file) {
-                (Some(data), _) => {
-                    let engine = base64::engine::general_purpose::STANDARD;
-                    engine
-                        .decode(data.trim())
-                        .map_err(|_| KubeconfigError::NotBase64(what))
-                }
-                (None, Some(file)) => std::fs::read(dir.join(file))
-                    .map_err(|error| KubeconfigError::FieldFile(what, file.clone(), error)),
-                (None, None) => Err(KubeconfigError::NoField(what)),
-            };
+        let read_pem = |data: &Option<String>, file: &Option<String>, field: &'static str| match (
+            data, file,
+        ) {
+            (Some(data), _) => {
+                let engine = base64::engine::general_purpose::STANDARD;
+                engine
+                    .decode(data.trim())
+                    .map_err(|_| KubeconfigError::NotBase64(field))
+            }
+            (None, Some(file)) => std::fs::read(dir.join(file))
+                .map_err(|error| KubeconfigError::FieldFile(field, file.clone(), error)),
+            (None, None) => Err(KubeconfigError::NoField(field)),
+        };
         let ca = read_pem(
             &cluster.certificate_authority_data,
             &cluster.certificate_authority,
@@ -155,20 +156,20 @@ impl AdminCredentials {
 fn find<'a, T>(
     entries: &'a [KubeconfigEntry<T>],
     name: &str,
-    what: &'static str,
+    kind: &'static str,
 ) -> Result<&'a T, KubeconfigError> {
     let found = entries.iter().find(|entry| entry.name == name);
     found
         .map(|entry| &entry.value)
-        .ok_or_else(|| KubeconfigError::NoEntry(what, name.to_owned()))
+        .ok_or_else(|| KubeconfigError::NoEntry(kind, name.to_owned()))
 }
 
 fn host_of(server: &str) -> Option<&str> {
-    let rest = server.strip_prefix("https://")?;
-    let rest = rest.split('/').next()?;
-    match rest.strip_prefix('[') {
+    let authority = server.strip_prefix("https://")?;
+    let authority = authority.split('/').next()?;
+    match authority.strip_prefix('[') {
         Some(ipv6) => ipv6.split(']').next(),
-        None => rest.split(':').next(),
+        None => authority.split(':').next(),
     }
     .filter(|host| !host.is_empty())
 }

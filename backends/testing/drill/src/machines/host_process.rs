@@ -24,9 +24,9 @@ pub(super) async fn signal(process: &HostProcess, name: &'static str) -> Result<
 
 /// Sends a signal to a PID without checking which process has it.
 pub(super) async fn kill(pid: u32, name: &'static str) -> Result<(), ActionError> {
-    let mut kill = Command::new("kill");
-    kill.args([format!("-{name}"), pid.to_string()]);
-    match kill.status().await {
+    let mut command = Command::new("kill");
+    command.args([format!("-{name}"), pid.to_string()]);
+    match command.status().await {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(ActionError::Signal(name, pid, status)),
         Err(error) => Err(ActionError::NotRun("kill".to_owned(), error)),

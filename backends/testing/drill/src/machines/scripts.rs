@@ -84,15 +84,15 @@ pub(super) async fn run_in_container(
     let output = tokio::time::timeout(SCRIPT_TIMEOUT, child.wait_with_output()).await;
     let timed_out = |_| ActionError::ScriptTimeout(job.title.to_owned(), SCRIPT_TIMEOUT);
     let output = output.map_err(timed_out)?.map_err(failed)?;
-    let text = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
     match output.status.code() {
         Some(0) => Ok(()),
-        Some(65) => Err(InjectError::Unsupported(ActionError::ScriptRefused(text))),
-        _ => Err(ActionError::Command(job.title.to_owned(), text).into()),
+        Some(65) => Err(InjectError::Unsupported(ActionError::ScriptRefused(stderr))),
+        _ => Err(ActionError::Command(job.title.to_owned(), stderr).into()),
     }
 }
 
-/// Returns the nft(8) rules of a block. SSH stays open to the machine, and from it to the `private` machines.
+/// Returns nft(8) rules that drop `traffic`. SSH stays open to the machine, and from it to the `private` addresses.
 pub(super) fn nft_rules(
     key: &str,
     traffic: &BlockedTraffic,
@@ -115,7 +115,7 @@ pub(super) fn nft_rules(
     };
     let ports: Vec<String> = ssh_ports.iter().map(u16::to_string).collect();
     let ports = ports.join(", ");
-    let hop = |address: &str, port: &str| {
+    let jump_rule = |address: &str, port: &str| {
         let rule = format!(
             "ip {address} {} tcp {port} {{ {ports} }} accept\n    ",
             set(private)
@@ -126,16 +126,16 @@ pub(super) fn nft_rules(
             rule
         }
     };
-    let (hop_in, hop_out) = (hop("saddr", "sport"), hop("daddr", "dport"));
+    let (jump_in, jump_out) = (jump_rule("saddr", "sport"), jump_rule("daddr", "dport"));
     let table = format!("quorate_drill_{key}");
     // The hooks run before connection tracking, so that existing connections are blocked too.
     format!(
         "table inet {table}\ndelete table inet {table}\ntable inet {table} {{\n  \
          chain input {{\n    type filter hook input priority -310; policy accept;\n    \
-         iif lo accept\n    tcp dport {{ {ports} }} accept\n    {hop_in}{ingress}\n  }}\n  \
+         iif lo accept\n    tcp dport {{ {ports} }} accept\n    {jump_in}{ingress}\n  }}\n  \
          chain forward {{\n    type filter hook forward priority -310; policy accept;\n    \
          {ingress}\n    {egress}\n  }}\n  \
          chain output {{\n    type filter hook output priority -310; policy accept;\n    \
-         oif lo accept\n    tcp sport {{ {ports} }} accept\n    {hop_out}{egress}\n  }}\n}}"
+         oif lo accept\n    tcp sport {{ {ports} }} accept\n    {jump_out}{egress}\n  }}\n}}"
     )
 }

@@ -57,12 +57,12 @@ pub(super) async fn is_running(domain: &LocalDomain) -> Result<bool, ActionError
     if !matches!(state.as_str(), "running" | "paused") {
         return Ok(false);
     }
-    let gone = domain.container && has_controller_exited(controller_pid(domain).await)?;
-    if gone {
+    let is_gone = domain.container && has_controller_exited(controller_pid(domain).await)?;
+    if is_gone {
         // This fails if libvirt has noticed the exit in the meantime.
         let _ = virsh(domain, "destroy", &[]).await;
     }
-    Ok(!gone)
+    Ok(!is_gone)
 }
 
 /// A failed or slow virsh command says nothing about the container, so it must not lead to `destroy`.
@@ -107,9 +107,9 @@ fn children(domain: &LocalDomain, pid: u32) -> Result<Vec<u32>, ActionError> {
 
 /// Checks that a process runs this program for this machine, because PIDs are reused.
 fn verify_pid(pid: u32, program: &'static str, name: &str) -> Result<u32, ActionError> {
-    let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-    let line = String::from_utf8_lossy(&line);
-    let words: Vec<&str> = line.split('\0').collect();
+    let cmdline = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+    let cmdline = String::from_utf8_lossy(&cmdline);
+    let words: Vec<&str> = cmdline.split('\0').collect();
     let is_program = words[0].contains(program);
     let names_machine = |word: &&str| {
         *word == name
@@ -166,33 +166,33 @@ async fn await_death(
 /// Cuts a machine's power. Returns the instant at which the machine died.
 pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionError> {
     let pid = pid(domain).await?;
-    let died = kill_machine(domain, pid).await?;
+    let died_at = kill_machine(domain, pid).await?;
     // Releasing the memory and the mounts may take seconds.
     await_death(domain, pid, || has_exited(pid)).await?;
     // Until libvirt notices, it refuses a start and reports the machine as running.
     while is_running(domain).await? {
-        if died.elapsed() > COMMAND_TIMEOUT {
+        if died_at.elapsed() > COMMAND_TIMEOUT {
             return Err(ActionError::StillRunning(domain.name.clone()));
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    Ok(died)
+    Ok(died_at)
 }
 
 /// Starts a machine unless it is running.
 pub(super) async fn start(domain: &LocalDomain, timeout: Duration) -> Result<(), ActionError> {
     let started = Instant::now();
-    let mut times_running = 0;
+    let mut running_polls = 0;
     loop {
         let attempt = match is_running(domain).await {
             // libvirt may briefly report a machine as running after it has died.
-            Ok(true) if times_running >= 2 => return Ok(()),
+            Ok(true) if running_polls >= 2 => return Ok(()),
             Ok(true) => {
-                times_running += 1;
+                running_polls += 1;
                 Ok(String::new())
             }
             Ok(false) => {
-                times_running = 0;
+                running_polls = 0;
                 virsh(domain, "start", &[]).await
             }
             Err(error) => Err(error),

@@ -31,7 +31,7 @@ pub(super) fn plan_network(
         return Err(PlanError::NoTarget);
     }
     let actions: Vec<DrillAction> = match fault.verb {
-        // Packets in both directions are dropped on the first side.
+        // Packets are dropped only on the first side, in one or both directions.
         FaultVerb::Partition => {
             let traffic = if fault.symmetric {
                 BlockedTraffic::Both(addresses(&to))
@@ -135,8 +135,8 @@ fn delay(
     let netem = match fault.verb {
         // netem takes the mean delay and the maximum deviation in either direction.
         FaultVerb::Delay => {
-            let (add, jitter) = (ms(fault.add) * 1_000, ms(fault.jitter) * 500);
-            format!("delay {}us {jitter}us", add + jitter)
+            let (added_us, jitter_us) = (ms(fault.add) * 1_000, ms(fault.jitter) * 500);
+            format!("delay {}us {jitter_us}us", added_us + jitter_us)
         }
         _ => format!(
             "loss {}%",
@@ -155,12 +155,12 @@ fn delay(
 
 /// Returns the machines' public and private addresses, which the mesh's tunnels also use.
 fn addresses(machines: &[&DrillMachine]) -> Vec<Ipv4Addr> {
-    let mut all: Vec<Ipv4Addr> = machines
+    let mut addresses: Vec<Ipv4Addr> = machines
         .iter()
         .flat_map(|machine| [machine.public, machine.private])
         .flatten()
         .collect();
-    all.sort_unstable();
-    all.dedup();
-    all
+    addresses.sort_unstable();
+    addresses.dedup();
+    addresses
 }

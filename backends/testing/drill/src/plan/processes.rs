@@ -23,10 +23,10 @@ pub(super) fn plan_process(
         return plan_dns(fault, context);
     }
     let target = fault.target.clone().unwrap_or_default();
-    let running = DrillTargets {
+    let candidates = DrillTargets {
         machines: machines_with(context.targets, process),
     };
-    let machines = running.pick(&target, context.leader, rng);
+    let machines = candidates.pick(&target, context.leader, rng);
     if machines.is_empty() {
         return Err(PlanError::NoTarget);
     }

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How often the observations are polled for an etcd leader while there is none.
-const LEADER_INTERVAL: Span = Span::from_ms(100);
+const LEADER_POLL: Span = Span::from_ms(100);
 
 /// How long a fault that targets the leader waits for one to be elected: the time of two elections.
 const ELECTION_TIMEOUT: Span = Span::from_secs(5);
@@ -69,7 +69,7 @@ impl<'a, H: FaultInjector, E, A> TimelineRunner<'a, H, E, A> {
                 TimelineStep::EndFault(number) => {
                     let at = self.clock.now();
                     self.end_fault(number, at).await;
-                    timeline.ended(number, at);
+                    timeline.record_end(number, at);
                 }
                 TimelineStep::MakeChange(change) => {
                     self.skip(change.name(), "a drill makes no changes", false);
@@ -127,9 +127,9 @@ impl<'a, H: FaultInjector, E, A> TimelineRunner<'a, H, E, A> {
     }
 
     /// Skips a fault of the current phase.
-    fn skip_fault(&mut self, fault: usize, reason: &str, failed: bool) {
+    fn skip_fault(&mut self, index: usize, reason: &str, failed: bool) {
         let phase = &self.drill.scenario.phases[self.record.evidence.phases.len()];
-        let name = fault_name(phase.faults[fault].verb);
+        let name = fault_name(phase.faults[index].verb);
         let text = format!("skipped: {name}: {reason}");
         self.note(self.clock.now(), TimelineTrack::Fault, &text);
         self.skip(&name, reason, failed);
@@ -162,18 +162,18 @@ impl<'a, H: FaultInjector, E, A> TimelineRunner<'a, H, E, A> {
                 return self.skip_fault(due.number, &why.to_string(), true);
             }
         };
-        let from = self.clock.at(actions.started_at);
+        let started_at = self.clock.at(actions.started_at);
         self.observations
             .lock()
-            .mark_unreachable(from, &planned.unreachable, &drill.targets);
-        self.note(from, TimelineTrack::Fault, &planned.label);
+            .mark_unreachable(started_at, &planned.unreachable, &drill.targets);
+        self.note(started_at, TimelineTrack::Fault, &planned.label);
         // A machine that reboots is observed again as soon as it is back.
         let is_one_shot = planned.actions.iter().all(DrillAction::is_one_shot);
-        let number = timeline.injected(InjectedFault {
+        let number = timeline.record_injected(InjectedFault {
             phase: due.phase,
             fault: due.number,
             label: planned.label.clone(),
-            from,
+            from: started_at,
             to: if is_one_shot { self.clock.now() } else { end },
         });
         let fault = ActiveFault {
@@ -188,13 +188,13 @@ impl<'a, H: FaultInjector, E, A> TimelineRunner<'a, H, E, A> {
     async fn leader(&self, fault: &Fault, timeline: &ScenarioTimeline<'_>) -> Option<ResourceId> {
         let mut sides = fault.between.iter().chain(&fault.target);
         let targets_leader = sides.any(|side| side.pick == TargetPick::Leader);
-        let until = (self.clock.now() + ELECTION_TIMEOUT).min(timeline.phase_end());
+        let deadline = (self.clock.now() + ELECTION_TIMEOUT).min(timeline.phase_end());
         loop {
             let leader = self.observations.lock().leader(&self.drill.targets);
-            if leader.is_some() || !targets_leader || self.clock.now() >= until {
+            if leader.is_some() || !targets_leader || self.clock.now() >= deadline {
                 return leader;
             }
-            self.sleep_until(self.clock.now() + LEADER_INTERVAL).await;
+            self.sleep_until(self.clock.now() + LEADER_POLL).await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! Converts a scenario's clients to a drill's populations, with the addresses and DNS names of real entry points.
+//! Converts a scenario's clients to populations, with the addresses of real load balancer machines (entry points).
 
 use super::error::SeriesError;
 use super::round_trips::MeasuredRoundTrips;
@@ -21,7 +21,7 @@ pub(super) async fn populations(
     manifest: &Manifest,
     targets: &DrillTargets,
 ) -> Result<(Vec<DrillPopulation>, Vec<String>), SeriesError> {
-    let (mut all, mut notes) = (Vec::new(), Vec::new());
+    let (mut populations, mut notes) = (Vec::new(), Vec::new());
     for clients in &scenario.clients {
         let (balancer, listener) = find_listener(manifest, &clients.through)
             .ok_or_else(|| SeriesError::UnknownListener(clients.through.clone()))?;
@@ -45,24 +45,24 @@ pub(super) async fn populations(
             ));
         }
         let addresses: Vec<SocketAddr> = entries.iter().map(|(_, address)| *address).collect();
-        all.push(population(
+        populations.push(population(
             clients,
             listener,
             clients.name.clone(),
             dns_endpoint,
             addresses,
         ));
-        for (member, address) in &entries {
-            let name = through_entry_point(clients, member);
-            all.push(population(clients, listener, name, None, vec![*address]));
+        for (machine, address) in &entries {
+            let name = population_name(clients, machine);
+            populations.push(population(clients, listener, name, None, vec![*address]));
         }
     }
-    Ok((all, notes))
+    Ok((populations, notes))
 }
 
 /// Returns the name of the population that uses only this entry point.
-fn through_entry_point(clients: &Clients, member: &DrillMachine) -> String {
-    format!("{}@{}", clients.name, member.label)
+fn population_name(clients: &Clients, machine: &DrillMachine) -> String {
+    format!("{}@{}", clients.name, machine.label)
 }
 
 /// Returns the scenario for the simulator, with the same populations as the drill. It has the measured round trips, and
@@ -70,57 +70,57 @@ fn through_entry_point(clients: &Clients, member: &DrillMachine) -> String {
 pub fn scenario_for_simulator(
     scenario: &Scenario,
     manifest: &Manifest,
-    targets: &[String],
+    machine_labels: &[String],
     round_trips: &MeasuredRoundTrips,
 ) -> Scenario {
-    let mut mirrored = scenario.clone();
-    mirrored.orchestrator.heals = false;
+    let mut simulated = scenario.clone();
+    simulated.orchestrator.heals = false;
     if !round_trips.between_providers.is_empty() {
-        mirrored
+        simulated
             .round_trips
             .clone_from(&round_trips.between_providers);
     }
-    for clients in &mut mirrored.clients {
+    for clients in &mut simulated.clients {
         clients.caches = false;
         clients.near = None;
         if let Some(local_rtt) = round_trips.to_entry_points {
             clients.rtt = Some(quorate_manifest::units::Duration(local_rtt));
         }
-        if let Some(request) = round_trips.request_latency {
+        if let Some(latency) = round_trips.request_latency {
             // One round trip each for the connection, for TLS and for the request.
             let network_time = clients.round_trip().times(3);
             let work =
-                quorate_manifest::units::Duration(Span(request.0.saturating_sub(network_time.0)));
+                quorate_manifest::units::Duration(Span(latency.0.saturating_sub(network_time.0)));
             // The measured latency includes the pod's processing time.
             match find_listener(manifest, &clients.through).map(|(_, listener)| listener.kind) {
-                Some(LbKind::Ingress) => mirrored.pod_work = Some(work),
+                Some(LbKind::Ingress) => simulated.pod_work = Some(work),
                 Some(LbKind::Api) | None => clients.work = work,
             }
         }
     }
-    for clients in mirrored.clients.clone() {
+    for clients in simulated.clients.clone() {
         let Some((balancer, _)) = find_listener(manifest, &clients.through) else {
             continue;
         };
         let is_in_balancer = |label: &&String| {
             let pool = label.split('/').next().unwrap_or_default();
-            balancer.pools.iter().any(|carrier| carrier == pool)
+            balancer.pools.iter().any(|it| it == pool)
         };
-        for label in targets.iter().filter(is_in_balancer) {
-            mirrored.clients.push(Clients {
+        for label in machine_labels.iter().filter(is_in_balancer) {
+            simulated.clients.push(Clients {
                 name: format!("{}@{label}", clients.name),
                 through: format!("{}@{label}", clients.through),
                 ..clients.clone()
             });
         }
     }
-    mirrored
+    simulated
 }
 
 /// Returns all addresses at which an API server may respond.
 pub(super) fn api_addresses(manifest: &Manifest, targets: &DrillTargets) -> Vec<SocketAddr> {
     let balancers = manifest.spec.load_balancers.iter();
-    let mut all: Vec<SocketAddr> = balancers
+    let mut addresses: Vec<SocketAddr> = balancers
         .flat_map(|balancer| {
             balancer
                 .listeners
@@ -131,13 +131,13 @@ pub(super) fn api_addresses(manifest: &Manifest, targets: &DrillTargets) -> Vec<
         .flat_map(|(balancer, listener)| entry_points(balancer, listener, targets))
         .map(|(_, address)| address)
         .collect();
-    if all.is_empty() {
+    if addresses.is_empty() {
         let control_planes = targets.with_role(quorate_manifest::manifest::Role::ControlPlane);
-        all.extend(
+        addresses.extend(
             control_planes.filter_map(|m| Some(SocketAddr::new(IpAddr::V4(m.public?), 6443))),
         );
     }
-    all
+    addresses
 }
 
 fn find_listener<'a>(
@@ -146,8 +146,8 @@ fn find_listener<'a>(
 ) -> Option<(&'a LoadBalancer, &'a LbRole)> {
     let (balancer, listener) = through.split_once('/')?;
     let mut balancers = manifest.spec.load_balancers.iter();
-    let balancer = balancers.find(|one| one.name == balancer)?;
-    let listener = balancer.listeners.iter().find(|one| one.name == listener)?;
+    let balancer = balancers.find(|it| it.name == balancer)?;
+    let listener = balancer.listeners.iter().find(|it| it.name == listener)?;
     Some((balancer, listener))
 }
 
@@ -156,9 +156,9 @@ fn entry_points<'a>(
     listener: &LbRole,
     targets: &'a DrillTargets,
 ) -> Vec<(&'a DrillMachine, SocketAddr)> {
-    let address = |member: &'a DrillMachine| {
-        let address = SocketAddr::new(IpAddr::V4(member.public?), listener.port);
-        Some((member, address))
+    let address = |machine: &'a DrillMachine| {
+        let address = SocketAddr::new(IpAddr::V4(machine.public?), listener.port);
+        Some((machine, address))
     };
     targets
         .balancer_machines(balancer)

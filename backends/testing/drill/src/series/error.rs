@@ -15,10 +15,10 @@ use tokio::task::JoinError;
 /// Why a series of drills does not start, or stops early.
 #[derive(Debug, thiserror::Error)]
 pub enum SeriesError {
-    /// The list of allowed machines cannot be read.
+    /// The file with the machines that the user has allowed cannot be read.
     #[error(transparent)]
     NamedMachines(Box<dyn std::error::Error + Send + Sync>),
-    /// The lab's libvirt cannot be queried.
+    /// libvirt on this host cannot be queried.
     #[error(transparent)]
     Libvirt(ActionError),
     /// The undo list cannot be read or written.
@@ -56,7 +56,7 @@ pub enum SeriesError {
     /// Clients use a listener that has no public address.
     #[error("{0}: none of its nodes has a public address")]
     ListenerWithoutAddress(String),
-    /// These machines are neither in the lab nor allowed by the user.
+    /// These machines are neither local libvirt machines of this cluster nor allowed by the user.
     #[error(
         "these machines were not created in a lab on this host: {}; nothing was changed. To use \
          them anyway, give `--on real --allow-machines FILE` with their names in FILE, one on each \

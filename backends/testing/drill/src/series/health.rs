@@ -48,17 +48,17 @@ pub(super) async fn wait_until_healthy(
 /// Checks that every machine responds and has no leftover fault.
 pub(super) async fn check_machines(prepared: &PreparedDrill) -> Result<(), SeriesError> {
     let mut problems = Vec::new();
-    for member in &prepared.targets.machines {
+    for target in &prepared.targets.machines {
         let started = Instant::now();
         let leftovers = loop {
-            match prepared.injector.leftovers(&member.id).await {
+            match prepared.injector.leftovers(&target.id).await {
                 Err(_) if started.elapsed() < Duration::from_secs(60) => {
                     tokio::time::sleep(Duration::from_secs(1)).await;
                 }
                 result => break result,
             }
         };
-        let machine = member.label.clone();
+        let machine = target.label.clone();
         match leftovers {
             Ok(faults) if faults.is_empty() => {}
             Ok(faults) => problems.push(MachineProblem::Leftovers { machine, faults }),

@@ -1,4 +1,4 @@
-//! Refuses a drill on machines that neither belong to the lab nor are named by the user.
+//! Refuses a drill on machines that are neither in the lab (libvirt on this host) nor named by the user.
 
 use super::error::SeriesError;
 use super::{AllowedMachines, PreparedDrill, SeriesSettings};
@@ -9,16 +9,17 @@ use std::collections::BTreeSet;
 
 /// Returns the machines that the drill may not use.
 fn protected_machines<'a>(
-    members: &'a [DrillMachine],
+    machines: &'a [DrillMachine],
     lab: &BTreeSet<ResourceId>,
     allowed: AllowedMachines,
     named_by_user: &BTreeSet<String>,
 ) -> Vec<&'a DrillMachine> {
-    let is_protected = |member: &&DrillMachine| {
-        let named = allowed == AllowedMachines::Named && named_by_user.contains(member.id.as_str());
-        !lab.contains(&member.id) && !named
+    let is_protected = |machine: &&DrillMachine| {
+        let named =
+            allowed == AllowedMachines::Named && named_by_user.contains(machine.id.as_str());
+        !lab.contains(&machine.id) && !named
     };
-    members.iter().filter(is_protected).collect()
+    machines.iter().filter(is_protected).collect()
 }
 
 /// Refuses unless every machine of the cluster belongs to the lab, or the user has named it in a
@@ -28,13 +29,13 @@ pub(super) async fn ensure_permitted(
     settings: &SeriesSettings<'_>,
 ) -> Result<(), SeriesError> {
     let mut lab = BTreeSet::new();
-    for member in &prepared.targets.machines {
-        if let Some(domain) = &member.domain
-            && is_owned(domain, prepared.uid, member.id.as_str())
+    for machine in &prepared.targets.machines {
+        if let Some(domain) = &machine.domain
+            && is_owned(domain, prepared.uid, machine.id.as_str())
                 .await
                 .map_err(SeriesError::Libvirt)?
         {
-            lab.insert(member.id.clone());
+            lab.insert(machine.id.clone());
         }
     }
     let named_by_user = (settings.named_machines)()?;
@@ -51,7 +52,7 @@ pub(super) async fn ensure_permitted(
     if protected.is_empty() {
         return Ok(());
     }
-    let ids = protected.iter().map(|member| member.id.clone());
+    let ids = protected.iter().map(|machine| machine.id.clone());
     Err(SeriesError::NotPermitted(ids.collect()))
 }
 

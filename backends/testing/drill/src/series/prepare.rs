@@ -23,17 +23,15 @@ pub fn check_scenario(scenario: &Scenario) -> Result<(), SeriesError> {
 
 /// A cluster that has been opened for drills.
 pub struct PreparedDrill {
-    /// The manifest of the cluster.
     pub(super) manifest: Arc<Manifest>,
     /// The directory of the undo list.
     pub(super) dir: PathBuf,
-    /// The machines of the cluster.
     pub(super) targets: Arc<DrillTargets>,
     /// Injects and undoes faults.
     pub(super) injector: Arc<MachineInjector>,
     /// The adapters, which reach machines over SSH.
     pub(super) world: RealWorld,
-    /// The cluster's UID, which the lab's machines have as a label.
+    /// The cluster's UID, which its libvirt domains have as a label.
     pub(super) uid: u64,
     /// Receives notes and warnings, as complete lines.
     pub(super) log: fn(&str),

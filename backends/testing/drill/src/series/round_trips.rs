@@ -1,4 +1,4 @@
-//! Measures round-trip times before a drill. The prediction needs them, and the catalog has none for a lab.
+//! Measures round-trip times for the simulation that predicts a drill. The catalog has none for local machines.
 
 use crate::targets::{DrillMachine, DrillTargets};
 use quorate_chaos::scenario::RoundTrip;
@@ -19,15 +19,15 @@ pub struct MeasuredRoundTrips {
     pub(super) request_latency: Option<Span>,
 }
 
-/// Measures all round-trip times. The prediction takes any missing ones from the catalog.
+/// Measures all round-trip times. The simulation takes any missing ones from the catalog.
 pub(super) async fn measure_round_trips(
     hosts: &MachineAdapter,
     targets: &DrillTargets,
-    entries: &[SocketAddr],
+    entry_points: &[SocketAddr],
 ) -> MeasuredRoundTrips {
     let mut representatives: BTreeMap<&str, &DrillMachine> = BTreeMap::new();
-    for member in &targets.machines {
-        representatives.entry(&member.provider).or_insert(member);
+    for machine in &targets.machines {
+        representatives.entry(&machine.provider).or_insert(machine);
     }
     let mut between_providers = Vec::new();
     for (provider_a, from) in &representatives {
@@ -42,7 +42,7 @@ pub(super) async fn measure_round_trips(
     }
     MeasuredRoundTrips {
         between_providers,
-        to_entry_points: connect_time(entries).await,
+        to_entry_points: connect_time(entry_points).await,
         request_latency: None,
     }
 }
@@ -73,9 +73,9 @@ fn ping_times(text: &str) -> Vec<Span> {
 }
 
 /// Returns the median time to connect to the entry points.
-async fn connect_time(entries: &[SocketAddr]) -> Option<Span> {
+async fn connect_time(entry_points: &[SocketAddr]) -> Option<Span> {
     let mut times = Vec::new();
-    for entry in entries.iter().cycle().take(entries.len() * 5) {
+    for entry in entry_points.iter().cycle().take(entry_points.len() * 5) {
         let started = Instant::now();
         let limit = Duration::from_secs(1);
         let attempt = tokio::time::timeout(limit, tokio::net::TcpStream::connect(entry)).await;
@@ -86,9 +86,9 @@ async fn connect_time(entries: &[SocketAddr]) -> Option<Span> {
     median(times)
 }
 
-fn median(mut all: Vec<Span>) -> Option<Span> {
-    all.sort_unstable();
-    all.get(all.len() / 2).copied()
+fn median(mut times: Vec<Span>) -> Option<Span> {
+    times.sort_unstable();
+    times.get(times.len() / 2).copied()
 }
 
 #[cfg(test)]

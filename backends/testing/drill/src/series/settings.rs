@@ -6,7 +6,7 @@ use std::path::Path;
 /// Which machines a drill may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AllowedMachines {
-    /// Only the machines of a lab on this host.
+    /// Only the machines that libvirt runs on this host.
     Lab,
     /// Also the machines that the user has named.
     Named,

@@ -16,7 +16,7 @@ pub async fn undo_leftovers(
     kubeconfig: Option<&Path>,
 ) -> Result<usize, SeriesError> {
     let undo_list = undo_list(&prepared.dir)?;
-    let count = undo_former_drill(prepared, &undo_list).await?;
+    let count = undo_earlier_drill(prepared, &undo_list).await?;
     if let Some(kubeconfig) = kubeconfig {
         let admin = AdminCredentials::read(kubeconfig)?;
         let api_addresses = entry_points::api_addresses(&prepared.manifest, &prepared.targets);
@@ -34,7 +34,7 @@ pub(super) fn undo_list(dir: &Path) -> Result<SharedUndoList, SeriesError> {
 }
 
 /// Undoes the faults that a killed drill has left behind, and returns their number.
-pub(super) async fn undo_former_drill(
+pub(super) async fn undo_earlier_drill(
     prepared: &PreparedDrill,
     undo_list: &SharedUndoList,
 ) -> Result<usize, SeriesError> {

@@ -1,4 +1,4 @@
-//! The vCPU quotas and the plan of an account, as the Service Quotas and Free Tier APIs show them.
+//! An account's vCPU quotas and its plan (free or paid), as the Service Quotas and Free Tier APIs show them.
 
 use super::FakeAws;
 use super::catalog::is_free_tier;
@@ -28,7 +28,7 @@ impl FakeAws {
         json!({"accountId": "123456789012", "accountPlanType": plan, "accountPlanStatus": "ACTIVE"})
     }
 
-    /// Refuses an instance type that the plan does not allow. The message is from users' logs.
+    /// Refuses an instance type that the account's plan does not allow. The message is from AWS users' logs.
     pub(super) fn check_plan(&self, machine_type: &str) -> Ec2Result<()> {
         if self.free_plan && !is_free_tier(machine_type) {
             let message = "The specified instance type is not eligible for Free Tier.";

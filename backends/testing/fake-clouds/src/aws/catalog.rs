@@ -10,7 +10,7 @@ pub(super) const REGIONS: [&str; 7] = [
     "eu-north-1",
     "eu-west-2",
     "eu-west-3",
-    // A login without a region sends its first requests here.
+    // Credentials without a region send their first requests here.
     "us-east-1",
 ];
 
@@ -33,10 +33,10 @@ const TYPES: [(&str, &str); 13] = [
     ("t4g.medium", "arm64"),
 ];
 
-/// A type that one zone does not offer. In real accounts that is an old zone, whose name differs between accounts.
+/// An instance type, and the one zone that does not offer it. In real accounts that zone is old, and its name varies.
 const NOT_OFFERED: (&str, &str) = ("m7i.large", "eu-central-1c");
 
-/// The public images: owner, name, architecture, and the public parameter that names the image.
+/// The public images: owner, name, architecture, and the public SSM parameter that holds the image's ID.
 const IMAGES: [(&str, &str, &str, &str); 2] = [
     (
         "136693071363",
@@ -128,9 +128,9 @@ pub(super) fn is_type(name: &str) -> bool {
 }
 
 /// Returns an image's ID, which differs between regions.
-fn image_id(region: &str, number: usize) -> String {
-    let index = REGIONS.iter().position(|known| *known == region);
-    format!("ami-{:08x}{number:09x}", index.unwrap_or(9) + 1)
+fn image_id(region: &str, image_index: usize) -> String {
+    let region_index = REGIONS.iter().position(|known| *known == region);
+    format!("ami-{:08x}{image_index:09x}", region_index.unwrap_or(9) + 1)
 }
 
 /// Returns the images of these owners, or all images if `owners` is empty.
@@ -140,10 +140,10 @@ pub(super) fn images(region: &str, owners: &[&str]) -> Vec<Value> {
         let is_own = *owner == OWN_IMAGE.0 && owners.contains(&"self");
         owners.is_empty() || owners.contains(owner) || is_own
     });
-    let entries = owned.map(|(number, (owner, name, architecture, _))| {
+    let entries = owned.map(|(index, (owner, name, architecture, _))| {
         let disk = json!({"volumeSize": 8, "volumeType": "gp3", "deleteOnTermination": true});
         json!({
-            "imageId": image_id(region, number),
+            "imageId": image_id(region, index),
             "imageOwnerId": owner,
             "name": name,
             "architecture": architecture,
@@ -171,7 +171,7 @@ pub(super) fn image(region: &str, id: &str) -> Option<Value> {
     all.into_iter().find(|it| it["imageId"] == id)
 }
 
-/// Only the owner of an image can read its attributes.
+/// Returns an image's UEFI variable store, which only the image's owner can read.
 pub(super) fn uefi_data(region: &str, id: &str) -> Ec2Result<Value> {
     if id != image_id(region, IMAGES.len()) {
         return Err(Ec2Refusal::new(
@@ -182,8 +182,8 @@ pub(super) fn uefi_data(region: &str, id: &str) -> Ec2Result<Value> {
     Ok(json!({"imageId": id, "uefiData": {"value": "QU1aTlVFRkk="}}))
 }
 
-/// Returns the ID of the image that a public parameter names.
+/// Returns the image ID that a public SSM parameter holds.
 pub(super) fn parameter(region: &str, requested: &str) -> Option<String> {
-    let number = IMAGES.iter().position(|(.., name)| *name == requested)?;
-    Some(image_id(region, number))
+    let index = IMAGES.iter().position(|(.., name)| *name == requested)?;
+    Some(image_id(region, index))
 }

@@ -1,6 +1,6 @@
 //! A company's VPC in eu-central-1, with private and public subnets, a security group and an instance.
 //!
-//! Requests can change and delete these objects like all others, so that a test notices if Quorate does.
+//! Requests can change and delete these objects like all others, so that a test notices if Quorate modifies them.
 
 use super::permissions::default_egress;
 use super::store::{Ec2Kind, Ec2Object, Ec2Store, GATEWAY, GROUP, INSTANCE, ROUTES, SUBNET, VPC};
@@ -22,9 +22,9 @@ impl Ec2Store {
         let vpc = json!({"cidrBlock": CIDR, "state": "available", "isDefault": false,
             "blockPublicAccessStates": states(false)});
         self.add_foreign(VPC, VPC_ID, vpc);
-        let attached = json!({"attachmentSet": [{"state": "available", "vpcId": VPC_ID}]});
-        self.add_foreign(GATEWAY, GATEWAY_ID, attached);
-        let mut public = Vec::new();
+        let gateway = json!({"attachmentSet": [{"state": "available", "vpcId": VPC_ID}]});
+        self.add_foreign(GATEWAY, GATEWAY_ID, gateway);
+        let mut public_subnets = Vec::new();
         for (number, zone) in (1..).zip(["a", "b", "c"]) {
             for (letter, octet, is_public) in [("a", number, false), ("b", 100 + number, true)] {
                 let id = format!("subnet-0{letter}{number:015}");
@@ -32,7 +32,7 @@ impl Ec2Store {
                     "availabilityZone": format!("{REGION}{zone}"), "availableIpAddressCount": 251,
                     "state": "available", "blockPublicAccessStates": states(is_public)});
                 self.add_foreign(SUBNET, &id, subnet);
-                public.extend(is_public.then(|| json!({"main": false, "subnetId": id})));
+                public_subnets.extend(is_public.then(|| json!({"main": false, "subnetId": id})));
             }
         }
         for (number, associations, target, id) in [
@@ -42,7 +42,7 @@ impl Ec2Store {
                 "natGatewayId",
                 "nat-0c000000000000001",
             ),
-            (2, json!(public), "gatewayId", GATEWAY_ID),
+            (2, json!(public_subnets), "gatewayId", GATEWAY_ID),
         ] {
             let routes = json!([
                 {"destinationCidrBlock": CIDR, "gatewayId": "local", "state": "active"},
@@ -56,10 +56,10 @@ impl Ec2Store {
     }
 
     fn add_company_instance(&mut self) {
-        let group = "sg-0c000000000000001";
-        let rules = json!({"vpcId": VPC_ID, "groupName": "payroll", "groupDescription": "payroll",
+        let group_id = "sg-0c000000000000001";
+        let group_body = json!({"vpcId": VPC_ID, "groupName": "payroll", "groupDescription": "payroll",
             "ipPermissions": [], "ipPermissionsEgress": default_egress()});
-        self.add_foreign(GROUP, group, rules);
+        self.add_foreign(GROUP, group_id, group_body);
         let instance = json!({
             "instanceType": "t3.micro",
             "instanceState": {"code": 16, "name": "running"},
@@ -67,7 +67,7 @@ impl Ec2Store {
             "subnetId": "subnet-0a000000000000001",
             "privateIpAddress": "10.20.1.200",
             "placement": {"availabilityZone": format!("{REGION}a")},
-            "groupSet": [{"groupId": group, "groupName": "payroll"}],
+            "groupSet": [{"groupId": group_id, "groupName": "payroll"}],
         });
         self.add_foreign(INSTANCE, "i-0c000000000000001", instance);
     }

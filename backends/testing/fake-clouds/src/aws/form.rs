@@ -1,6 +1,6 @@
 //! The request parameters of EC2's Query API, and the XML of its responses and errors.
 //!
-//! Of each action, this module knows only the names of its parameters.
+//! This module knows the names of each action's parameters, but not what the action does.
 
 use crate::wire::VendorResponse;
 use serde_json::{Value, json};
@@ -30,8 +30,8 @@ impl Ec2Refusal {
         Self::with_status(400, code, message)
     }
 
-    pub(super) fn in_use(what: &str) -> Self {
-        let message = format!("{what} has dependencies and cannot be deleted.");
+    pub(super) fn in_use(id: &str) -> Self {
+        let message = format!("{id} has dependencies and cannot be deleted.");
         Self::new("DependencyViolation", message)
     }
 
@@ -171,11 +171,11 @@ impl Form {
     }
 
     /// Returns the tags for new objects of one type.
-    pub(super) fn tags_of(&self, kind: &str) -> BTreeMap<String, String> {
+    pub(super) fn tags_of(&self, resource_type: &str) -> BTreeMap<String, String> {
         let prefixes = (1..).map(|number| format!("TagSpecification.{number}."));
         let mut types = prefixes
             .map_while(|prefix| Some((self.get(&format!("{prefix}ResourceType"))?, prefix)));
-        let found = types.find(|(known, _)| *known == kind);
+        let found = types.find(|(known, _)| *known == resource_type);
         found
             .map(|(_, prefix)| self.tags(&prefix))
             .unwrap_or_default()
@@ -211,7 +211,7 @@ impl Form {
 
     /// Refuses unknown actions and parameters.
     pub(super) fn check(&self, action: &str) -> Ec2Result<()> {
-        let known: &[&str] = match action {
+        let accepted: &[&str] = match action {
             "RunInstances" => &RUN_PARAMETERS[..],
             "RebootInstances" | "StartInstances" | "StopInstances" | "TerminateInstances" => {
                 &["InstanceId"]
@@ -225,10 +225,10 @@ impl Form {
             }
         };
         let first_segment = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
-        let all = self.without_action();
-        let unknown = all
+        let parameters = self.without_action();
+        let unknown = parameters
             .keys()
-            .find(|name| *name != "DryRun" && !known.contains(&first_segment(name).as_str()));
+            .find(|name| *name != "DryRun" && !accepted.contains(&first_segment(name).as_str()));
         match unknown {
             Some(name) => {
                 let message = format!("The parameter {name} is not recognized");
@@ -263,17 +263,17 @@ pub(super) fn xml(name: &str, value: &Value) -> String {
     let inner = match value {
         Value::Null => String::new(),
         Value::Object(fields) => {
-            let given = fields.iter().filter(|(_, it)| !it.is_null());
-            given.map(|(name, it)| xml(name, it)).collect()
+            let non_null = fields.iter().filter(|(_, it)| !it.is_null());
+            non_null.map(|(name, it)| xml(name, it)).collect()
         }
         Value::Array(items) => items.iter().map(|it| xml("item", it)).collect(),
-        Value::String(text) => escaped(text),
+        Value::String(text) => escape(text),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
     };
     format!("<{name}>{inner}</{name}>")
 }
 
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;");
     text.replace('>', "&gt;")
 }

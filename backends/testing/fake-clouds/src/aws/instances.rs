@@ -1,4 +1,4 @@
-//! Instances. Each client token creates one, and a terminated instance is listed for another hour.
+//! Instances. Each client token creates only one instance, and a terminated instance is listed for another hour.
 
 use super::FakeAws;
 use super::catalog::{self, is_offered, is_type};
@@ -57,8 +57,8 @@ impl FakeAws {
         instance.set_state("pending");
         instance.tags = tags;
         instance.disks_gib = additional_disks(form);
-        let root = form.get("BlockDeviceMapping.1.Ebs.VolumeSize");
-        instance.system_disk_gib = root.and_then(|size| size.parse().ok());
+        let root_size = form.get("BlockDeviceMapping.1.Ebs.VolumeSize");
+        instance.system_disk_gib = root_size.and_then(|size| size.parse().ok());
         instance.user_data = form.get("UserData").map(str::to_owned);
         instance.body["launchTime"] = json!(self.account.calendar.timestamp(context.now));
         let failure = launch_failure(form, succeeds);
@@ -73,7 +73,7 @@ impl FakeAws {
         let instance = self.store.objects.get_mut(&id).expect("it was added");
         add_parts(instance, &id, form);
         if form.get("NetworkInterface.1.AssociatePublicIpAddress") == Some("false") {
-            instance.public = None;
+            instance.public_ip = None;
         }
         if !token.is_empty() {
             let first_request = (form.without_action(), id.clone());
@@ -94,11 +94,13 @@ impl FakeAws {
             let message = format!("The image id '[{image}]' does not exist");
             return Err(Ec2Refusal::new("InvalidAMIID.NotFound", message));
         }
-        let size = form.require("InstanceType")?;
-        if !is_type(size) {
-            return Err(invalid(format!("Invalid value '{size}' for InstanceType.")));
+        let machine_type = form.require("InstanceType")?;
+        if !is_type(machine_type) {
+            return Err(invalid(format!(
+                "Invalid value '{machine_type}' for InstanceType."
+            )));
         }
-        self.check_plan(size)?;
+        self.check_plan(machine_type)?;
         if form.get("UserData").unwrap_or_default().len() > USER_DATA_BYTES / 3 * 4 {
             return Err(invalid("User data is limited to 16384 bytes".to_owned()));
         }
@@ -116,9 +118,9 @@ impl FakeAws {
         let subnet = form.require(&format!("{prefix}SubnetId"))?;
         let subnet_body = &self.store.get(region, SUBNET, subnet)?.body;
         let zone = subnet_body["availabilityZone"].as_str().unwrap_or_default();
-        if !is_offered(size, zone) {
+        if !is_offered(machine_type, zone) {
             let message = format!(
-                "Your requested instance type ({size}) is not supported in your requested \
+                "Your requested instance type ({machine_type}) is not supported in your requested \
                  Availability Zone ({zone})."
             );
             return Err(Ec2Refusal::new("Unsupported", message));
@@ -135,18 +137,18 @@ impl FakeAws {
             }
             groups.push(json!({"groupId": id, "groupName": group["groupName"]}));
         }
-        let spot = form.get("InstanceMarketOptions.MarketType");
+        let market_type = form.get("InstanceMarketOptions.MarketType");
         Ok(json!({
             "imageId": image,
-            "instanceType": size,
-            "cpuOptions": {"coreCount": catalog::vcpus(size) / 2, "threadsPerCore": 2},
+            "instanceType": machine_type,
+            "cpuOptions": {"coreCount": catalog::vcpus(machine_type) / 2, "threadsPerCore": 2},
             "clientToken": form.get("ClientToken"),
             "subnetId": subnet,
             "vpcId": subnet_body["vpcId"],
             "privateIpAddress": self.free_address(region, subnet, subnet_body)?,
             "placement": {"availabilityZone": subnet_body["availabilityZone"], "groupName": placement},
             "groupSet": groups,
-            "instanceLifecycle": spot,
+            "instanceLifecycle": market_type,
         }))
     }
 
@@ -196,21 +198,23 @@ impl FakeAws {
         region: &str,
         form: &Form,
     ) -> Ec2Result<Value> {
-        let mut all = Vec::new();
+        let mut changes = Vec::new();
         for id in form.list("InstanceId") {
             self.store.get(region, INSTANCE, id)?;
             let instance = self.store.objects.get_mut(id).expect("it was found");
-            let before = instance.body["instanceState"].clone();
+            let previous = instance.body["instanceState"].clone();
             if instance.state() != "shutting-down" {
                 let name = instance.tags.get("Name").cloned().unwrap_or_default();
                 let duration = self.account.deletion_time(context, "instance", &name);
                 instance.set_state("shutting-down");
                 instance.next_state = Some((context.now + duration, "terminated"));
             }
-            let after = &instance.body["instanceState"];
-            all.push(json!({"instanceId": id, "currentState": after, "previousState": before}));
+            let current = &instance.body["instanceState"];
+            changes.push(
+                json!({"instanceId": id, "currentState": current, "previousState": previous}),
+            );
         }
-        Ok(json!({ "instancesSet": all }))
+        Ok(json!({ "instancesSet": changes }))
     }
 
     pub(super) fn set_groups(&mut self, region: &str, form: &Form) -> Ec2Result<Value> {

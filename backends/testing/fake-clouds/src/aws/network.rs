@@ -58,8 +58,8 @@ impl FakeAws {
             .store
             .all(region, GROUP)
             .any(|(_, it)| is_custom_group(it));
-        let attached = self.gateway_of(region, id).is_some();
-        if has_custom_group || attached || self.store.any(region, SUBNET, "vpc-id", id) {
+        let has_gateway = self.gateway_of(region, id).is_some();
+        if has_custom_group || has_gateway || self.store.any(region, SUBNET, "vpc-id", id) {
             return Err(Ec2Refusal::in_use(id));
         }
         let belongs = |it: &Ec2Object| it.body["vpcId"] == id && it.kind != INSTANCE;
@@ -85,8 +85,8 @@ impl FakeAws {
             let other = other.as_str().and_then(|it| it.parse::<Ipv4Net>().ok());
             other.is_some_and(|other| other.contains(&block) || block.contains(&other))
         };
-        let taken = |it: &Ec2Object| it.body["vpcId"] == vpc && overlaps(&it.body["cidrBlock"]);
-        if self.store.all(region, SUBNET).any(|(_, it)| taken(it)) {
+        let conflicts = |it: &Ec2Object| it.body["vpcId"] == vpc && overlaps(&it.body["cidrBlock"]);
+        if self.store.all(region, SUBNET).any(|(_, it)| conflicts(it)) {
             let message = format!("The CIDR '{block}' conflicts with another subnet");
             return Err(Ec2Refusal::new("InvalidSubnet.Conflict", message));
         }
@@ -136,8 +136,8 @@ impl FakeAws {
         let (id, vpc) = (form.require("InternetGatewayId")?, form.require("VpcId")?);
         self.store.get(region, VPC, vpc)?;
         let gateway = self.store.get(region, GATEWAY, id)?;
-        let attached = !gateway.body["attachmentSet"][0].is_null();
-        if attached || self.gateway_of(region, vpc).is_some() {
+        let is_attached = !gateway.body["attachmentSet"][0].is_null();
+        if is_attached || self.gateway_of(region, vpc).is_some() {
             let message = format!("resource {id} is already attached to network {vpc}");
             return Err(Ec2Refusal::new("Resource.AlreadyAssociated", message));
         }
@@ -173,7 +173,7 @@ impl FakeAws {
         Ok(json!({"return": true}))
     }
 
-    /// Adds a route or, with `replace`, changes an existing one. A route to a deleted gateway stays until then.
+    /// Adds a route or, with `replace`, changes one. A route to a deleted gateway stays until it is replaced.
     pub(super) fn put_route(
         &mut self,
         region: &str,
@@ -189,7 +189,7 @@ impl FakeAws {
         let has_destination = |route: &Value| route["destinationCidrBlock"] == block;
         let new = json!({"destinationCidrBlock": block, "gatewayId": gateway, "state": "active"});
         match (routes.iter().position(has_destination), replace) {
-            (Some(at), true) => routes[at] = new,
+            (Some(index), true) => routes[index] = new,
             (None, false) => routes.push(new),
             (Some(_), false) => {
                 let message = format!("The route identified by {block} already exists.");

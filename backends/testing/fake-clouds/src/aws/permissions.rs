@@ -5,7 +5,7 @@ use super::form::{Ec2Refusal, Ec2Result, Form};
 use super::store::GROUP;
 use serde_json::{Value, json};
 
-/// The kinds of peers: the list's name in requests and in responses, then the peer's field in both.
+/// For each kind of peer: its list's name in requests and in responses, then its ID field's name in both.
 const PEERS: [(&str, &str, &str, &str); 3] = [
     ("IpRanges", "ipRanges", "CidrIp", "cidrIp"),
     ("Ipv6Ranges", "ipv6Ranges", "CidrIpv6", "cidrIpv6"),
@@ -19,9 +19,8 @@ const DIRECTIONS: [&str; 2] = ["ipPermissions", "ipPermissionsEgress"];
 struct Grant {
     /// A permission with this protocol and these ports, and without peers.
     traffic: Value,
-    list: &'static str,
-    /// The field that identifies the peer.
-    name: &'static str,
+    peer_list: &'static str,
+    id_field: &'static str,
     peer: Value,
 }
 
@@ -60,20 +59,20 @@ fn grants(form: &Form) -> Ec2Result<Vec<Grant>> {
                 traffic[field] = json!(form.require(&format!("{entry}.{parameter}"))?);
             }
         }
-        for (parameter, list, peer_parameter, name) in PEERS {
+        for (parameter, peer_list, peer_parameter, id_field) in PEERS {
             for number in 1.. {
                 let prefix = format!("{entry}.{parameter}.{number}");
                 let Some(peer) = form.get(&format!("{prefix}.{peer_parameter}")) else {
                     break;
                 };
-                let mut peer = json!({ (name): peer });
+                let mut peer = json!({ (id_field): peer });
                 if let Some(text) = form.get(&format!("{prefix}.Description")) {
                     peer["description"] = json!(text);
                 }
                 all.push(Grant {
                     traffic: traffic.clone(),
-                    list,
-                    name,
+                    peer_list,
+                    id_field,
                     peer,
                 });
             }
@@ -85,16 +84,22 @@ fn grants(form: &Form) -> Ec2Result<Vec<Grant>> {
 impl Grant {
     /// Adds the peer to the permission for its protocol and ports if `authorize` is set, and removes it otherwise.
     fn change(self, rules: &mut Vec<Value>, authorize: bool) -> Ec2Result<()> {
-        let ports = ["ipProtocol", "fromPort", "toPort"];
-        let is_same = |rule: &Value| ports.iter().all(|name| rule[name] == self.traffic[name]);
-        let at = rules.iter().position(is_same);
-        let peers = at.and_then(|at| rules[at][self.list].as_array().cloned());
+        let traffic_fields = ["ipProtocol", "fromPort", "toPort"];
+        let is_same = |rule: &Value| {
+            traffic_fields
+                .iter()
+                .all(|name| rule[name] == self.traffic[name])
+        };
+        let rule_index = rules.iter().position(is_same);
+        let peers =
+            rule_index.and_then(|rule_index| rules[rule_index][self.peer_list].as_array().cloned());
         let mut peers = peers.unwrap_or_default();
-        let mut known = peers.iter();
-        let known = known.position(|peer| peer[self.name] == self.peer[self.name]);
-        match (known, authorize) {
+        let mut peer_index = peers.iter();
+        let peer_index =
+            peer_index.position(|peer| peer[self.id_field] == self.peer[self.id_field]);
+        match (peer_index, authorize) {
             (None, true) => peers.push(self.peer),
-            (Some(known), false) => drop(peers.remove(known)),
+            (Some(peer_index), false) => drop(peers.remove(peer_index)),
             (Some(_), true) => {
                 let message = "the specified rule already exists";
                 return Err(Ec2Refusal::new("InvalidPermission.Duplicate", message));
@@ -104,19 +109,20 @@ impl Grant {
                 return Err(Ec2Refusal::new("InvalidPermission.NotFound", message));
             }
         }
-        let at = at.unwrap_or(rules.len());
-        if at == rules.len() {
+        let rule_index = rule_index.unwrap_or(rules.len());
+        if rule_index == rules.len() {
             rules.push(self.traffic);
         }
-        rules[at][self.list] = json!(peers);
-        let has = |rule: &Value, list: &str| rule[list].as_array().is_some_and(|it| !it.is_empty());
-        rules.retain(|rule| PEERS.iter().any(|(_, list, ..)| has(rule, list)));
+        rules[rule_index][self.peer_list] = json!(peers);
+        let has_peers =
+            |rule: &Value, list: &str| rule[list].as_array().is_some_and(|it| !it.is_empty());
+        rules.retain(|rule| PEERS.iter().any(|(_, list, ..)| has_peers(rule, list)));
         Ok(())
     }
 }
 
 impl FakeAws {
-    /// Authorizes or revokes permissions. `field` is the group's field for one direction.
+    /// Authorizes or revokes permissions. `field` is one of [`DIRECTIONS`].
     pub(super) fn change_rules(
         &mut self,
         region: &str,

@@ -1,7 +1,7 @@
 //! Dry runs, and the policies and settings of an account in a landing zone.
 //!
 //! The denied network actions and VPC Block Public Access follow the Landing Zone Accelerator's universal
-//! configuration. The required tag and encryption represent companies' own policies. Messages follow users' logs.
+//! configuration. The required tag and encryption represent companies' own policies. Messages follow AWS users' logs.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const POLICY: &str =
     "arn:aws:organizations::111122223333:policy/o-a1b2c3d4e5/service_control_policy/p-netsec02";
 
-/// The only customer managed key that the login may use.
+/// The only customer managed KMS key that the caller may use.
 const KEY: &str = "arn:aws:kms:eu-central-1:123456789012:key/company";
 
 /// The denied actions, each with the type of resource that its denial names.
@@ -33,7 +33,7 @@ impl FakeAws {
             return Ok(());
         }
         let resource = if action == "RunInstances" {
-            denied_part_of_launch(form)
+            denied_resource_type(form)
         } else {
             let found = NETWORK_ACTIONS.iter().find(|it| it.0 == action);
             found.map(|it| it.1)
@@ -75,7 +75,7 @@ impl FakeAws {
             {
                 return refusal;
             }
-            // Other accounts have a default VPC, which is simulated only here.
+            // Accounts outside a landing zone have a default VPC, which is simulated only here.
             if subnet.is_none() && self.landing_zone {
                 return Ec2Refusal::new("VPCIdNotSpecified", "No default VPC for this user");
             }
@@ -95,7 +95,7 @@ impl FakeAws {
 }
 
 /// Returns the type of the first resource of a launch that a policy denies. Each resource is evaluated separately.
-fn denied_part_of_launch(form: &Form) -> Option<&'static str> {
+fn denied_resource_type(form: &Form) -> Option<&'static str> {
     let mut parts = ["instance", "volume", "network-interface"].into_iter();
     let untagged = parts.find(|part| !form.tags_of(part).contains_key("cost-center"));
     let encrypted = form.volume_fields("Ebs.Encrypted");

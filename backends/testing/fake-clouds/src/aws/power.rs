@@ -25,7 +25,7 @@ impl FakeAws {
         region: &str,
         form: &Form,
     ) -> Ec2Result<Value> {
-        let mut all = Vec::new();
+        let mut changes = Vec::new();
         for id in form.list("InstanceId") {
             let instance = self.store.get(region, INSTANCE, id)?;
             if instance.body["instanceLifecycle"] == "spot" {
@@ -37,9 +37,9 @@ impl FakeAws {
                 "stopping" | "stopped" => None,
                 _ => return Err(wrong_state(id, "stopped")),
             };
-            all.push(self.change_state(context, id, states));
+            changes.push(self.change_state(context, id, states));
         }
-        Ok(json!({ "instancesSet": all }))
+        Ok(json!({ "instancesSet": changes }))
     }
 
     pub(super) fn start_instances(
@@ -48,7 +48,7 @@ impl FakeAws {
         region: &str,
         form: &Form,
     ) -> Ec2Result<Value> {
-        let mut all = Vec::new();
+        let mut changes = Vec::new();
         for id in form.list("InstanceId") {
             let instance = self.store.get(region, INSTANCE, id)?;
             let states = match instance.state() {
@@ -67,9 +67,9 @@ impl FakeAws {
                 self.check_capacity(context, target)?;
                 self.store.renew_public_address(id);
             }
-            all.push(self.change_state(context, id, states));
+            changes.push(self.change_state(context, id, states));
         }
-        Ok(json!({ "instancesSet": all }))
+        Ok(json!({ "instancesSet": changes }))
     }
 
     /// A reboot is not visible in the API.
@@ -92,12 +92,12 @@ impl FakeAws {
         states: Option<[&'static str; 2]>,
     ) -> Value {
         let instance = self.store.objects.get_mut(id).expect("it was found");
-        let before = instance.body["instanceState"].clone();
-        if let Some([now, later]) = states {
-            instance.set_state(now);
+        let previous = instance.body["instanceState"].clone();
+        if let Some([interim, later]) = states {
+            instance.set_state(interim);
             instance.next_state = Some((context.now + context.slowed(TRANSITION_TIME), later));
         }
-        let after = &instance.body["instanceState"];
-        json!({"instanceId": id, "currentState": after, "previousState": before})
+        let current = &instance.body["instanceState"];
+        json!({"instanceId": id, "currentState": current, "previousState": previous})
     }
 }

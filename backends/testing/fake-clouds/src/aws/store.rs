@@ -35,7 +35,7 @@ pub(super) const VPC: Ec2Kind = Ec2Kind("vpc", "vpc", "vpcId");
 
 pub(super) struct Ec2Object {
     pub(super) kind: Ec2Kind,
-    number: u64,
+    serial: u64,
     pub(super) region: String,
     /// The time from which lists show the object.
     pub(super) listed_at: Time,
@@ -48,10 +48,9 @@ pub(super) struct Ec2Object {
     /// The additional volumes of an instance that are deleted with it.
     pub(super) disks_gib: Vec<u64>,
     pub(super) system_disk_gib: Option<u64>,
-    /// The public address that an instance has while it runs.
-    pub(super) public: Option<Ipv4Addr>,
-    /// The tags of an instance's volumes, interface and Spot request, by their IDs.
-    pub(super) parts: BTreeMap<String, BTreeMap<String, String>>,
+    pub(super) public_ip: Option<Ipv4Addr>,
+    /// The tags of an instance's volumes, network interface and Spot request, by the ID of each.
+    pub(super) part_tags: BTreeMap<String, BTreeMap<String, String>>,
     /// Whether the object belongs to the company's network.
     pub(super) is_foreign: bool,
 }
@@ -60,7 +59,7 @@ impl Ec2Object {
     pub(super) fn new(kind: Ec2Kind, region: &str, listed_at: Time, body: Value) -> Self {
         Self {
             kind,
-            number: 0,
+            serial: 0,
             region: region.to_owned(),
             listed_at,
             tags: BTreeMap::new(),
@@ -69,8 +68,8 @@ impl Ec2Object {
             user_data: None,
             disks_gib: Vec::new(),
             system_disk_gib: None,
-            public: None,
-            parts: BTreeMap::new(),
+            public_ip: None,
+            part_tags: BTreeMap::new(),
             is_foreign: false,
         }
     }
@@ -99,14 +98,14 @@ impl Ec2Object {
         };
         self.body["instanceState"] = json!({"code": code, "name": state});
         match state {
-            "running" => self.body["ipAddress"] = json!(self.public),
+            "running" => self.body["ipAddress"] = json!(self.public_ip),
             "stopped" => self.body["ipAddress"] = Value::Null,
             "terminated" => {
                 for field in ["ipAddress", "privateIpAddress", "subnetId", "vpcId"] {
                     self.body[field] = Value::Null;
                 }
                 self.body["groupSet"] = json!([]);
-                self.parts.clear();
+                self.part_tags.clear();
             }
             _ => {}
         }
@@ -199,30 +198,29 @@ pub(super) fn select(all: Vec<Value>, form: &Form) -> Ec2Result<Vec<Value>> {
 
 /// The objects by ID, and the first request that used each client token.
 pub(super) struct Ec2Store {
-    last_number: u64,
-    /// The range of public addresses.
-    addresses: Ipv4Net,
+    last_serial: u64,
+    public_range: Ipv4Net,
     pub(super) objects: BTreeMap<String, Ec2Object>,
     /// By region and client token: the request's parameters, and the ID of the instance.
     pub(super) tokens: BTreeMap<(String, String), (BTreeMap<String, String>, String)>,
 }
 
 impl Ec2Store {
-    pub(super) fn new(addresses: Ipv4Net) -> Self {
+    pub(super) fn new(public_range: Ipv4Net) -> Self {
         Self {
-            last_number: 0,
-            addresses,
+            last_serial: 0,
+            public_range,
             objects: BTreeMap::new(),
             tokens: BTreeMap::new(),
         }
     }
 
-    /// Adds an object and returns its id.
+    /// Adds an object and returns its new ID.
     pub(super) fn add(&mut self, mut object: Ec2Object) -> String {
-        self.last_number += 1;
-        object.number = self.last_number;
-        object.public = Some(nth_address(self.addresses, self.last_number));
-        let id = format!("{}-{:017x}", object.kind.1, self.last_number);
+        self.last_serial += 1;
+        object.serial = self.last_serial;
+        object.public_ip = Some(nth_address(self.public_range, self.last_serial));
+        let id = format!("{}-{:017x}", object.kind.1, self.last_serial);
         object.body[object.kind.2] = json!(id);
         self.objects.insert(id.clone(), object);
         id
@@ -230,10 +228,10 @@ impl Ec2Store {
 
     /// Replaces the public address of an instance with a new one.
     pub(super) fn renew_public_address(&mut self, id: &str) {
-        self.last_number += 1;
+        self.last_serial += 1;
         let instance = self.objects.get_mut(id).expect("it was found");
-        let address = nth_address(self.addresses, self.last_number);
-        instance.public = instance.public.and(Some(address));
+        let address = nth_address(self.public_range, self.last_serial);
+        instance.public_ip = instance.public_ip.and(Some(address));
     }
 
     /// Returns an object by its ID, even before lists show it.
@@ -264,10 +262,10 @@ impl Ec2Store {
         all.filter(move |(_, it)| it.region == region && it.kind == kind && !it.is_terminated())
     }
 
-    /// Returns whether any object of a kind has this value for the filter `field`.
-    pub(super) fn any(&self, region: &str, kind: Ec2Kind, field: &str, value: &str) -> bool {
+    /// Returns whether any object of a kind has this value for the named filter.
+    pub(super) fn any(&self, region: &str, kind: Ec2Kind, filter: &str, value: &str) -> bool {
         self.all(region, kind).any(|(_, it)| {
-            let found = filter_values(field, &it.body);
+            let found = filter_values(filter, &it.body);
             found.is_ok_and(|found| found.iter().any(|it| it == value))
         })
     }
@@ -283,11 +281,11 @@ impl Ec2Store {
         let filters = form.filters();
         let (first, rest) = kind.2.split_at(1);
         let ids = form.list(&format!("{}{rest}", first.to_ascii_uppercase()));
-        let known = |id: &str| {
+        let exists = |id: &str| {
             let object = self.objects.get(id);
             object.is_some_and(|it| it.region == region && it.kind == kind)
         };
-        for id in ids.iter().filter(|id| !known(id)) {
+        for id in ids.iter().filter(|id| !exists(id)) {
             self.get(region, kind, id)?;
         }
         let mut found = Vec::new();
@@ -337,7 +335,7 @@ impl Ec2Store {
             let range = self.objects.get(vpc).map(|vpc| &vpc.body["cidrBlock"]);
             let mut machine = SimulatedMachine::behind_nat(
                 cloud_object(it),
-                &json!(it.public),
+                &json!(it.public_ip),
                 vpc,
                 range.unwrap_or(&Value::Null),
                 it.disks_gib.clone(),
@@ -352,15 +350,15 @@ impl Ec2Store {
 fn cloud_object(object: &Ec2Object) -> FakeCloudObject {
     let mut labels = object.tags.clone();
     let private = object.body["privateIpAddress"].as_str();
-    let data = object.user_data.as_ref();
-    let data = data.and_then(|data| STANDARD.decode(data).ok());
+    let user_data = object.user_data.as_ref();
+    let user_data = user_data.and_then(|user_data| STANDARD.decode(user_data).ok());
     FakeCloudObject {
         kind: object.kind.0.to_owned(),
-        id: object.number,
+        id: object.serial,
         name: labels.remove("Name").unwrap_or_default(),
         labels,
         state: object.state().to_owned(),
         private: private.and_then(|it| it.parse().ok()).into_iter().collect(),
-        user_data: data.and_then(|data| String::from_utf8(data).ok()),
+        user_data: user_data.and_then(|user_data| String::from_utf8(user_data).ok()),
     }
 }

@@ -6,6 +6,7 @@ use super::store::Ec2Object;
 use serde_json::{Value, json};
 
 impl FakeAws {
+    /// Adds the request's tags if `set` is true, and deletes them otherwise.
     pub(super) fn retag(&mut self, region: &str, form: &Form, set: bool) -> Ec2Result<Value> {
         let requested = form.tags("");
         if requested.keys().any(|key| key.starts_with("aws:")) {
@@ -19,7 +20,7 @@ impl FakeAws {
                 if object_id == id {
                     Some(&mut it.tags)
                 } else {
-                    it.parts.get_mut(id)
+                    it.part_tags.get_mut(id)
                 }
             });
             let Some(tags) = found else {
@@ -42,7 +43,7 @@ impl FakeAws {
     pub(super) fn all_tags(&self, region: &str) -> Vec<Value> {
         let mut all = Vec::new();
         for (id, object) in self.store.objects.iter().filter(|it| it.1.region == region) {
-            for (id, tags) in object.parts.iter().chain([(id, &object.tags)]) {
+            for (id, tags) in object.part_tags.iter().chain([(id, &object.tags)]) {
                 let pairs = tags.iter();
                 all.extend(
                     pairs.map(|(key, value)| json!({"resourceId": id, "key": key, "value": value})),
@@ -58,7 +59,7 @@ pub(super) fn add_parts(instance: &mut Ec2Object, id: &str, form: &Form) {
     let digits = &id[id.len() - 15..];
     let mut add = |prefix: &str, number: usize, kind: &str| {
         let id = format!("{prefix}-{number:02x}{digits}");
-        instance.parts.insert(id.clone(), form.tags_of(kind));
+        instance.part_tags.insert(id.clone(), form.tags_of(kind));
         id
     };
     let deleted = form.volume_fields("Ebs.DeleteOnTermination");
@@ -70,9 +71,9 @@ pub(super) fn add_parts(instance: &mut Ec2Object, id: &str, form: &Form) {
         .collect();
     let interface = add("eni", 0, "network-interface");
     let market = form.get("InstanceMarketOptions.MarketType");
-    let request = market.map(|_| add("sir", 0, "spot-instances-request"));
+    let spot_request = market.map(|_| add("sir", 0, "spot-instances-request"));
     instance.body["blockDeviceMapping"] = json!(volumes);
     instance.body["networkInterfaceSet"] =
         json!([{"networkInterfaceId": interface, "attachment": {"deviceIndex": 0}}]);
-    instance.body["spotInstanceRequestId"] = json!(request);
+    instance.body["spotInstanceRequestId"] = json!(spot_request);
 }

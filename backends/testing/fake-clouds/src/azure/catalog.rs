@@ -1,4 +1,4 @@
-//! The locations, sizes and images that the simulated Azure offers. Names are the vendor's.
+//! The locations, VM sizes and images that the simulated Azure offers, under Azure's own names.
 
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
@@ -82,7 +82,7 @@ pub(super) fn cores(size: &Value) -> u32 {
     found.map_or(0, |(_, cores, _)| *cores)
 }
 
-/// Whether a version is the newest one of an image, or an earlier build of the same release.
+/// Returns whether `version` is `newest`, or an earlier build of the same release.
 fn is_build_of(version: &str, newest: &str) -> bool {
     let release = newest.trim_end_matches(char::is_numeric);
     version.len() == newest.len() && version <= newest && version.starts_with(release)
@@ -90,13 +90,13 @@ fn is_build_of(version: &str, newest: &str) -> bool {
 
 /// Returns whether an image matches this reference. The version may be `latest`.
 pub(super) fn has_image(reference: &Value) -> bool {
-    let parts = ["publisher", "offer", "sku"].map(|name| reference[name].as_str());
+    let requested = ["publisher", "offer", "sku"].map(|name| reference[name].as_str());
     let version = reference["version"].as_str().unwrap_or_default();
     let matches = |known: &[&str; 5]| {
-        let same = parts.iter().zip(known);
+        let same = requested.iter().zip(known);
         let same =
             same.filter(|(part, known)| part.is_some_and(|it| it.eq_ignore_ascii_case(known)));
-        same.count() == parts.len() && (version == "latest" || is_build_of(version, known[3]))
+        same.count() == requested.len() && (version == "latest" || is_build_of(version, known[3]))
     };
     IMAGES.iter().any(matches)
 }
@@ -154,7 +154,7 @@ impl FakeAzure {
         VendorResponse::new(200, json!({ "value": all }))
     }
 
-    /// `path` is `[publisher, "artifacttypes", "vmimage", "offers", offer, "skus", sku, "versions", ..]`.
+    /// Lists an image's versions, or returns one version. `path` is the part after `publishers/`.
     pub(super) fn get_images(&self, region: &str, path: &[&str]) -> VendorResult<VendorResponse> {
         let missing = || VendorRefusal::coded(404, "NotFound", "Artifact: VMImage was not found.");
         let [
@@ -171,10 +171,10 @@ impl FakeAzure {
         else {
             return Err(missing());
         };
-        let named = [publisher, offer, sku];
+        let image_name = [publisher, offer, sku];
         let mut all = IMAGES.iter();
         let found = all.find(|image| {
-            let mut parts = named.iter().zip(*image);
+            let mut parts = image_name.iter().zip(*image);
             parts.all(|(requested, known)| known.eq_ignore_ascii_case(requested))
         });
         let [.., newest, architecture] = found.ok_or_else(missing)?;

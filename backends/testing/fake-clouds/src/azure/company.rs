@@ -9,7 +9,7 @@ use super::store::{
 };
 use serde_json::{Value, json};
 
-fn id(group: &str, kind: &ArmKind, name: &str) -> String {
+fn resource_id(group: &str, kind: &ArmKind, name: &str) -> String {
     let group = format!("/subscriptions/{SUBSCRIPTION}/resourceGroups/{group}");
     if kind == &GROUP {
         return group;
@@ -27,7 +27,7 @@ impl ArmStore {
     ) -> String {
         properties["provisioningState"] = json!("Succeeded");
         let body = json!({
-            "id": id(group, kind, name),
+            "id": resource_id(group, kind, name),
             "name": name,
             "type": kind.name,
             "location": "swedencentral",
@@ -37,26 +37,29 @@ impl ArmStore {
         self.add(kind, body)
     }
 
-    pub(super) fn add_company_key(&mut self) {
+    pub(super) fn add_encryption_set(&mut self) {
         self.add_for_company(KEY_GROUP, &GROUP, KEY_GROUP, json!({}));
         let properties = json!({"encryptionType": "EncryptionAtRestWithCustomerKey"});
         self.add_for_company(KEY_GROUP, &DISK_KEY, "company", properties);
     }
 
     pub(super) fn add_company_network(&mut self) {
-        let reference = |kind: &ArmKind, name: &str| json!({"id": id(NETWORK_GROUP, kind, name)});
-        let subnet = format!("{}/subnets/nodes", id(NETWORK_GROUP, &NETWORK, "company"));
-        let nodes = json!({"id": subnet, "name": "nodes", "properties": {
+        let reference =
+            |kind: &ArmKind, name: &str| json!({"id": resource_id(NETWORK_GROUP, kind, name)});
+        let subnet = format!(
+            "{}/subnets/nodes",
+            resource_id(NETWORK_GROUP, &NETWORK, "company")
+        );
+        let subnet_body = json!({"id": subnet, "name": "nodes", "properties": {
             "provisioningState": "Succeeded",
             "addressPrefix": "10.40.1.0/24",
             "defaultOutboundAccess": false,
             "natGateway": reference(&NAT, "company"),
             "networkSecurityGroup": reference(&FIREWALL, "company"),
         }});
-        let network =
-            json!({"addressSpace": {"addressPrefixes": ["10.40.0.0/16"]}, "subnets": [nodes]});
+        let network = json!({"addressSpace": {"addressPrefixes": ["10.40.0.0/16"]}, "subnets": [subnet_body]});
         let configuration = json!({
-            "id": format!("{}/ipConfigurations/main", id(NETWORK_GROUP, &INTERFACE, "intranet")),
+            "id": format!("{}/ipConfigurations/main", resource_id(NETWORK_GROUP, &INTERFACE, "intranet")),
             "name": "main",
             "properties": {"primary": true, "privateIPAddress": "10.40.1.4", "subnet": {"id": subnet}},
         });
@@ -78,7 +81,7 @@ impl ArmStore {
         self.objects.get_mut(&machine).expect("it was added").power = Some("running");
     }
 
-    /// Returns the state of everything in the company's groups, or null if there is nothing.
+    /// Returns the state of all objects in the company's resource groups, or null if there are none.
     pub(super) fn company_objects(&self) -> Value {
         let mut state = Value::Null;
         for (key, object) in self

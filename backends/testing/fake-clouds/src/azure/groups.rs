@@ -45,14 +45,14 @@ impl FakeAzure {
         Ok(VendorResponse::new(200, json!({"value": [owner]})))
     }
 
-    /// Refuses a request if its group is missing or, for a request that `mutates`, is being deleted. `path` is the path
-    /// of anything in the group.
+    /// Refuses a request if its resource group is missing or, with `mutates`, is being deleted. `path` is the path of
+    /// anything in the group.
     pub(super) fn check_group(&self, path: &str, mutates: bool) -> VendorResult<()> {
         // The group's path is the prefix `/subscriptions/s/resourcegroups/g`.
         let end = path.match_indices('/').nth(4);
-        let name = &path[..end.map_or(path.len(), |(at, _)| at)];
-        let Some(group) = self.store.objects.get(name) else {
-            let message = format!("Resource group '{name}' could not be found.");
+        let group_path = &path[..end.map_or(path.len(), |(at, _)| at)];
+        let Some(group) = self.store.objects.get(group_path) else {
+            let message = format!("Resource group '{group_path}' could not be found.");
             return Err(VendorRefusal::coded(404, "ResourceGroupNotFound", message));
         };
         if mutates && group.body["properties"]["provisioningState"] == "Deleting" {
@@ -97,10 +97,10 @@ impl FakeAzure {
                     "Deleting",
                     ArmOutcome::Deleted,
                 );
-                let result = format!("operationresults/{operation}?api-version=2025-04-01");
+                let result_path = format!("operationresults/{operation}?api-version=2025-04-01");
                 Ok(VendorResponse {
                     status: 202,
-                    headers: self.polling_headers(context, "location", &result, DELETION_TIME),
+                    headers: self.polling_headers(context, "location", &result_path, DELETION_TIME),
                     body: None,
                 })
             }

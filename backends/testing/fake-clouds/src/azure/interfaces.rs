@@ -40,15 +40,15 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// Assigns an IP address to a public IP resource, unless it has one.
+    /// Assigns an IP address to a public IP resource. An existing resource keeps its address and its interface.
     pub(super) fn complete_address(&mut self, path: &str, body: &mut Value) {
         let old = self.store.objects.get(path);
         let old = old.map(|address| address.body["properties"].clone());
         let old = old.unwrap_or_default();
         body["properties"]["ipAddress"] = match &old["ipAddress"] {
             Value::Null => {
-                let number = self.store.next_serial();
-                json!(self.account.public_address(number))
+                let serial = self.store.next_serial();
+                json!(self.account.public_address(serial))
             }
             address => address.clone(),
         };

@@ -1,4 +1,4 @@
-//! The interface, the public address and the disks that are created with a machine.
+//! A machine's parts: the interface, the public address and the disks that are created with the machine.
 
 use super::FakeAzure;
 use super::store::{ADDRESS, ArmKind, DISK, INTERFACE, key};
@@ -20,18 +20,18 @@ impl FakeAzure {
             (0..data_disks.map_or(0, Vec::len)).map(|at| (format!("dataDisks/{at}"), "Empty"));
         for (path, source) in std::iter::once(("osDisk".to_owned(), "FromImage")).chain(data_paths)
         {
-            let named = json!({"name": machine["name"], "tags": machine["tags"]});
-            let mut disk = self.part_body(machine, &DISK, &named);
+            let spec = json!({"name": machine["name"], "tags": machine["tags"]});
+            let mut disk = self.part_body(machine, &DISK, &spec);
             disk["managedBy"] = machine["id"].clone();
             disk["properties"] = json!({
                 "provisioningState": "Succeeded",
                 "diskState": "Attached",
                 "creationData": {"createOption": source},
             });
-            if let Some(described) =
+            if let Some(disk_spec) =
                 machine.pointer_mut(&format!("/properties/storageProfile/{path}"))
             {
-                described["managedDisk"]["id"] = disk["id"].clone();
+                disk_spec["managedDisk"]["id"] = disk["id"].clone();
             }
             parts.push(self.store.add(&DISK, disk));
         }
@@ -54,8 +54,8 @@ impl FakeAzure {
         let profile = &machine["properties"]["networkProfile"];
         let spec = &profile["networkInterfaceConfigurations"][0];
         let configuration = &spec["properties"]["ipConfigurations"][0];
-        let inner = &configuration["properties"];
-        let private = self.free_address(&inner["subnet"]["id"])?;
+        let ip_spec = &configuration["properties"];
+        let private_ip = self.free_address(&ip_spec["subnet"]["id"])?;
         let mut interface = self.part_body(machine, &INTERFACE, spec);
         let id = format!(
             "{}/ipConfigurations/{}",
@@ -63,33 +63,33 @@ impl FakeAzure {
             configuration["name"].as_str().unwrap_or_default()
         );
         let mut parts = Vec::new();
-        let mut public = Value::Null;
-        let address = &inner["publicIPAddressConfiguration"];
+        let mut public_ref = Value::Null;
+        let address = &ip_spec["publicIPAddressConfiguration"];
         if !address.is_null() {
             let mut body = self.part_body(machine, &ADDRESS, address);
-            let number = self.store.next_serial();
+            let serial = self.store.next_serial();
             body["sku"] = address["sku"].clone();
             body["properties"] = json!({
                 "provisioningState": "Succeeded",
-                "ipAddress": self.account.public_address(number),
+                "ipAddress": self.account.public_address(serial),
                 "publicIPAllocationMethod": "Static",
                 "publicIPAddressVersion": "IPv4",
                 "ipConfiguration": {"id": id},
             });
-            public = json!({"id": body["id"]});
+            public_ref = json!({"id": body["id"]});
             parts.push(self.store.add(&ADDRESS, body));
         }
         let mut properties = json!({
             "provisioningState": "Succeeded",
-            "privateIPAddress": private,
+            "privateIPAddress": private_ip,
             "privateIPAllocationMethod": "Dynamic",
             "privateIPAddressVersion": "IPv4",
-            "subnet": inner["subnet"],
+            "subnet": ip_spec["subnet"],
             "primary": true,
-            "applicationSecurityGroups": inner["applicationSecurityGroups"],
+            "applicationSecurityGroups": ip_spec["applicationSecurityGroups"],
         });
-        if !public.is_null() {
-            properties["publicIPAddress"] = public;
+        if !public_ref.is_null() {
+            properties["publicIPAddress"] = public_ref;
         }
         interface["properties"] = json!({
             "provisioningState": "Succeeded",
@@ -102,8 +102,8 @@ impl FakeAzure {
         Ok(parts)
     }
 
-    /// Creates the interface and the address without a machine. Azure leaves them behind after some errors (reported by
-    /// users: taskcluster, Terra).
+    /// Creates the interface and the address without a machine. Azure leaves them behind after some errors, as users of
+    /// Taskcluster and Terra report.
     pub(super) fn leak_parts(&mut self, machine: &Value) -> VendorResult<()> {
         if !machine["properties"]["networkProfile"]["networkInterfaces"][0].is_null() {
             return Ok(());
@@ -117,7 +117,7 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// Returns the fields that all parts have. Azure appends a suffix to their names.
+    /// Returns the fields that all parts have. Azure appends a suffix to each part's name.
     fn part_body(&mut self, machine: &Value, kind: &ArmKind, spec: &Value) -> Value {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let (name, serial) = (text(&spec["name"]), self.store.next_serial());

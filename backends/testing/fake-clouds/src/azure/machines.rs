@@ -23,7 +23,7 @@ const POLL_INTERVAL: Span = Span::from_secs(10);
 /// Some of the names that an administrator account may not have.
 const RESERVED_USERS: [&str; 4] = ["admin", "administrator", "root", "test"];
 
-/// Decodes the user data in a request.
+/// Decodes the user data in a machine's `osProfile`.
 fn custom_data(profile: &Value) -> VendorResult<Option<String>> {
     let Some(data) = profile["customData"].as_str() else {
         return Ok(None);
@@ -107,8 +107,8 @@ impl FakeAzure {
             return Err(refusal::invalid("osProfile.adminUsername"));
         }
         let linux = &profile["linuxConfiguration"];
-        let keyless = linux["ssh"]["publicKeys"][0]["keyData"].is_null();
-        if linux["disablePasswordAuthentication"] != true || keyless {
+        let has_no_key = linux["ssh"]["publicKeys"][0]["keyData"].is_null();
+        if linux["disablePasswordAuthentication"] != true || has_no_key {
             return Err(refusal::invalid("linuxConfiguration.ssh.publicKeys"));
         }
         let storage = &properties["storageProfile"];
@@ -125,7 +125,7 @@ impl FakeAzure {
         let existing = &profile["networkInterfaces"][0]["id"];
         if !existing.is_null() {
             let interface = self.store.find(existing);
-            let interface = interface.ok_or_else(|| refusal::reference(existing))?;
+            let interface = interface.ok_or_else(|| refusal::invalid_reference(existing))?;
             let message = "The network interface is used by another machine.";
             return if interface.body["properties"]["virtualMachine"].is_null() {
                 Ok(())
@@ -148,15 +148,15 @@ impl FakeAzure {
         path: &str,
         body: &Value,
     ) -> VendorResult<VendorResponse> {
-        let data = custom_data(&body["properties"]["osProfile"])?;
+        let user_data = custom_data(&body["properties"]["osProfile"])?;
         let size = |body: &Value| catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let machine = self.store.objects.get_mut(path).expect("it was found");
-        let changed = if size(body) == size(&machine.body) {
-            (data != machine.user_data).then_some("osProfile.customData")
+        let changed_field = if size(body) == size(&machine.body) {
+            (user_data != machine.user_data).then_some("osProfile.customData")
         } else {
             Some("hardwareProfile.vmSize")
         };
-        if let Some(field) = changed {
+        if let Some(field) = changed_field {
             let message = format!("Changing property '{field}' is not allowed.");
             return Err(VendorRefusal::coded(
                 409,
@@ -212,12 +212,12 @@ impl FakeAzure {
             let message = "The requested size is not available in this zone for this subscription.";
             return Err(VendorRefusal::coded(409, "SkuNotAvailable", message));
         }
-        let existing = self.store.all(&MACHINE).count() as u32;
+        let machine_count = self.store.all(&MACHINE).count() as u32;
         let cores = catalog::cores(&body["properties"]["hardwareProfile"]["vmSize"]);
         let shortage = if self.used_cores(target.region) + cores > CORE_QUOTA {
             Some(MachineShortage::Quota)
         } else {
-            self.account.shortage(context, target, existing)
+            self.account.shortage(context, target, machine_count)
         };
         match shortage {
             None => Ok(()),
@@ -242,8 +242,8 @@ impl FakeAzure {
     ) -> VendorResult<VendorResponse> {
         let machine = &self.store.objects[path];
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();
-        let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
-        let operation = match machine.operation.filter(|_| deleting) {
+        let is_deleting = machine.body["properties"]["provisioningState"] == "Deleting";
+        let operation = match machine.operation.filter(|_| is_deleting) {
             Some(operation) => operation,
             None => {
                 let name = machine.body["name"].as_str().unwrap_or_default();

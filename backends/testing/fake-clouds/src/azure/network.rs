@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 /// The number of addresses that Azure reserves at the start of a subnet, after the network address.
 const RESERVED_ADDRESSES: usize = 3;
 
-fn texts(value: &Value) -> impl Iterator<Item = &str> {
+fn strings(value: &Value) -> impl Iterator<Item = &str> {
     let all = value.as_array().into_iter().flatten();
     all.filter_map(Value::as_str)
 }
@@ -34,8 +34,8 @@ impl FakeAzure {
         users.collect()
     }
 
-    /// Returns whether a subnet has this security group.
-    pub(super) fn filters_a_subnet(&self, firewall: &Value) -> bool {
+    /// Returns whether any subnet uses this security group.
+    pub(super) fn is_used_by_subnet(&self, firewall: &Value) -> bool {
         let networks = self.store.all(&NETWORK);
         let mut subnets = networks
             .filter_map(|it| it.body["properties"]["subnets"].as_array())
@@ -52,7 +52,7 @@ impl FakeAzure {
         in_subnet.map(|it| json!({"id": it["id"]})).collect()
     }
 
-    /// Validates the body of a network object, and assigns IDs to its parts.
+    /// Validates the body of a network, security group or interface, and fills in its generated fields.
     pub(super) fn check_network_object(
         &self,
         kind: &'static ArmKind,
@@ -88,12 +88,12 @@ impl FakeAzure {
         if reference.is_null() || self.store.find(&reference["id"]).is_some() {
             Ok(())
         } else {
-            Err(refusal::reference(&reference["id"]))
+            Err(refusal::invalid_reference(&reference["id"]))
         }
     }
 
     fn check_rules(&self, body: &Value) -> VendorResult<()> {
-        let mut taken = BTreeSet::new();
+        let mut priorities = BTreeSet::new();
         let rules = body["properties"]["securityRules"].as_array();
         for rule in rules.into_iter().flatten() {
             let name = rule["name"].as_str().unwrap_or_default();
@@ -102,11 +102,11 @@ impl FakeAzure {
             if !(100..=4_096).contains(&priority) || name.is_empty() {
                 return Err(refusal::invalid("priority"));
             }
-            if !taken.insert((rule["direction"].to_string(), priority)) {
+            if !priorities.insert((rule["direction"].to_string(), priority)) {
                 let message = format!("Security rule {name} conflicts with another one.");
                 return Err(VendorRefusal::coded(400, "SecurityRuleConflict", message));
             }
-            let blocks = texts(&rule["sourceAddressPrefixes"]).map(str::parse::<IpNet>);
+            let blocks = strings(&rule["sourceAddressPrefixes"]).map(str::parse::<IpNet>);
             let blocks: Result<Vec<_>, _> = blocks.collect();
             let blocks = blocks.map_err(|_| refusal::invalid("sourceAddressPrefixes"))?;
             let families: BTreeSet<_> = blocks
@@ -135,7 +135,7 @@ impl FakeAzure {
 
     /// Returns the first free address of a subnet.
     pub(super) fn free_address(&self, subnet: &Value) -> VendorResult<Ipv4Addr> {
-        let missing = || refusal::reference(subnet);
+        let missing = || refusal::invalid_reference(subnet);
         let id = key(subnet);
         let (network, _) = id.split_once("/subnets/").ok_or_else(missing)?;
         let network = self.store.objects.get(network).ok_or_else(missing)?;

@@ -1,6 +1,6 @@
 //! The deny policies of a landing zone, for requests and for `checkPolicyRestrictions`.
 //!
-//! Three assignments come from Azure/Azure-Landing-Zones-Library, and the fourth is a typical policy for tags. A
+//! Three policy assignments come from Azure/Azure-Landing-Zones-Library, and the fourth is a typical policy for tags. A
 //! machine's interface is evaluated with the request for the machine.
 
 use super::FakeAzure;
@@ -10,8 +10,8 @@ use super::store::{FIREWALL, GROUP, INTERFACE, MACHINE, NETWORK};
 use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// The type of resource groups as policies name it.
-const POLICY_GROUP: &str = "Microsoft.Resources/subscriptions/resourceGroups";
+/// The resource type that policies use for resource groups.
+const GROUP_TYPE: &str = "Microsoft.Resources/subscriptions/resourceGroups";
 
 const SCOPE: &str = "/providers/Microsoft.Management/managementGroups/landingzones/providers/Microsoft.Authorization";
 
@@ -20,9 +20,8 @@ const MANAGEMENT_PORTS: [u16; 2] = [22, 3389];
 struct Assignment {
     name: &'static str,
     display_name: &'static str,
-    /// The type of resource, and the field that the policy checks.
-    kind: &'static str,
-    path: &'static str,
+    resource_type: &'static str,
+    field_path: &'static str,
     denies: fn(&Value) -> bool,
 }
 
@@ -32,8 +31,8 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 /// Like the real policy, this ignores the rule's protocol.
 fn opens_management_port(rule: &Value) -> bool {
-    let texts = |one: &str, many: &str| -> Vec<String> {
-        let all = items(&rule[many]).chain([&rule[one]]);
+    let values = |scalar_field: &str, list_field: &str| -> Vec<String> {
+        let all = items(&rule[list_field]).chain([&rule[scalar_field]]);
         all.filter_map(Value::as_str).map(str::to_owned).collect()
     };
     let has_port = |range: &String| {
@@ -49,14 +48,15 @@ fn opens_management_port(rule: &Value) -> bool {
     let is_internet = |source: &String| ["*", "Internet", "0.0.0.0/0"].contains(&source.as_str());
     rule["access"] == "Allow"
         && rule["direction"] == "Inbound"
-        && texts("destinationPortRange", "destinationPortRanges")
+        && values("destinationPortRange", "destinationPortRanges")
             .iter()
             .any(has_port)
-        && texts("sourceAddressPrefix", "sourceAddressPrefixes")
+        && values("sourceAddressPrefix", "sourceAddressPrefixes")
             .iter()
             .any(is_internet)
 }
 
+/// Returns the properties of each entry in the list `field`.
 fn parts<'a>(body: &'a Value, field: &str) -> Vec<&'a Value> {
     items(&body["properties"][field])
         .map(|it| &it["properties"])
@@ -68,8 +68,8 @@ fn assignments() -> [Assignment; 4] {
         Assignment {
             name: "Deny-Subnet-Without-Nsg",
             display_name: "Subnets should have a Network Security Group",
-            kind: NETWORK.name,
-            path: "properties.subnets[*]",
+            resource_type: NETWORK.name,
+            field_path: "properties.subnets[*]",
             denies: |body| {
                 parts(body, "subnets")
                     .iter()
@@ -79,8 +79,8 @@ fn assignments() -> [Assignment; 4] {
         Assignment {
             name: "Deny-MgmtPorts-Internet",
             display_name: "Management port access from the Internet should be blocked",
-            kind: FIREWALL.name,
-            path: "properties.securityRules[*]",
+            resource_type: FIREWALL.name,
+            field_path: "properties.securityRules[*]",
             denies: |body| {
                 parts(body, "securityRules")
                     .into_iter()
@@ -90,8 +90,8 @@ fn assignments() -> [Assignment; 4] {
         Assignment {
             name: "Deny-Public-IP-On-NIC",
             display_name: "Deny network interfaces having a public IP associated",
-            kind: INTERFACE.name,
-            path: "properties.ipConfigurations[*].properties.publicIpAddress.id",
+            resource_type: INTERFACE.name,
+            field_path: "properties.ipConfigurations[*].properties.publicIpAddress.id",
             denies: |body| {
                 let all = parts(body, "ipConfigurations");
                 all.iter().any(|it| {
@@ -103,8 +103,8 @@ fn assignments() -> [Assignment; 4] {
         Assignment {
             name: "Require-Cost-Center",
             display_name: "Require a tag on resource groups",
-            kind: POLICY_GROUP,
-            path: "tags[cost-center]",
+            resource_type: GROUP_TYPE,
+            field_path: "tags[cost-center]",
             denies: |body| {
                 let mut tags = body["tags"].as_object().into_iter().flatten();
                 !tags.any(|(name, _)| name.eq_ignore_ascii_case("cost-center"))
@@ -121,8 +121,8 @@ impl Assignment {
     fn details(&self) -> Value {
         let field = |path: &str| json!({"result": "True", "expressionKind": "Field", "expression": path, "path": path});
         let mut kind = field("type");
-        kind["expressionValue"] = json!(self.kind);
-        json!({"evaluatedExpressions": [kind, field(self.path)]})
+        kind["expressionValue"] = json!(self.resource_type);
+        json!({"evaluatedExpressions": [kind, field(self.field_path)]})
     }
 
     fn refusal(&self, resource: &str) -> VendorRefusal {
@@ -149,7 +149,7 @@ impl Assignment {
 impl FakeAzure {
     fn violated_assignments(&self, kind: &str, body: &Value) -> Vec<Assignment> {
         let all = assignments().into_iter().filter(|_| self.landing_zone);
-        all.filter(|it| it.kind.eq_ignore_ascii_case(kind) && (it.denies)(body))
+        all.filter(|it| it.resource_type.eq_ignore_ascii_case(kind) && (it.denies)(body))
             .collect()
     }
 
@@ -165,17 +165,13 @@ impl FakeAzure {
                 &body["properties"]["networkProfile"]["networkInterfaceConfigurations"][0];
             return self.enforce_policies(INTERFACE.name, name, interface);
         }
-        let kind = if kind == GROUP.name {
-            POLICY_GROUP
-        } else {
-            kind
-        };
+        let kind = if kind == GROUP.name { GROUP_TYPE } else { kind };
         self.violated_assignments(kind, body)
             .first()
             .map_or(Ok(()), |it| Err(it.refusal(name)))
     }
 
-    /// Evaluates one resource, without the parts that it would create.
+    /// Handles `checkPolicyRestrictions`: evaluates one resource, but not those that would be created with it.
     pub(super) fn check_restrictions(
         &self,
         request: &VendorRequest,

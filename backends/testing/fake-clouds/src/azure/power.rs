@@ -1,5 +1,5 @@
 //! Starting, restarting, stopping and deallocating virtual machines. A stopped machine keeps its host. A deallocated
-//! one needs a new host, and its start fails asynchronously if there is none.
+//! machine needs a new host, and its start fails asynchronously if no host is available.
 //!
 //! Not modeled: dynamic public addresses, which a deallocation releases.
 
@@ -11,7 +11,7 @@ use crate::faults::{VendorFaultTarget, VendorFaultVerb};
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 
-/// How long each of these operations takes.
+/// How long each power action takes.
 const OPERATION_TIME: Span = Span::from_secs(20);
 
 fn is_sold_out(context: &mut VendorContext<'_>, machine: &FakeArmObject) -> bool {
@@ -38,8 +38,8 @@ impl FakeAzure {
         let (key, action) = path.rsplit_once('/').unwrap_or_default();
         let machine = self.store.objects.get_mut(key);
         let machine = machine.ok_or_else(|| refusal::missing(key))?;
-        let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
-        let (interim_state, outcome) = match (action, machine.power.filter(|_| !deleting)) {
+        let is_deleting = machine.body["properties"]["provisioningState"] == "Deleting";
+        let (interim_state, outcome) = match (action, machine.power.filter(|_| !is_deleting)) {
             ("start" | "restart", Some("running")) => ("running", ArmOutcome::Powered("running")),
             ("start", Some("deallocated")) if is_sold_out(context, machine) => {
                 ("starting", ArmOutcome::Unallocated)

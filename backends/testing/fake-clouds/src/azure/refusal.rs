@@ -15,8 +15,7 @@ pub(super) fn invalid(field: &str) -> VendorRefusal {
     VendorRefusal::coded(400, "InvalidParameter", message)
 }
 
-/// The body refers to an object that does not exist.
-pub(super) fn reference(id: &Value) -> VendorRefusal {
+pub(super) fn invalid_reference(id: &Value) -> VendorRefusal {
     let message = format!("Resource {id} referenced by the request was not found.");
     VendorRefusal::coded(400, "InvalidResourceReference", message)
 }

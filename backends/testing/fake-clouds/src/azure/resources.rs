@@ -56,25 +56,25 @@ impl FakeAzure {
     pub(super) fn list(
         &self,
         context: &VendorContext<'_>,
-        kind: &str,
+        type_name: &str,
         prefix: &str,
     ) -> VendorResult<VendorResponse> {
-        let known = kind_named(kind).ok_or_else(|| refusal::missing(kind))?;
+        let arm_kind = kind_named(type_name).ok_or_else(|| refusal::missing(type_name))?;
         if !prefix.is_empty() {
             self.check_group(prefix, false)?;
         }
-        let with_states = context.request.parameter("statusOnly") == Some("true");
+        let with_state = context.request.parameter("statusOnly") == Some("true");
         let objects = self.store.objects.iter();
         let matching =
-            objects.filter(|(key, object)| object.kind == known && key.starts_with(prefix));
+            objects.filter(|(key, object)| object.kind == arm_kind && key.starts_with(prefix));
         let rendered = matching.map(|(_, object)| {
-            let mut rendered = self.render(object, with_states);
+            let mut rendered = self.render(object, with_state);
             if object.kind == &MACHINE {
                 rendered["id"] = with_uppercase_group(&rendered["id"]);
             }
             (context.now, rendered)
         });
-        let all = self.account.listed(context, known.singular, rendered);
+        let all = self.account.listed(context, arm_kind.singular, rendered);
         Ok(VendorResponse::new(200, json!({ "value": all })))
     }
 
@@ -198,31 +198,32 @@ impl FakeAzure {
     /// Refuses to delete an object that others use.
     fn check_unused(&self, object: &FakeArmObject) -> VendorResult<()> {
         let properties = &object.body["properties"];
-        let refused = |code: &str| Err(in_use(code));
+        let refuse = |code: &str| Err(in_use(code));
         let kind = object.kind;
         let id = &object.body["id"];
-        if kind == &FIREWALL && (!self.interfaces_using(id).is_empty() || self.filters_a_subnet(id))
+        if kind == &FIREWALL
+            && (!self.interfaces_using(id).is_empty() || self.is_used_by_subnet(id))
         {
-            return refused("InUseNetworkSecurityGroupCannotBeDeleted");
+            return refuse("InUseNetworkSecurityGroupCannotBeDeleted");
         }
         if kind == &NETWORK {
             let subnets = properties["subnets"].as_array().into_iter().flatten();
             let mut configurations = subnets.map(|subnet| self.ip_configurations_in(&subnet["id"]));
             if configurations.any(|interfaces| !interfaces.is_empty()) {
-                return refused("InUseSubnetCannotBeDeleted");
+                return refuse("InUseSubnetCannotBeDeleted");
             }
         }
         if kind == &INTERFACE && !properties["virtualMachine"].is_null() {
-            return refused("NicInUse");
+            return refuse("NicInUse");
         }
         let configuration = key(&properties["ipConfiguration"]["id"]);
         let interface = configuration.split("/ipconfigurations/").next();
-        let used = interface.is_some_and(|interface| self.store.objects.contains_key(interface));
-        if kind == &ADDRESS && used {
-            return refused("PublicIPAddressCannotBeDeleted");
+        let is_used = interface.is_some_and(|interface| self.store.objects.contains_key(interface));
+        if kind == &ADDRESS && is_used {
+            return refuse("PublicIPAddressCannotBeDeleted");
         }
         if kind == &DISK && !object.body["managedBy"].is_null() {
-            return refused("OperationNotAllowed");
+            return refuse("OperationNotAllowed");
         }
         Ok(())
     }

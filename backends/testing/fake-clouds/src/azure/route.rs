@@ -41,8 +41,8 @@ impl FakeAzure {
             ("GET", ["resourcegroups", _, "providers", _, "permissions"]) => {
                 self.list_permissions(&path)
             }
-            ("GET", ["resourcegroups", _, "providers", space, kind]) => {
-                self.list(context, &format!("{space}/{kind}"), &path)
+            ("GET", ["resourcegroups", _, "providers", namespace, kind]) => {
+                self.list(context, &format!("{namespace}/{kind}"), &path)
             }
             ("GET", ["resourcegroups", .., "virtualnetworks", _, "subnets"]) => {
                 self.list_subnets(&path)
@@ -60,10 +60,10 @@ impl FakeAzure {
                     _,
                 ],
             ) => self.handle_subnet(context, &path),
-            (_, ["resourcegroups", _, "providers", space, kind, _]) => {
-                let kind = format!("{space}/{kind}");
-                let known = kind_named(&kind).ok_or_else(|| refusal::missing(&path))?;
-                self.handle_object(context, known, &path)
+            (_, ["resourcegroups", _, "providers", namespace, kind, _]) => {
+                let kind = format!("{namespace}/{kind}");
+                let arm_kind = kind_named(&kind).ok_or_else(|| refusal::missing(&path))?;
+                self.handle_object(context, arm_kind, &path)
             }
             ("POST", ["resourcegroups", _, "providers", _, "virtualmachines", _, _]) => {
                 self.handle_power_action(context, &path)
@@ -72,8 +72,8 @@ impl FakeAzure {
             ("GET", ["providers", "microsoft.compute", rest @ ..]) => {
                 self.handle_compute(context, rest, &path)
             }
-            ("GET", ["providers", space, kind]) => {
-                self.list(context, &format!("{space}/{kind}"), "")
+            ("GET", ["providers", namespace, kind]) => {
+                self.list(context, &format!("{namespace}/{kind}"), "")
             }
             (_, _) => Err(refusal::missing(&path)),
         }
@@ -82,10 +82,10 @@ impl FakeAzure {
     fn handle_compute(
         &self,
         context: &VendorContext<'_>,
-        rest: &[&str],
+        segments: &[&str],
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        match rest {
+        match segments {
             ["skus"] => Ok(self.list_skus(context)),
             ["locations", region, "publishers", image @ ..] => self.get_images(region, image),
             ["locations", _, "operations", id] => self.get_operation(id),

@@ -1,4 +1,4 @@
-//! All objects of the subscription by their lower-case IDs, and the operations that change them.
+//! All objects of the subscription by their keys (lower-case resource IDs), and the operations that change them.
 
 use crate::FakeCloudObject;
 use crate::machines::SimulatedMachine;
@@ -29,7 +29,7 @@ pub(super) static FIREWALL: ArmKind = kind(
     "networkSecurityGroup",
     "Microsoft.Network/networkSecurityGroups",
 );
-pub(super) static ROLE: ArmKind = kind(
+pub(super) static APP_GROUP: ArmKind = kind(
     "applicationSecurityGroup",
     "Microsoft.Network/applicationSecurityGroups",
 );
@@ -41,7 +41,8 @@ static VAULT: ArmKind = kind("vault", "Microsoft.RecoveryServices/vaults");
 /// Returns the type with this name, ignoring case.
 pub(super) fn kind_named(name: &str) -> Option<&'static ArmKind> {
     let all = [
-        &MACHINE, &DISK, &NETWORK, &INTERFACE, &ADDRESS, &FIREWALL, &ROLE, &NAT, &DISK_KEY, &VAULT,
+        &MACHINE, &DISK, &NETWORK, &INTERFACE, &ADDRESS, &FIREWALL, &APP_GROUP, &NAT, &DISK_KEY,
+        &VAULT,
     ];
     all.into_iter()
         .find(|kind| kind.name.eq_ignore_ascii_case(name))
@@ -76,7 +77,7 @@ pub(super) struct FakeArmObject {
 }
 
 pub(super) struct ArmOperation {
-    key: String,
+    object_key: String,
     finishes_at: Time,
     pub(super) outcome: ArmOutcome,
     pub(super) is_finished: bool,
@@ -94,7 +95,7 @@ pub(super) fn key(id: &Value) -> String {
     id.as_str().unwrap_or_default().to_ascii_lowercase()
 }
 
-/// The resource groups of the company's network and key.
+/// The resource groups of the company's network and of its disk encryption set.
 pub(super) const NETWORK_GROUP: &str = "company-network";
 pub(super) const KEY_GROUP: &str = "company-keys";
 
@@ -144,12 +145,12 @@ impl ArmStore {
         key: &str,
         now: Time,
         duration: Span,
-        state: &str,
+        interim_state: &str,
         outcome: ArmOutcome,
     ) -> u64 {
         let id = self.next_serial();
         let operation = ArmOperation {
-            key: key.to_owned(),
+            object_key: key.to_owned(),
             finishes_at: now + duration.max(Span::from_ms(1)),
             outcome,
             is_finished: false,
@@ -157,7 +158,7 @@ impl ArmStore {
         self.operations.insert(id, operation);
         let object = self.objects.get_mut(key).expect("it was found");
         object.operation = Some(id);
-        object.body["properties"]["provisioningState"] = json!(state);
+        object.body["properties"]["provisioningState"] = json!(interim_state);
         id
     }
 
@@ -174,15 +175,15 @@ impl ArmStore {
             let operation = self.operations.get_mut(&id);
             let operation = operation.expect("operations are kept");
             operation.is_finished = true;
-            let (key, outcome) = (operation.key.clone(), operation.outcome);
+            let (key, outcome) = (operation.object_key.clone(), operation.outcome);
             self.complete(id, &key, outcome);
         }
     }
 
-    fn complete(&mut self, id: u64, key: &str, outcome: ArmOutcome) {
+    fn complete(&mut self, operation_id: u64, key: &str, outcome: ArmOutcome) {
         let object = self.objects.get_mut(key);
         // Another operation has replaced this one, or the object was deleted with its group.
-        let Some(object) = object.filter(|object| object.operation == Some(id)) else {
+        let Some(object) = object.filter(|object| object.operation == Some(operation_id)) else {
             return;
         };
         object.operation = None;
@@ -205,11 +206,11 @@ impl ArmStore {
     }
 
     /// Detaches the interfaces that outlive a machine.
-    fn detach(&mut self, machine: &str) {
+    fn detach_interfaces(&mut self, machine_key: &str) {
         let interfaces = self.objects.values_mut();
         for interface in interfaces.filter(|it| it.kind == &INTERFACE) {
             let properties = &mut interface.body["properties"];
-            if key(&properties["virtualMachine"]["id"]) == machine
+            if key(&properties["virtualMachine"]["id"]) == machine_key
                 && let Some(properties) = properties.as_object_mut()
             {
                 properties.remove("virtualMachine");
@@ -226,7 +227,7 @@ impl ArmStore {
             self.objects.remove(&part);
         }
         if object.kind == &MACHINE {
-            self.detach(key);
+            self.detach_interfaces(key);
         }
         if object.kind == &GROUP {
             let prefix = format!("{key}/");
@@ -234,8 +235,7 @@ impl ArmStore {
         }
     }
 
-    /// Returns the objects that are not the company's.
-    fn without_company(&self) -> impl Iterator<Item = &FakeArmObject> {
+    fn non_company_objects(&self) -> impl Iterator<Item = &FakeArmObject> {
         let objects = self.objects.iter();
         objects
             .filter(|(key, _)| !belongs_to_company(key))
@@ -244,7 +244,7 @@ impl ArmStore {
 
     /// Returns all objects except the company's, in the order of their creation.
     pub(super) fn cloud_objects(&self) -> Vec<FakeCloudObject> {
-        let mut all: Vec<_> = self.without_company().collect();
+        let mut all: Vec<_> = self.non_company_objects().collect();
         all.sort_by_key(|object| object.serial);
         all.into_iter()
             .map(|object| self.cloud_object(object))
@@ -272,7 +272,7 @@ impl ArmStore {
 
     /// Returns all machines that have an interface, each in the network of its subnet.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
-        let machines = self.without_company().filter(|it| it.kind == &MACHINE);
+        let machines = self.non_company_objects().filter(|it| it.kind == &MACHINE);
         let machines = machines.filter_map(|machine| {
             let configuration = self.ip_configuration(machine)?;
             let public = self.find(&configuration["publicIPAddress"]["id"]);

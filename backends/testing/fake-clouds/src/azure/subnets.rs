@@ -16,7 +16,7 @@ fn network_of(path: &str) -> &str {
 }
 
 impl FakeAzure {
-    /// Returns a network's subnets as responses show them. `path` is that of one subnet, or of the collection.
+    /// Returns a network's subnets as responses show them. `path` names one subnet, or the subnet collection.
     fn subnets(&self, path: &str) -> VendorResult<Vec<Value>> {
         let network = network_of(path);
         let object = self.store.objects.get(network);

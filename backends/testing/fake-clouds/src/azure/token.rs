@@ -5,7 +5,7 @@ use axum::extract::Query;
 use axum::http::Uri;
 use serde_json::json;
 
-/// Returns the client secret of a token request, or `None` for other requests. Empty if the request is incomplete.
+/// Returns the client secret of a token request (empty if a field is missing or wrong), or `None` for other requests.
 pub(super) fn client_secret(request: &VendorRequest) -> Option<String> {
     if request.method != "POST" || !request.path.ends_with("/oauth2/v2.0/token") {
         return None;

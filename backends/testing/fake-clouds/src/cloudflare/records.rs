@@ -1,7 +1,7 @@
 //! The DNS records of a zone: single requests, and atomic batches.
 
 use super::responses::{CloudflareRefusal, CloudflareResult, paginate, success};
-use super::{DnsZone, FakeCloudflare, id_of, id_text};
+use super::{DnsZone, FakeCloudflare, format_id, parse_id};
 use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
@@ -18,9 +18,8 @@ pub(super) struct DnsRecord {
     content: String,
     ttl: u64,
     comment: Value,
-    /// The creation time, formatted as in responses.
-    created: String,
-    modified: String,
+    created_on: String,
+    modified_on: String,
 }
 
 impl DnsRecord {
@@ -46,19 +45,19 @@ impl DnsRecord {
             content: text("content", old.map(|old| &old.content))?,
             ttl: ttl.unwrap_or_else(|| old.map_or(1, |old| old.ttl)),
             comment: comment.cloned().unwrap_or_default(),
-            created: now.to_owned(),
-            modified: now.to_owned(),
+            created_on: now.to_owned(),
+            modified_on: now.to_owned(),
         };
-        let valid = match record.kind.as_str() {
+        let is_valid = match record.kind.as_str() {
             "A" => record.content.parse::<std::net::Ipv4Addr>().is_ok(),
             "AAAA" => record.content.parse::<std::net::Ipv6Addr>().is_ok(),
             _ => !record.content.is_empty(),
         };
-        if !valid {
+        if !is_valid {
             let why = format!("Content for {} record is invalid.", record.kind);
             return Err(CloudflareRefusal::new(400, 9005, why));
         }
-        // 1 is "automatic".
+        // A TTL of 1 means "automatic".
         if record.ttl != 1 && !(60..=86_400).contains(&record.ttl) {
             let why = "TTL must be between 60 and 86400 seconds, or 1 for Automatic.";
             return Err(CloudflareRefusal::new(400, 9021, why));
@@ -69,7 +68,7 @@ impl DnsRecord {
     fn to_json(&self, id: u64) -> Value {
         let proxiable = ["A", "AAAA", "CNAME"].contains(&self.kind.as_str());
         json!({
-            "id": id_text(id),
+            "id": format_id(id),
             "name": self.name,
             "type": self.kind,
             "content": self.content,
@@ -80,8 +79,8 @@ impl DnsRecord {
             "tags": [],
             "settings": {},
             "meta": {},
-            "created_on": self.created,
-            "modified_on": self.modified,
+            "created_on": self.created_on,
+            "modified_on": self.modified_on,
         })
     }
 
@@ -102,7 +101,7 @@ struct ZoneChanges<'a> {
 
 impl ZoneChanges<'_> {
     fn find(&self, id: &Value) -> CloudflareResult<u64> {
-        let id = id.as_str().and_then(id_of);
+        let id = id.as_str().and_then(parse_id);
         let known = id.filter(|id| self.records.contains_key(id));
         known.ok_or_else(|| CloudflareRefusal::new(404, 81_044, "Record does not exist."))
     }
@@ -110,7 +109,7 @@ impl ZoneChanges<'_> {
     fn delete(&mut self, id: &Value) -> CloudflareResult<Value> {
         let id = self.find(id)?;
         self.records.remove(&id);
-        Ok(json!({"id": id_text(id)}))
+        Ok(json!({"id": format_id(id)}))
     }
 
     /// Changes a record. With `replace`, fields that are not given are not preserved.
@@ -119,7 +118,7 @@ impl ZoneChanges<'_> {
         let old = &self.records[&id];
         let base = Some(old).filter(|_| !replace);
         let mut record = DnsRecord::read(self.zone, &self.now, fields, base)?;
-        record.created.clone_from(&old.created);
+        record.created_on.clone_from(&old.created_on);
         self.put(id, record)
     }
 
@@ -168,10 +167,10 @@ impl FakeCloudflare {
         now: Time,
         request: &VendorRequest,
         zone_id: u64,
-        rest: &[&str],
+        segments: &[&str],
     ) -> CloudflareResult<VendorResponse> {
         let zone = &self.zones[&zone_id];
-        if let ("GET", []) = (request.method.as_str(), rest) {
+        if let ("GET", []) = (request.method.as_str(), segments) {
             return paginate(request, RECORDS_PER_PAGE, zone.matching(request));
         }
         let body: Value = match request.body.as_slice() {
@@ -186,7 +185,7 @@ impl FakeCloudflare {
             last_id: self.last_id,
             created_names: Vec::new(),
         };
-        let result = match (request.method.as_str(), rest) {
+        let result = match (request.method.as_str(), segments) {
             ("POST", []) => changes.add(&body)?,
             ("POST", ["batch"]) => changes.batch(&body)?,
             ("GET", [id]) => {

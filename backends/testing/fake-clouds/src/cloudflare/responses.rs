@@ -45,7 +45,7 @@ pub(super) fn success(result: &Value) -> VendorResponse {
 pub(super) fn paginate(
     request: &VendorRequest,
     per_page: usize,
-    all: Vec<Value>,
+    items: Vec<Value>,
 ) -> CloudflareResult<VendorResponse> {
     let number = |name: &str, default: usize| {
         let given = request.parameter(name).map(str::parse);
@@ -59,10 +59,10 @@ pub(super) fn paginate(
         }
     };
     let (page, per_page) = (number("page", 1)?, number("per_page", per_page)?);
-    let total = all.len();
-    let entries = all.into_iter().skip((page - 1) * per_page).take(per_page);
+    let total = items.len();
+    let entries = items.into_iter().skip((page - 1) * per_page).take(per_page);
     let entries: Vec<Value> = entries.collect();
-    let pages = json!({
+    let result_info = json!({
         "page": page,
         "per_page": per_page,
         "count": entries.len(),
@@ -71,7 +71,7 @@ pub(super) fn paginate(
     });
     let mut response = success(&json!(entries));
     if let Some(body) = &mut response.body {
-        body["result_info"] = pages;
+        body["result_info"] = result_info;
     }
     Ok(response)
 }

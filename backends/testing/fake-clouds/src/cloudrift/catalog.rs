@@ -1,8 +1,8 @@
-//! The machine types and recipes of the simulated CloudRift. Sizes and prices are test data.
+//! The machine types and recipes (VM images) of the simulated CloudRift. Sizes and prices are test data.
 
 use serde_json::{Value, json};
 
-/// Variants, each with its data center and its price in cents per hour.
+/// The variants of instance types, each with its data center and its price in cents per hour.
 pub(super) const VARIANTS: [(&str, &str, f64); 4] = [
     ("rtx59-16c-nr.1", "us-east-nc-nr-1", 62.4),
     ("rtx49-7-50-500-nr.1", "us-east-nc-nr-1", 39.0),

@@ -30,7 +30,7 @@ enum Scope {
 }
 
 impl Selector {
-    fn of(data: &Value) -> VendorResult<Self> {
+    fn parse(data: &Value) -> VendorResult<Self> {
         let selector = Self::deserialize(&data["selector"]);
         selector.map_err(|error| VendorRefusal::new(400, error.to_string()))
     }
@@ -61,7 +61,7 @@ fn virtual_machines(state: &str) -> Value {
     json!([{"vmid": 1, "name": "vm", "ready": state == "Running", "state": state, "login_info": login}])
 }
 
-/// Returns the script that a boot command runs, which may be encoded in it.
+/// Returns the script that a boot command runs: its Base64 payload, or else the command itself.
 fn script(command: &str) -> String {
     let decoded = || {
         let (encoded, _) = command.strip_prefix("echo ")?.split_once(" | base64 -d")?;
@@ -90,13 +90,15 @@ pub(super) fn rent(
     let (variant, region, _) =
         offer.ok_or_else(|| VendorRefusal::new(400, "instance type not found"))?;
     let name = data["name"].as_str().unwrap_or_default();
-    let existing = store.objects.iter().filter(|it| is_rented(it)).count();
-    let (ready_at, succeeds) = match store.build(context, [region, region, variant], name, existing)
-    {
-        Ok(build) => build,
-        Err(MachineShortage::Quota) => return Err(VendorRefusal::new(400, "quota exceeded")),
-        Err(MachineShortage::SoldOut(_)) => return Err(VendorRefusal::new(503, "no free node")),
-    };
+    let rented_count = store.objects.iter().filter(|it| is_rented(it)).count();
+    let (ready_at, succeeds) =
+        match store.build(context, [region, region, variant], name, rented_count) {
+            Ok(build) => build,
+            Err(MachineShortage::Quota) => return Err(VendorRefusal::new(400, "quota exceeded")),
+            Err(MachineShortage::SoldOut(_)) => {
+                return Err(VendorRefusal::new(503, "no free node"));
+            }
+        };
     let calendar = store.account.calendar;
     let body = json!({
         "instance_name": data["name"],
@@ -128,13 +130,14 @@ pub(super) fn rent(
 }
 
 pub(super) fn list(store: &JsonStore, now: Time, data: &Value) -> VendorResult<Value> {
-    let selector = Selector::of(data)?;
+    let selector = Selector::parse(data)?;
     let selected = store.objects.iter().filter(|it| selector.matches(now, it));
     let instances = selected.map(|it| {
-        let connected =
+        let shows_address =
             data["mask"]["with_connection_info"] == true && it.text("status") == "Active";
         let mut body = it.body.clone();
-        body["host_address"] = json!(connected.then(|| store.account.public_address(it.number)));
+        body["host_address"] =
+            json!(shows_address.then(|| store.account.public_address(it.number)));
         body
     });
     Ok(json!({"instances": Vec::from_iter(instances)}))
@@ -146,7 +149,7 @@ pub(super) fn apply_action(
     context: &mut VendorContext<'_>,
     data: &Value,
 ) -> VendorResult<()> {
-    let (selector, now) = (Selector::of(data)?, context.now);
+    let (selector, now) = (Selector::parse(data)?, context.now);
     let done_at = now + context.slowed(Span::from_secs(15));
     let action = context.request.path.trim_start_matches("/instances/");
     for instance in store
@@ -169,8 +172,8 @@ pub(super) fn apply_action(
                 _ => continue,
             };
             instance.body["virtual_machines"] = virtual_machines(state);
-            let off = json!({"virtual_machines": virtual_machines("Shutoff")});
-            instance.pending = (state == "Shutdown").then_some((done_at, off));
+            let final_state = json!({"virtual_machines": virtual_machines("Shutoff")});
+            instance.pending = (state == "Shutdown").then_some((done_at, final_state));
         }
     }
     Ok(())

@@ -20,7 +20,7 @@ impl FakeDigitalOcean {
         kind: &'static str,
         droplet: u64,
         duration: Span,
-        end: DropletActionEnd,
+        outcome: DropletActionEnd,
     ) -> u64 {
         let id = self.store.next_id();
         let action = DropletAction {
@@ -30,7 +30,7 @@ impl FakeDigitalOcean {
             region: self.store.droplets[&droplet].region,
             started_at: now,
             ends_at: now + duration.max(Span::from_ms(1)),
-            end,
+            outcome,
             is_finished: false,
         };
         self.store.actions.insert(id, action);
@@ -46,8 +46,8 @@ impl FakeDigitalOcean {
         for (at, id) in due {
             let action = self.store.actions.get_mut(&id).expect("actions are kept");
             action.is_finished = true;
-            let (droplet, end) = (action.droplet, action.end);
-            match end {
+            let (droplet, outcome) = (action.droplet, action.outcome);
+            match outcome {
                 DropletActionEnd::Status(status) => {
                     let droplet = self.store.droplets.get_mut(&droplet);
                     droplet.expect("nothing else is done to it").status = status;
@@ -76,7 +76,7 @@ impl FakeDigitalOcean {
     }
 
     fn action_json(&self, action: &DropletAction) -> Value {
-        let status = match (action.is_finished, action.end) {
+        let status = match (action.is_finished, action.outcome) {
             (false, _) => "in-progress",
             (true, DropletActionEnd::Failed) => "errored",
             (true, _) => "completed",
@@ -132,12 +132,12 @@ impl FakeDigitalOcean {
             _ => return fields.reject("type", "is not a known action"),
         };
         self.check_unlocked(droplet)?;
-        let already = match (kind, self.store.droplets[&droplet].status) {
+        let redundant_state = match (kind, self.store.droplets[&droplet].status) {
             ("power_on", DropletStatus::Active) => Some("on"),
             ("power_off" | "shutdown", DropletStatus::Off) => Some("off"),
             (_, _) => None,
         };
-        if let Some(state) = already {
+        if let Some(state) = redundant_state {
             let message = format!("Droplet is already powered {state}.");
             return Err(refusal::unprocessable(message));
         }

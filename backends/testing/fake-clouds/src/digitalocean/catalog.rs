@@ -83,12 +83,12 @@ pub(super) fn region(slug: &str) -> Option<&'static str> {
         .map(|(known, _)| *known)
 }
 
-pub(super) fn size_of(slug: &str) -> Option<&'static DropletSize> {
+pub(super) fn find_size(slug: &str) -> Option<&'static DropletSize> {
     SIZES.iter().find(|size| size.slug == slug)
 }
 
 /// Returns an image by its slug or ID.
-pub(super) fn image_of(reference: &Value) -> Option<&'static DropletImage> {
+pub(super) fn find_image(reference: &Value) -> Option<&'static DropletImage> {
     let id = |text: &str| text.parse::<u64>().ok();
     let requested_id = reference.as_u64().or_else(|| id(reference.as_str()?));
     let mut all = IMAGES.iter();
@@ -152,10 +152,10 @@ impl FakeDigitalOcean {
     pub(super) fn list_offers(
         &self,
         context: &VendorContext<'_>,
-        plural: &str,
+        collection: &str,
     ) -> VendorResult<VendorResponse> {
         let (faults, now) = (&context.faults, context.now);
-        let all: Vec<Value> = match plural {
+        let all: Vec<Value> = match collection {
             "regions" => REGIONS.iter().map(|(slug, _)| region_json(slug)).collect(),
             "sizes" => SIZES
                 .iter()
@@ -163,11 +163,11 @@ impl FakeDigitalOcean {
                 .collect(),
             _ => IMAGES.iter().map(DropletImage::to_json).collect(),
         };
-        listing::respond(context.request, plural, all)
+        listing::respond(context.request, collection, all)
     }
 
     pub(super) fn get_image(&self, reference: &str) -> VendorResult<VendorResponse> {
-        let found = image_of(&json!(reference)).ok_or_else(refusal::not_found)?;
+        let found = find_image(&json!(reference)).ok_or_else(refusal::not_found)?;
         Ok(VendorResponse::new(200, json!({"image": found.to_json()})))
     }
 }

@@ -1,7 +1,7 @@
 //! The creation of a droplet: validating the request, checking capacity, and starting the build.
 
 use super::FakeDigitalOcean;
-use super::catalog::{DropletImage, DropletSize, image_of, region, size_of};
+use super::catalog::{DropletImage, DropletSize, find_image, find_size, region};
 use super::refusal::{self, DigitalOceanFields};
 use super::store::{Droplet, DropletActionEnd, DropletStatus, id_from_uuid};
 use crate::account::{MachineShortage, VendorContext};
@@ -42,7 +42,7 @@ impl FakeDigitalOcean {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let order = self.parse_order(&fields)?;
         self.check_availability(context, &order)?;
-        let private = self.free_address(order.vpc)?;
+        let private_ip = self.free_address(order.vpc)?;
         let listed_from = self.account.register(context, "droplet", &order.name);
         let id = self.store.next_id();
         let tags = order.tags.iter().map(|tag| self.ensure_tag(tag)).collect();
@@ -55,8 +55,8 @@ impl FakeDigitalOcean {
             image: order.image,
             region: order.region,
             vpc: order.vpc,
-            private,
-            public: self.account.public_address(id),
+            private_ip,
+            public_ip: self.account.public_address(id),
             tags,
             user_data: order.user_data.clone(),
             name: order.name.clone(),
@@ -65,7 +65,7 @@ impl FakeDigitalOcean {
         let action = self.start_build(context, id, &order);
         let href = format!("https://api.digitalocean.com/v2/actions/{action}");
         let body = json!({
-            "droplet": self.show_droplet(&self.store.droplets[&id]),
+            "droplet": self.droplet_json(&self.store.droplets[&id]),
             "links": {"actions": [{"id": action, "rel": "create", "href": href}]},
         });
         Ok(VendorResponse::new(202, body))
@@ -76,10 +76,10 @@ impl FakeDigitalOcean {
         if !is_valid_name(&name) {
             return fields.reject("name", "must be a valid hostname");
         }
-        let Some(size) = size_of(fields.text("size")?) else {
+        let Some(size) = find_size(fields.text("size")?) else {
             return fields.reject("size", "is invalid");
         };
-        let Some(image) = fields.get("image").and_then(image_of) else {
+        let Some(image) = fields.get("image").and_then(find_image) else {
             return fields.reject("image", "is invalid");
         };
         let Some(region) = region(fields.text("region")?) else {
@@ -99,8 +99,8 @@ impl FakeDigitalOcean {
             }
         }
         let tags = fields.texts("tags")?;
-        if let Some(wrong) = tags.iter().find(|tag| !super::tags::is_tag(tag)) {
-            return fields.reject("tags", &format!("has {wrong}, which is no tag"));
+        if let Some(invalid) = tags.iter().find(|tag| !super::tags::is_valid_tag(tag)) {
+            return fields.reject("tags", &format!("has {invalid}, which is no tag"));
         }
         Ok(DropletOrder {
             vpc: self.requested_vpc(fields, region)?,
@@ -118,7 +118,7 @@ impl FakeDigitalOcean {
         let mut in_region = self.store.vpcs.values().filter(|vpc| vpc.region == region);
         let found = match fields.maybe_text("vpc_uuid")? {
             Some(uuid) => in_region.find(|vpc| Some(vpc.id) == id_from_uuid(uuid)),
-            None => in_region.find(|vpc| vpc.default),
+            None => in_region.find(|vpc| vpc.is_default),
         };
         let id = found.map(|vpc| vpc.id);
         id.ok_or_else(|| refusal::unprocessable("The VPC is not there, or is in another region."))
@@ -128,8 +128,8 @@ impl FakeDigitalOcean {
     fn free_address(&self, vpc: u64) -> VendorResult<Ipv4Addr> {
         let droplets = self.store.droplets.values();
         let in_vpc = droplets.filter(|droplet| droplet.vpc == vpc);
-        let taken: BTreeSet<Ipv4Addr> = in_vpc.map(|droplet| droplet.private).collect();
-        let mut all = self.store.vpcs[&vpc].block.hosts().skip(1);
+        let taken: BTreeSet<Ipv4Addr> = in_vpc.map(|droplet| droplet.private_ip).collect();
+        let mut all = self.store.vpcs[&vpc].ip_range.hosts().skip(1);
         let free = all.find(|address| !taken.contains(address));
         free.ok_or_else(|| refusal::unprocessable("The VPC has no address left."))
     }
@@ -140,13 +140,13 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
         order: &DropletOrder,
     ) -> VendorResult<()> {
-        let existing = self.store.droplets.len() as u32;
+        let droplet_count = self.store.droplets.len() as u32;
         let target = VendorFaultTarget {
             region: order.region,
             machine_type: order.size.slug,
             ..context.target()
         };
-        match self.account.shortage(context, target, existing) {
+        match self.account.shortage(context, target, droplet_count) {
             None => Ok(()),
             Some(MachineShortage::Quota) => {
                 let why = "creating this/these droplet(s) will exceed your droplet limit";
@@ -172,12 +172,12 @@ impl FakeDigitalOcean {
         let (duration, succeeds) = self
             .account
             .build_time(context, target, "droplet", &order.name);
-        let end = if succeeds {
+        let outcome = if succeeds {
             DropletActionEnd::Status(DropletStatus::Active)
         } else {
             DropletActionEnd::Failed
         };
-        self.start_action(context.now, "create", id, duration, end)
+        self.start_action(context.now, "create", id, duration, outcome)
     }
 
     /// Finds an SSH key by its ID or its fingerprint.

@@ -10,7 +10,7 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 impl FakeDigitalOcean {
-    /// The filters for name and tag are case-insensitive.
+    /// Lists droplets. The filters for name and tag are case-insensitive.
     pub(super) fn list_droplets(
         &self,
         context: &VendorContext<'_>,
@@ -30,7 +30,7 @@ impl FakeDigitalOcean {
             text.is_some_and(|text| text.eq_ignore_ascii_case(expected))
         };
         let all = self.store.droplets.values();
-        let all = all.map(|it| (it.listed_from, self.show_droplet(it)));
+        let all = all.map(|it| (it.listed_from, self.droplet_json(it)));
         let mut all = self.account.listed(context, "droplets", all);
         all.retain(|droplet| {
             let mut tags = droplet["tags"].as_array().into_iter().flatten();
@@ -47,7 +47,7 @@ impl FakeDigitalOcean {
     }
 
     pub(super) fn get_droplet(&self, id: &str) -> VendorResult<VendorResponse> {
-        let body = self.show_droplet(self.droplet(id)?);
+        let body = self.droplet_json(self.droplet(id)?);
         Ok(VendorResponse::new(200, json!({ "droplet": body })))
     }
 
@@ -72,7 +72,7 @@ impl FakeDigitalOcean {
 
     /// Removes a droplet at the end of its deletion. Its tags stay in the account.
     pub(super) fn remove_droplet(&mut self, at: Time, id: u64) {
-        let body = self.show_droplet(&self.store.droplets[&id]);
+        let body = self.droplet_json(&self.store.droplets[&id]);
         let droplet = self.store.droplets.remove(&id).expect("it is removed once");
         let mut rng = self.account.rng("droplet", &droplet.name, "linger");
         let linger = rng.between(Span::ZERO, self.account.profile.lag);
@@ -82,15 +82,15 @@ impl FakeDigitalOcean {
         }
     }
 
-    pub(super) fn show_droplet(&self, droplet: &Droplet) -> Value {
+    pub(super) fn droplet_json(&self, droplet: &Droplet) -> Value {
         // A new droplet has no addresses yet.
-        let nets = match droplet.status {
+        let addresses = match droplet.status {
             DropletStatus::New => json!([]),
             DropletStatus::Active | DropletStatus::Off => json!([
-                {"ip_address": droplet.private, "netmask": "255.255.0.0", "type": "private"},
+                {"ip_address": droplet.private_ip, "netmask": "255.255.0.0", "type": "private"},
                 {
-                    "ip_address": droplet.public,
-                    "netmask": self.account.addresses.netmask(),
+                    "ip_address": droplet.public_ip,
+                    "netmask": self.account.public_range.netmask(),
                     "gateway": self.account.public_gateway(),
                     "type": "public",
                 },
@@ -114,7 +114,7 @@ impl FakeDigitalOcean {
             "volume_ids": [],
             "size": droplet.size.to_json(|_| true),
             "size_slug": droplet.size.slug,
-            "networks": {"v4": nets, "v6": []},
+            "networks": {"v4": addresses, "v6": []},
             "region": region_json(droplet.region),
             "tags": droplet.tags,
             "vpc_uuid": uuid(droplet.vpc),

@@ -35,13 +35,13 @@ impl FakeDigitalOcean {
         context: &VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let all = self.store.firewalls.values();
-        let all = all.map(|it| (it.listed_from, self.show_firewall(it)));
+        let all = all.map(|it| (it.listed_from, self.firewall_json(it)));
         let all = self.account.listed(context, "firewalls", all);
         listing::respond(context.request, "firewalls", all)
     }
 
     pub(super) fn get_firewall(&self, id: &str) -> VendorResult<VendorResponse> {
-        let body = self.show_firewall(self.firewall(id)?);
+        let body = self.firewall_json(self.firewall(id)?);
         Ok(VendorResponse::new(200, json!({ "firewall": body })))
     }
 
@@ -61,7 +61,7 @@ impl FakeDigitalOcean {
             droplets: request.droplets,
             tags: request.tags,
         };
-        let body = self.show_firewall(&firewall);
+        let body = self.firewall_json(&firewall);
         self.store.firewalls.insert(firewall.id, firewall);
         Ok(VendorResponse::new(202, json!({ "firewall": body })))
     }
@@ -91,7 +91,7 @@ impl FakeDigitalOcean {
     ) -> VendorResult<VendorResponse> {
         let firewall = self.firewall(id)?;
         let (id, name) = (firewall.id, firewall.name.clone());
-        let body = self.show_firewall(firewall);
+        let body = self.firewall_json(firewall);
         self.store.firewalls.remove(&id);
         self.account
             .keep_listed(context, "firewall", "firewalls", &name, body);
@@ -101,7 +101,7 @@ impl FakeDigitalOcean {
     fn parse_firewall(
         &self,
         context: &VendorContext<'_>,
-        except: Option<u64>,
+        own_id: Option<u64>,
     ) -> VendorResult<FirewallRequest> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.name(255)?;
@@ -110,7 +110,7 @@ impl FakeDigitalOcean {
             return fields.reject("name", "may only have letters, digits, dashes and periods");
         }
         let mut others = self.store.firewalls.values();
-        if others.any(|it| it.name == name && Some(it.id) != except) {
+        if others.any(|it| it.name == name && Some(it.id) != own_id) {
             return Err(VendorRefusal::new(409, "duplicate name"));
         }
         let (inbound, outbound) = (
@@ -126,8 +126,9 @@ impl FakeDigitalOcean {
             return fields.reject("droplet_ids", "must name up to 10 droplets that are there");
         }
         let tags = fields.texts("tags")?;
-        let known: Option<BTreeSet<_>> = tags.iter().map(|t| self.store.canonical_tag(t)).collect();
-        match known.filter(|tags| tags.len() <= MAX_TAGS) {
+        let canonical_tags: Option<BTreeSet<_>> =
+            tags.iter().map(|t| self.store.canonical_tag(t)).collect();
+        match canonical_tags.filter(|tags| tags.len() <= MAX_TAGS) {
             Some(tags) => Ok(FirewallRequest {
                 name,
                 inbound,
@@ -139,7 +140,7 @@ impl FakeDigitalOcean {
         }
     }
 
-    fn show_firewall(&self, firewall: &DigitalOceanFirewall) -> Value {
+    fn firewall_json(&self, firewall: &DigitalOceanFirewall) -> Value {
         json!({
             "id": uuid(firewall.id),
             "status": "succeeded",
@@ -157,10 +158,10 @@ impl FakeDigitalOcean {
 /// Parses rules into the form in which responses show them.
 fn parse_rules(
     fields: &DigitalOceanFields,
-    name: &str,
+    rules_field: &str,
     peers_field: &str,
 ) -> VendorResult<Vec<Value>> {
-    let each = fields.objects(name)?.into_iter().map(|rule| {
+    let rules = fields.objects(rules_field)?.into_iter().map(|rule| {
         let protocol = rule.text("protocol")?;
         if !["tcp", "udp", "icmp"].contains(&protocol) {
             return rule.reject("protocol", "must be tcp, udp or icmp");
@@ -182,5 +183,5 @@ fn parse_rules(
         let peers = json!({ "addresses": addresses });
         Ok(json!({"protocol": protocol, "ports": ports, peers_field: peers}))
     });
-    each.collect()
+    rules.collect()
 }

@@ -18,13 +18,13 @@ impl FakeDigitalOcean {
 
     pub(super) fn list_keys(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.keys.values();
-        let all = all.map(|it| (it.listed_from, show(it)));
+        let all = all.map(|it| (it.listed_from, key_json(it)));
         let all = self.account.listed(context, "ssh_keys", all);
         listing::respond(context.request, "ssh_keys", all)
     }
 
     pub(super) fn get_key(&self, reference: &str) -> VendorResult<VendorResponse> {
-        let body = show(self.key(reference)?);
+        let body = key_json(self.key(reference)?);
         Ok(VendorResponse::new(200, json!({ "ssh_key": body })))
     }
 
@@ -51,7 +51,7 @@ impl FakeDigitalOcean {
             public_key,
             fingerprint,
         };
-        let body = show(&key);
+        let body = key_json(&key);
         self.store.keys.insert(key.id, key);
         Ok(VendorResponse::new(201, json!({ "ssh_key": body })))
     }
@@ -74,7 +74,7 @@ impl FakeDigitalOcean {
         reference: &str,
     ) -> VendorResult<VendorResponse> {
         let key = self.key(reference)?;
-        let (id, name, body) = (key.id, key.name.clone(), show(key));
+        let (id, name, body) = (key.id, key.name.clone(), key_json(key));
         self.store.keys.remove(&id);
         self.account
             .keep_listed(context, "ssh_key", "ssh_keys", &name, body);
@@ -82,7 +82,7 @@ impl FakeDigitalOcean {
     }
 }
 
-fn show(key: &DigitalOceanKey) -> Value {
+fn key_json(key: &DigitalOceanKey) -> Value {
     json!({
         "id": key.id,
         "fingerprint": key.fingerprint,

@@ -35,13 +35,13 @@ pub(super) fn respond(
     Ok(VendorResponse::new(200, body))
 }
 
-/// Returns the URL of another page. It has the real vendor's host, because clients only read its query.
+/// Returns the URL of another page. The host is the real vendor's, because clients read only the URL's query.
 fn page_url(request: &VendorRequest, page: usize) -> String {
-    let others = request.query.iter().filter(|(name, _)| name != "page");
-    let others = others.map(|(name, value)| format!("&{name}={value}"));
-    let others: String = others.collect();
+    let other_params = request.query.iter().filter(|(name, _)| name != "page");
+    let other_params = other_params.map(|(name, value)| format!("&{name}={value}"));
+    let other_params: String = other_params.collect();
     let path = &request.path;
-    format!("https://api.digitalocean.com/v2{path}?page={page}{others}")
+    format!("https://api.digitalocean.com/v2{path}?page={page}{other_params}")
 }
 
 #[cfg(test)]

@@ -56,9 +56,9 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
-        rest: &[&str],
+        segments: &[&str],
     ) -> VendorResult<VendorResponse> {
-        match (method, rest) {
+        match (method, segments) {
             ("GET", []) => self.list_droplets(context),
             ("POST", []) => self.create_droplet(context),
             ("GET", [id]) => self.get_droplet(id),
@@ -79,9 +79,9 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
-        rest: &[&str],
+        segments: &[&str],
     ) -> VendorResult<VendorResponse> {
-        match (method, rest) {
+        match (method, segments) {
             ("GET", []) => self.list_vpcs(context),
             ("POST", []) => self.create_vpc(context),
             ("GET", [id]) => self.get_vpc(id),

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// What happens to a droplet at the end of an action.
+/// The outcome of an action on a droplet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DropletActionEnd {
     /// The droplet gets this status.
@@ -26,7 +26,7 @@ pub(super) struct DropletAction {
     pub(super) region: &'static str,
     pub(super) started_at: Time,
     pub(super) ends_at: Time,
-    pub(super) end: DropletActionEnd,
+    pub(super) outcome: DropletActionEnd,
     pub(super) is_finished: bool,
 }
 
@@ -59,8 +59,8 @@ pub(super) struct Droplet {
     pub(super) image: &'static DropletImage,
     pub(super) region: &'static str,
     pub(super) vpc: u64,
-    pub(super) private: Ipv4Addr,
-    pub(super) public: Ipv4Addr,
+    pub(super) private_ip: Ipv4Addr,
+    pub(super) public_ip: Ipv4Addr,
     pub(super) tags: BTreeSet<String>,
     pub(super) user_data: Option<String>,
 }
@@ -72,8 +72,8 @@ pub(super) struct Vpc {
     pub(super) listed_from: Time,
     pub(super) description: String,
     pub(super) region: &'static str,
-    pub(super) block: Ipv4Net,
-    pub(super) default: bool,
+    pub(super) ip_range: Ipv4Net,
+    pub(super) is_default: bool,
 }
 
 pub(super) struct DigitalOceanFirewall {
@@ -137,14 +137,14 @@ impl DigitalOceanStore {
         let machines = self.droplets.values().map(|droplet| SimulatedMachine {
             id: droplet.id.to_string(),
             name: droplet.name.clone(),
-            public: Some(droplet.public),
+            public: Some(droplet.public_ip),
             nat: false,
             system_disk_gib: None,
             disks_gib: Vec::new(),
             private: vec![PrivateAddress {
                 network: droplet.vpc.to_string(),
-                range: self.vpcs[&droplet.vpc].block,
-                address: droplet.private,
+                range: self.vpcs[&droplet.vpc].ip_range,
+                address: droplet.private_ip,
             }],
             user_data: droplet.user_data.clone().unwrap_or_default(),
         });
@@ -161,7 +161,7 @@ impl DigitalOceanStore {
         let droplets = self.droplets.values().map(|it| FakeCloudObject {
             labels: to_labels(&it.tags),
             state: it.status.as_str().to_owned(),
-            private: vec![it.private],
+            private: vec![it.private_ip],
             user_data: it.user_data.clone(),
             ..object("droplet", it.id, &it.name)
         });

@@ -7,7 +7,7 @@ use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// A tag has at most 255 letters, digits, colons, dashes and underscores.
-pub(super) fn is_tag(text: &str) -> bool {
+pub(super) fn is_valid_tag(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b":-_".contains(&byte);
     !text.is_empty() && text.len() <= 255 && text.bytes().all(is_allowed)
 }
@@ -15,8 +15,8 @@ pub(super) fn is_tag(text: &str) -> bool {
 impl FakeDigitalOcean {
     /// Creates the tag if it does not exist, and returns its original spelling.
     pub(super) fn ensure_tag(&mut self, name: &str) -> String {
-        if let Some(known) = self.store.canonical_tag(name) {
-            return known;
+        if let Some(existing) = self.store.canonical_tag(name) {
+            return existing;
         }
         let id = self.store.next_id();
         self.store.tags.insert(name.to_owned(), id);
@@ -24,20 +24,20 @@ impl FakeDigitalOcean {
         name.to_owned()
     }
 
-    fn known_tag(&self, name: &str) -> VendorResult<String> {
-        let known = self.store.tags.contains_key(name);
-        known
+    fn require_tag(&self, name: &str) -> VendorResult<String> {
+        let exists = self.store.tags.contains_key(name);
+        exists
             .then(|| name.to_owned())
             .ok_or_else(refusal::not_found)
     }
 
     pub(super) fn list_tags(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
-        let all = self.store.tags.keys().map(|name| self.show_tag(name));
+        let all = self.store.tags.keys().map(|name| self.tag_json(name));
         listing::respond(context.request, "tags", all.collect())
     }
 
     pub(super) fn get_tag(&self, name: &str) -> VendorResult<VendorResponse> {
-        let body = self.show_tag(&self.known_tag(name)?);
+        let body = self.tag_json(&self.require_tag(name)?);
         Ok(VendorResponse::new(200, json!({ "tag": body })))
     }
 
@@ -47,7 +47,7 @@ impl FakeDigitalOcean {
     ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
-        if !is_tag(&name) {
+        if !is_valid_tag(&name) {
             return fields.reject(
                 "name",
                 "may only have letters, digits, colons, dashes and _",
@@ -56,12 +56,12 @@ impl FakeDigitalOcean {
         let name = self.ensure_tag(&name);
         Ok(VendorResponse::new(
             201,
-            json!({"tag": self.show_tag(&name)}),
+            json!({"tag": self.tag_json(&name)}),
         ))
     }
 
     pub(super) fn delete_tag(&mut self, name: &str) -> VendorResult<VendorResponse> {
-        let name = self.known_tag(name)?;
+        let name = self.require_tag(name)?;
         self.store.tags.remove(&name);
         for droplet in self.store.droplets.values_mut() {
             droplet.tags.remove(&name);
@@ -79,7 +79,7 @@ impl FakeDigitalOcean {
         name: &str,
         should_add: bool,
     ) -> VendorResult<VendorResponse> {
-        let name = self.known_tag(name)?;
+        let name = self.require_tag(name)?;
         let fields = DigitalOceanFields::read(&context.request.body)?;
         fields.required_list("resources")?;
         for resource in fields.objects("resources")? {
@@ -97,7 +97,7 @@ impl FakeDigitalOcean {
         Ok(VendorResponse::no_content())
     }
 
-    fn show_tag(&self, name: &str) -> Value {
+    fn tag_json(&self, name: &str) -> Value {
         let droplets = self.store.droplets.values();
         let count = droplets.filter(|it| it.tags.contains(name)).count();
         json!({"name": name, "resources": {"count": count, "droplets": {"count": count}}})

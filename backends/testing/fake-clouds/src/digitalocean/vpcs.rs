@@ -10,12 +10,12 @@ use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-fn is_name(name: &str) -> bool {
+fn is_valid_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
     !name.is_empty() && name.bytes().all(is_allowed)
 }
 
-fn description(fields: &DigitalOceanFields) -> VendorResult<Option<String>> {
+fn parse_description(fields: &DigitalOceanFields) -> VendorResult<Option<String>> {
     let text = fields.maybe_text("description")?;
     if text.is_some_and(|text| text.chars().count() > 255) {
         return fields.reject("description", "must not be longer than 255 characters");
@@ -31,13 +31,13 @@ impl FakeDigitalOcean {
 
     pub(super) fn list_vpcs(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.vpcs.values();
-        let all = all.map(|it| (it.listed_from, self.show_vpc(it)));
+        let all = all.map(|it| (it.listed_from, self.vpc_json(it)));
         let all = self.account.listed(context, "vpcs", all);
         listing::respond(context.request, "vpcs", all)
     }
 
     pub(super) fn get_vpc(&self, id: &str) -> VendorResult<VendorResponse> {
-        let body = self.show_vpc(self.vpc(id)?);
+        let body = self.vpc_json(self.vpc(id)?);
         Ok(VendorResponse::new(200, json!({ "vpc": body })))
     }
 
@@ -46,38 +46,38 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
-        let name = self.vpc_name(&fields, None)?;
+        let name = self.parse_name(&fields, None)?;
         let Some(region) = region(fields.text("region")?) else {
             return fields.reject("region", "is invalid");
         };
-        let block = match fields.maybe_block("ip_range")? {
-            Some(block) => self.check_range(&fields, block)?,
+        let ip_range = match fields.maybe_cidr("ip_range")? {
+            Some(ip_range) => self.check_range(&fields, ip_range)?,
             None => self.free_block(),
         };
-        let description = description(&fields)?.unwrap_or_default();
+        let description = parse_description(&fields)?.unwrap_or_default();
         let listed_from = self.account.register(context, "vpc", &name);
         let vpc = Vpc {
             id: self.store.next_id(),
             created_at: context.now,
             listed_from,
-            default: self.store.vpcs.values().all(|vpc| vpc.region != region),
+            is_default: self.store.vpcs.values().all(|vpc| vpc.region != region),
             description,
             region,
-            block,
+            ip_range,
             name,
         };
-        let body = self.show_vpc(&vpc);
+        let body = self.vpc_json(&vpc);
         self.store.vpcs.insert(vpc.id, vpc);
         Ok(VendorResponse::new(201, json!({ "vpc": body })))
     }
 
-    fn vpc_name(&self, fields: &DigitalOceanFields, except: Option<u64>) -> VendorResult<String> {
+    fn parse_name(&self, fields: &DigitalOceanFields, own_id: Option<u64>) -> VendorResult<String> {
         let name = fields.text("name")?.to_owned();
-        if !is_name(&name) {
+        if !is_valid_name(&name) {
             return fields.reject("name", "may only have letters, digits, dashes and periods");
         }
         let mut others = self.store.vpcs.values();
-        if others.any(|vpc| vpc.name == name && Some(vpc.id) != except) {
+        if others.any(|vpc| vpc.name == name && Some(vpc.id) != own_id) {
             Err(VendorRefusal::new(
                 409,
                 "A VPC with this name already exists.",
@@ -89,11 +89,11 @@ impl FakeDigitalOcean {
 
     /// Refuses invalid and overlapping ranges.
     fn check_range(&self, fields: &DigitalOceanFields, block: Ipv4Net) -> VendorResult<Ipv4Net> {
-        let private = block.network().is_private() && block.broadcast().is_private();
-        if !private || !(16..=28).contains(&block.prefix_len()) {
+        let is_private = block.network().is_private() && block.broadcast().is_private();
+        if !is_private || !(16..=28).contains(&block.prefix_len()) {
             return fields.reject("ip_range", "must be private and between a /16 and a /28");
         }
-        let overlaps = |vpc: &Vpc| vpc.block.contains(&block) || block.contains(&vpc.block);
+        let overlaps = |vpc: &Vpc| vpc.ip_range.contains(&block) || block.contains(&vpc.ip_range);
         if self.store.vpcs.values().any(overlaps) {
             fields.reject(
                 "ip_range",
@@ -109,11 +109,11 @@ impl FakeDigitalOcean {
         let first = u32::from(Ipv4Addr::new(10, 100, 0, 0));
         let blocks = (0..).map(|nth| Ipv4Net::new((first + (nth << 12)).into(), 20));
         let mut blocks = blocks.map(|block| block.expect("a prefix of 20 bits"));
-        let free = |block: &Ipv4Net| {
+        let is_free = |block: &Ipv4Net| {
             let mut all = self.store.vpcs.values();
-            all.all(|vpc| !vpc.block.contains(block) && !block.contains(&vpc.block))
+            all.all(|vpc| !vpc.ip_range.contains(block) && !block.contains(&vpc.ip_range))
         };
-        blocks.find(free).expect("an account has few VPCs")
+        blocks.find(is_free).expect("an account has few VPCs")
     }
 
     /// Updates the name, the description and the default flag. With `is_put`, the name is required.
@@ -127,13 +127,13 @@ impl FakeDigitalOcean {
         let vpc = self.vpc(id)?;
         let (vpc_id, region) = (vpc.id, vpc.region);
         let name = if is_put || fields.get("name").is_some() {
-            self.vpc_name(&fields, Some(vpc_id))?
+            self.parse_name(&fields, Some(vpc_id))?
         } else {
             vpc.name.clone()
         };
-        let text = description(&fields)?;
-        let default = fields.flag("default", vpc.default)?;
-        if vpc.default && !default {
+        let new_description = parse_description(&fields)?;
+        let is_default = fields.flag("default", vpc.is_default)?;
+        if vpc.is_default && !is_default {
             return fields.reject("default", "cannot be set to false");
         }
         for vpc in self
@@ -142,15 +142,15 @@ impl FakeDigitalOcean {
             .values_mut()
             .filter(|vpc| vpc.region == region)
         {
-            vpc.default = if default {
+            vpc.is_default = if is_default {
                 vpc.id == vpc_id
             } else {
-                vpc.default
+                vpc.is_default
             };
         }
         let vpc = self.store.vpcs.get_mut(&vpc_id).expect("it was found");
         vpc.name = name;
-        vpc.description = text.unwrap_or_else(|| vpc.description.clone());
+        vpc.description = new_description.unwrap_or_else(|| vpc.description.clone());
         self.get_vpc(id)
     }
 
@@ -160,10 +160,10 @@ impl FakeDigitalOcean {
         id: &str,
     ) -> VendorResult<VendorResponse> {
         let vpc = self.vpc(id)?;
-        if vpc.default {
+        if vpc.is_default {
             return Err(VendorRefusal::new(403, "Can not delete default VPCs"));
         }
-        let (id, name, body) = (vpc.id, vpc.name.clone(), self.show_vpc(vpc));
+        let (id, name, body) = (vpc.id, vpc.name.clone(), self.vpc_json(vpc));
         if self
             .store
             .droplets
@@ -194,7 +194,7 @@ impl FakeDigitalOcean {
         listing::respond(context.request, "members", entries.collect())
     }
 
-    fn show_vpc(&self, vpc: &Vpc) -> Value {
+    fn vpc_json(&self, vpc: &Vpc) -> Value {
         let id = uuid(vpc.id);
         json!({
             "id": id,
@@ -202,8 +202,8 @@ impl FakeDigitalOcean {
             "name": vpc.name,
             "description": vpc.description,
             "region": vpc.region,
-            "ip_range": vpc.block,
-            "default": vpc.default,
+            "ip_range": vpc.ip_range,
+            "default": vpc.is_default,
             "created_at": self.account.calendar.timestamp(vpc.created_at),
         })
     }

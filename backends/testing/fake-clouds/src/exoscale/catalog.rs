@@ -27,8 +27,8 @@ const TEMPLATES: [&str; 3] = [
     "Linux Ubuntu 24.04 LTS 64-bit",
 ];
 
-fn id(group: &str, name: &str) -> String {
-    JsonStore::uuid(hash_name(&format!("{group}.{name}")) >> 16)
+fn stable_id(namespace: &str, name: &str) -> String {
+    JsonStore::uuid(hash_name(&format!("{namespace}.{name}")) >> 16)
 }
 
 fn zones_of(family: &str) -> &'static [&'static str] {
@@ -40,22 +40,24 @@ fn zones_of(family: &str) -> &'static [&'static str] {
 
 /// Returns the name of an instance type that the zone offers.
 pub(super) fn type_name(zone: &str, type_id: &str) -> Option<String> {
-    let (family, size, _) = TYPES.into_iter().find(|it| id(it.0, it.1) == type_id)?;
+    let (family, size, _) = TYPES
+        .into_iter()
+        .find(|it| stable_id(it.0, it.1) == type_id)?;
     zones_of(family)
         .contains(&zone)
         .then(|| format!("{family}.{size}"))
 }
 
-/// A template has a different ID in each zone.
+/// Returns the templates (machine images) of a zone. A template has a different ID in each zone.
 fn templates(zone: &str) -> [Value; 3] {
-    TEMPLATES.map(|name| json!({"id": id(zone, name), "name": name, "visibility": "public"}))
+    TEMPLATES.map(|name| json!({"id": stable_id(zone, name), "name": name, "visibility": "public"}))
 }
 
 pub(super) fn template(zone: &str, id: &str) -> Option<Value> {
     templates(zone).into_iter().find(|it| it["id"] == id)
 }
 
-pub(super) fn read(
+pub(super) fn handle_get(
     store: &JsonStore,
     request: &VendorRequest,
     zone: &str,
@@ -71,7 +73,7 @@ pub(super) fn read(
         ["instance-type"] => {
             let types = TYPES.map(|(family, size, _)| {
                 json!({
-                    "id": id(family, size), "family": family, "size": size,
+                    "id": stable_id(family, size), "family": family, "size": size,
                     "authorized": true, "zones": zones_of(family),
                 })
             });
@@ -82,7 +84,7 @@ pub(super) fn read(
         }
         ["template"] => json!({"templates": templates(zone)}),
         ["template", template_id] => template(zone, template_id)?,
-        ["organization"] => json!({"id": id("organization", "lab"), "name": "lab"}),
+        ["organization"] => json!({"id": stable_id("organization", "lab"), "name": "lab"}),
         ["quota"] => {
             let limit = store.account.quota.map_or(-1, i64::from);
             let usage = store.all(INSTANCE).count();

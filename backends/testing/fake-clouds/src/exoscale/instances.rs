@@ -28,10 +28,10 @@ pub(super) fn create(
     scope: &Scope<'_>,
 ) -> VendorResult<String> {
     let (fields, zone, name) = (&scope.fields, scope.zone, scope.fields.name(255)?);
-    let Some(type_name) = catalog::type_name(zone, &scope.reference("instance-type")?) else {
+    let Some(type_name) = catalog::type_name(zone, &scope.referenced_id("instance-type")?) else {
         return fields.reject("instance-type", "is not offered in this zone");
     };
-    catalog::template(zone, &scope.reference("template")?).ok_or_else(not_found)?;
+    catalog::template(zone, &scope.referenced_id("template")?).ok_or_else(not_found)?;
     if !(10..=51_200).contains(&fields.number("disk-size")?) {
         return fields.reject("disk-size", "must be between 10 and 51200");
     }
@@ -56,9 +56,9 @@ pub(super) fn create(
     let mut body = json!({"state": "stopped"});
     scope.copy(&["name", "labels", "instance-type", "template"], &mut body);
     scope.copy(&["disk-size", "security-groups"], &mut body);
-    let addresses = store.account.addresses;
+    let public_range = store.account.public_range;
     let instance = store.add(context, INSTANCE, &name, body);
-    instance.body["public-ip"] = json!(nth_address(addresses, instance.number));
+    instance.body["public-ip"] = json!(nth_address(public_range, instance.number));
     instance.hidden = json!({
         "parent": zone, "user_data": String::from_utf8_lossy(&user_data), "disk": 0,
         "boot_ns": ready_at.since(context.now).0,
@@ -89,8 +89,8 @@ pub(super) fn set_power(
     if verb == "reset" {
         instance.hidden["disk"] = json!(instance.hidden["disk"].as_u64().map(|it| it + 1));
     }
-    let first_boot = instance.hidden["boot_ns"].take().as_u64();
-    let duration = first_boot.map_or_else(|| context.slowed(Span::from_secs(10)), Span);
+    let first_boot_ns = instance.hidden["boot_ns"].take().as_u64();
+    let duration = first_boot_ns.map_or_else(|| context.slowed(Span::from_secs(10)), Span);
     instance.hidden["started"] = json!(true);
     instance.body["state"] = json!(interim_state);
     instance.pending = Some((context.now + duration, json!({"state": final_state})));
@@ -118,13 +118,14 @@ pub(super) fn attach_or_detach(
     if (kind, verb) == (VOLUME, "detach") {
         return store.get_mut(kind, id).map(detach_volume);
     }
-    let (instance, field) = (scope.reference(INSTANCE)?, format!("{kind}s"));
-    let mut links = items(&find(store, INSTANCE, scope.zone, &instance)?.body[&field]).to_vec();
-    let volumes = volumes_gib(store, &instance).len();
+    let (instance, field) = (scope.referenced_id(INSTANCE)?, format!("{kind}s"));
+    let mut attachments =
+        items(&find(store, INSTANCE, scope.zone, &instance)?.body[&field]).to_vec();
+    let volume_count = volumes_gib(store, &instance).len();
     let (target, reference) = (&mut store.get_mut(kind, id)?.body, json!({"id": id}));
     let conflict = || VendorRefusal::new(409, format!("Cannot {verb} the {kind}."));
-    match (kind, verb, links.contains(&reference)) {
-        (VOLUME, "attach", _) if volumes >= 5 => {
+    match (kind, verb, attachments.contains(&reference)) {
+        (VOLUME, "attach", _) if volume_count >= 5 => {
             return scope.fields.reject(INSTANCE, "has five volumes already");
         }
         (VOLUME, "attach", _) if target["state"] == "detached" => {
@@ -134,13 +135,13 @@ pub(super) fn attach_or_detach(
         (NETWORK, "attach", false) => {
             let ip = free_address(target).ok_or_else(conflict)?;
             items_mut(&mut target["leases"]).push(json!({"ip": ip, "instance-id": instance}));
-            links.push(reference);
+            attachments.push(reference);
         }
-        (GROUP, "attach", false) => links.push(reference),
-        (GROUP, "detach", true) => links.retain(|it| *it != reference),
+        (GROUP, "attach", false) => attachments.push(reference),
+        (GROUP, "detach", true) => attachments.retain(|it| *it != reference),
         _ => return Err(conflict()),
     }
-    store.get_mut(INSTANCE, &instance)?.body[field] = json!(links);
+    store.get_mut(INSTANCE, &instance)?.body[field] = json!(attachments);
     Ok(())
 }
 

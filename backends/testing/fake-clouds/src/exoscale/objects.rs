@@ -52,7 +52,11 @@ pub(super) fn create(
     Ok(object.id.clone())
 }
 
-pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> VendorResult<()> {
+pub(super) fn add_rule(
+    group: &mut JsonObject,
+    scope: &Scope<'_>,
+    rule_id: &str,
+) -> VendorResult<()> {
     let fields = &scope.fields;
     fields.text("flow-direction")?;
     if fields.text("network")?.parse::<IpNet>().is_err() {
@@ -70,7 +74,7 @@ pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> V
         "end-port",
         "icmp",
     ];
-    let mut rule = json!({"id": id});
+    let mut rule = json!({"id": rule_id});
     scope.copy(&traffic_fields, &mut rule);
     scope.copy(&["description"], &mut rule);
     let rules = items_mut(&mut group.body["rules"]);
@@ -91,7 +95,7 @@ pub(super) fn detach_volume(volume: &mut JsonObject) {
     }
 }
 
-/// The volumes of a deleted instance remain.
+/// Deletes an unused object and its children. The volumes of a deleted instance are only detached.
 pub(super) fn delete(store: &mut JsonStore, kind: &str, id: &str) -> VendorResult<()> {
     let (field, reference) = (format!("{kind}s"), json!({"id": id}));
     let uses = |it: &JsonObject| items(&it.body[&field]).contains(&reference);

@@ -1,6 +1,6 @@
 //! Decides which requests trigger the active faults, and how often.
 //!
-//! Does not know any vendor: each model queries the faults and writes its vendor's error message.
+//! Independent of vendors: each model queries the faults and writes its vendor's error message.
 
 use super::{VendorFault, VendorFaultId, VendorFaultVerb};
 use quorate_manifest::time::{Span, Time};
@@ -40,7 +40,7 @@ impl InjectedFault {
     }
 
     fn matches(&self, target: VendorFaultTarget<'_>) -> bool {
-        let is = |filter: &Option<String>, is: &str| filter.as_ref().is_none_or(|w| w == is);
+        let is = |filter: &Option<String>, is: &str| filter.as_ref().is_none_or(|it| it == is);
         let path = self.fault.requests.path.as_ref();
         let path = path.is_none_or(|filter| match filter.strip_suffix('*') {
             Some(prefix) => target.path.starts_with(prefix),
@@ -72,16 +72,16 @@ impl VendorFaults {
         let id = VendorFaultId(self.injected.len() as u32);
         let starts_at = now + fault.at.0;
         let bucket = (fault.verb == VendorFaultVerb::Throttle).then(|| {
-            let thousandths = fault.rate.map_or(1_000, |rate| rate.0.max(1));
+            let rate_milli = fault.rate.map_or(1_000, |rate| rate.0.max(1));
             RequestBucket::new(RequestLimit {
                 counted: CountedRequests::Any,
                 burst: fault.limit.unwrap_or(1).max(1),
-                interval: Span::from_ns(1_000_000_000_000 / thousandths),
+                interval: Span::from_ns(1_000_000_000_000 / rate_milli),
             })
         });
         self.injected.push(InjectedFault {
             starts_at,
-            ends_at: fault.duration.map(|lasts| starts_at + lasts.0),
+            ends_at: fault.duration.map(|span| starts_at + span.0),
             is_removed: false,
             hits: 0,
             bucket,
@@ -175,7 +175,7 @@ impl VendorFaults {
         None
     }
 
-    /// Returns `Some` if the reply is lost, with whether the request is executed nevertheless.
+    /// Returns `None` if the response is delivered. If it is lost, returns whether the request is still executed.
     pub(crate) fn lost_reply(&mut self, now: Time, target: VendorFaultTarget<'_>) -> Option<bool> {
         let applies = |entry: &&mut InjectedFault| {
             entry.fault.verb == VendorFaultVerb::LostReply

@@ -17,7 +17,7 @@ const REGIONS: [(&str, &str); 6] = [
 /// The default instance quota of a project.
 pub(super) const INSTANCES_MAX: u32 = 6_000;
 
-/// A machine type that one zone does not offer, as real zones are missing the newest or oldest types.
+/// A machine type, and the one zone that does not offer it. Real zones omit the newest or oldest types.
 const NOT_OFFERED: (&str, &str) = ("n2-standard-4", "europe-west3-c");
 
 /// Names, cores, memory in GiB.
@@ -111,7 +111,7 @@ pub(super) fn zones(project: &str) -> Vec<Value> {
 }
 
 pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
-    let render = |(id, (name, cores, memory)): (usize, &(&str, u32, u32))| {
+    let render = |(id, (name, cores, memory_gib)): (usize, &(&str, u32, u32))| {
         let architecture = if name.starts_with("t2a-") {
             "ARM64"
         } else {
@@ -122,7 +122,7 @@ pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
             "id": (3_000 + id).to_string(),
             "name": name,
             "guestCpus": cores,
-            "memoryMb": memory * 1_024,
+            "memoryMb": memory_gib * 1_024,
             "architecture": architecture,
             "zone": zone,
             "selfLink": link(project, &format!("/zones/{zone}/machineTypes/{name}")),
@@ -134,23 +134,23 @@ pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
 }
 
 pub(super) fn accelerator_type(zone: &str, name: &str) -> VendorResult<Value> {
-    let (known, zones) = ACCELERATOR;
-    if name != known || !zones.contains(&zone) {
+    let (offered_name, zones) = ACCELERATOR;
+    if name != offered_name || !zones.contains(&zone) {
         let path = format!("zones/{zone}/acceleratorTypes/{name}");
         return Err(refusal::not_found(&path));
     }
     Ok(json!({"kind": "compute#acceleratorType", "name": name, "maximumCardsPerInstance": 4}))
 }
 
-/// Whether an image is the newest one of its family, or has the same name with an earlier date.
+/// Returns whether `image` is `newest`, or has the same name with an earlier date.
 fn is_build_of(image: &str, newest: &str) -> bool {
     let undated = |name: &str| name.trim_end_matches(char::is_numeric).to_owned();
     image.len() == newest.len() && image <= newest && undated(image) == undated(newest)
 }
 
-/// Finds the entry with this name.
-pub(super) fn find_by_name(all: Vec<Value>, name: &str, path: &str) -> VendorResult<Value> {
-    let found = all.into_iter().find(|entry| entry["name"] == name);
+/// Finds the entry with this name. `path` is only used in the error.
+pub(super) fn find_by_name(entries: Vec<Value>, name: &str, path: &str) -> VendorResult<Value> {
+    let found = entries.into_iter().find(|entry| entry["name"] == name);
     found.ok_or_else(|| refusal::not_found(path))
 }
 

@@ -37,24 +37,24 @@ impl FakeGoogle {
         let (link, name) = (object.body["selfLink"].clone(), object.body["name"].clone());
         let name = name.as_str().unwrap_or_default();
         let mut others = self.store.objects.iter();
-        let user = others.find(|(_, other)| {
+        let dependent = others.find(|(_, other)| {
             let interface = &other.body["networkInterfaces"][0];
             other.body["network"] == link || interface["subnetwork"] == link
         });
-        if let Some((user, _)) = user {
-            return Err(refusal::in_use(path, user));
+        if let Some((dependent, _)) = dependent {
+            return Err(refusal::in_use(path, dependent));
         }
         let linger = self.account.lag(context, kind.singular, name, "linger");
         let duration = match kind.singular {
             "instance" => self.account.deletion_time(context, kind.singular, name),
             _ => self.network_change_time(context),
         };
-        let mut end = OperationEnd::Deleted(linger);
+        let mut outcome = OperationEnd::Deleted(linger);
         if kind.singular == "firewall" {
             let object = self.store.objects.remove(path).expect("it was found");
             let until = context.now + linger;
             self.account.list_until(until, kind.plural, object.body);
-            end = OperationEnd::Done;
+            outcome = OperationEnd::Done;
         } else if let Some(object) = self.store.objects.get_mut(path)
             && kind.singular == "instance"
         {
@@ -65,7 +65,7 @@ impl FakeGoogle {
             target: path,
             target_id: id,
             duration,
-            end,
+            outcome,
             error: None,
         };
         Ok(self.start_operation(context, operation))
@@ -95,7 +95,7 @@ impl FakeGoogle {
         self.apply_update(context, path, "patch", body)
     }
 
-    /// The request must have the fingerprint of the current tags.
+    /// Replaces an instance's network tags. The request must have the fingerprint of the current tags.
     pub(super) fn set_tags(
         &mut self,
         context: &VendorContext<'_>,
@@ -127,7 +127,7 @@ impl FakeGoogle {
             target: path,
             target_id,
             duration: NETWORK_CHANGE_TIME,
-            end: OperationEnd::Done,
+            outcome: OperationEnd::Done,
             error: None,
         };
         Ok(self.start_operation(context, operation))

@@ -80,8 +80,8 @@ pub(super) fn add_objects(store: &mut GoogleStore) {
     }
 }
 
-/// Returns the company's objects, all additions to the host project except firewall rules, and the firewall rules
-/// that apply to the company's instance. Without such objects, the result is null.
+/// Returns the company's objects, everything added to the host project except firewall rules, and the names of the
+/// firewall rules that apply to the company's instance. Returns null if there are no such objects.
 pub(super) fn objects(store: &GoogleStore) -> Value {
     let mut objects = Map::new();
     let mut applied_rules = Vec::new();

@@ -17,13 +17,13 @@ pub(super) const NETWORK_CHANGE_TIME: Span = Span::from_secs(3);
 pub(super) struct Insertion {
     pub(super) body: Value,
     pub(super) duration: Span,
-    pub(super) end: OperationEnd,
+    pub(super) outcome: OperationEnd,
     /// If set, the operation fails and no object is created.
     pub(super) error: Option<GoogleOperationError>,
 }
 
-/// Lower-case letters, digits and hyphens, with a letter first (RFC 1035).
-fn is_name(name: &str) -> bool {
+/// A valid name has lower-case letters, digits and hyphens, with a letter first (RFC 1035).
+fn is_valid_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     name.len() <= 63
         && name.bytes().all(is_allowed)
@@ -32,7 +32,7 @@ fn is_name(name: &str) -> bool {
 }
 
 impl FakeGoogle {
-    /// `scope` is `/global`, or a path such as `/zones/europe-west3-a`.
+    /// Creates an object. `scope` is `/global`, or a path such as `/zones/europe-west3-a`.
     pub(super) fn insert(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -45,7 +45,7 @@ impl FakeGoogle {
         }
         let fields = GoogleFields::read(&context.request.body)?;
         let name = fields.text("name")?;
-        if !is_name(name) {
+        if !is_valid_name(name) {
             return fields.reject("name", &format!("'{name}'. Must be a match of regex"));
         }
         let path = format!("{scope}/{}/{name}", kind.plural);
@@ -66,7 +66,7 @@ impl FakeGoogle {
             target: &path,
             target_id: id,
             duration: insertion.duration,
-            end: insertion.end,
+            outcome: insertion.outcome,
             error: insertion.error,
         };
         if operation.error.is_none() {

@@ -69,7 +69,7 @@ impl FakeGoogle {
             return Ok(Insertion {
                 body: Value::Null,
                 duration: SHORTAGE_DELAY,
-                end: OperationEnd::Done,
+                outcome: OperationEnd::Done,
                 error: Some(error),
             });
         }
@@ -82,7 +82,7 @@ impl FakeGoogle {
         Ok(Insertion {
             body,
             duration,
-            end: OperationEnd::Running,
+            outcome: OperationEnd::Running,
             error,
         })
     }
@@ -130,22 +130,21 @@ impl FakeGoogle {
             .objects
             .values()
             .filter(|it| it.body["networkInterfaces"][0]["subnetwork"] == subnet)
-            .filter_map(address)
+            .filter_map(network_ip)
             .collect();
         // The first address is the gateway's.
         let mut free = block.into_iter().flat_map(|block| block.hosts().skip(1));
-        let Some(private) = free.find(|address| !taken.contains(address)) else {
+        let Some(private_ip) = free.find(|address| !taken.contains(address)) else {
             let message = format!("IP space of '{path}' is exhausted.");
             return Err(VendorRefusal::coded(400, "ipSpaceExhausted", message));
         };
-        let attached = &mut body["networkInterfaces"][0];
-        attached["network"] = subnet_body["network"].clone();
-        attached["subnetwork"] = subnet;
-        attached["networkIP"] = json!(private);
+        let nic = &mut body["networkInterfaces"][0];
+        nic["network"] = subnet_body["network"].clone();
+        nic["subnetwork"] = subnet;
+        nic["networkIP"] = json!(private_ip);
         if !interface.objects("accessConfigs")?.is_empty() {
             let created_count = self.account.creation_counts().values().sum();
-            attached["accessConfigs"][0]["natIP"] =
-                json!(self.account.public_address(created_count));
+            nic["accessConfigs"][0]["natIP"] = json!(self.account.public_address(created_count));
         }
         Ok(())
     }
@@ -168,7 +167,7 @@ fn add_disks(project: &str, scope: &str, instance: &mut Value) -> VendorResult<(
     Ok(())
 }
 
-fn address(instance: &GoogleObject) -> Option<Ipv4Addr> {
+fn network_ip(instance: &GoogleObject) -> Option<Ipv4Addr> {
     let address = instance.body["networkInterfaces"][0]["networkIP"].as_str()?;
     address.parse().ok()
 }
@@ -190,8 +189,8 @@ fn check_gpus(fields: &GoogleFields, zone: &str, machine_type: &str) -> VendorRe
 
 fn check_image(fields: &GoogleFields, project: &str) -> VendorResult<()> {
     let disks = fields.objects("disks")?;
-    let first = disks.first().map(|disk| disk.object("initializeParams"));
-    let Some(disk) = first.transpose()?.flatten() else {
+    let boot_params = disks.first().map(|disk| disk.object("initializeParams"));
+    let Some(disk) = boot_params.transpose()?.flatten() else {
         return fields.reject("disks", "must have a boot disk");
     };
     let image = disk.text("sourceImage")?;

@@ -65,8 +65,8 @@ impl FakeGoogle {
     }
 
     pub(super) fn get_disk(&self, path: &str) -> VendorResult<Value> {
-        let (instance, index) = self.find_disk(path)?;
-        let attached = &self.store.objects[&instance].body["disks"][index];
+        let (owner, index) = self.find_disk(path)?;
+        let attached = &self.store.objects[&owner].body["disks"][index];
         let labels = &attached["initializeParams"]["labels"];
         let mut disk = json!({
             "kind": "compute#disk",
@@ -90,10 +90,10 @@ impl FakeGoogle {
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let (instance, index) = self.find_disk(path)?;
-        let mut body = self.idle_object(context, &instance)?.body.clone();
+        let (owner, index) = self.find_disk(path)?;
+        let mut body = self.idle_object(context, &owner)?.body.clone();
         let parameters = &mut body["disks"][index]["initializeParams"];
         parameters["labels"] = new_labels(context, &parameters["labels"])?;
-        self.apply_update(context, &instance, "setLabels", body)
+        self.apply_update(context, &owner, "setLabels", body)
     }
 }

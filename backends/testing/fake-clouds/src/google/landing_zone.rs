@@ -1,7 +1,7 @@
 //! The organization policies of a landing zone, and the company's disk encryption key.
 //!
 //! Google's enterprise foundation blueprint forbids external addresses and requires OS Login. Many companies also
-//! require Shielded VMs. The messages are from users' logs; the message for OS Login only follows their pattern.
+//! require Shielded VMs. The messages are from Google users' logs, except that for OS Login, which imitates them.
 
 use super::FakeGoogle;
 use super::refusal;
@@ -69,9 +69,9 @@ impl FakeGoogle {
     }
 
     /// Responds to `getEffectivePolicy` of the Organization Policy API.
-    pub(super) fn effective_policy(&self, project: &str, method: &str) -> VendorResult<Value> {
-        let constraint = method.strip_suffix(":getEffectivePolicy");
-        let constraint = constraint.ok_or_else(|| refusal::not_found(method))?;
+    pub(super) fn effective_policy(&self, project: &str, segment: &str) -> VendorResult<Value> {
+        let constraint = segment.strip_suffix(":getEffectivePolicy");
+        let constraint = constraint.ok_or_else(|| refusal::not_found(segment))?;
         let rule = match constraint {
             "compute.requireOsLogin" | "compute.requireShieldedVm" => {
                 json!({"enforce": self.has_policies})

@@ -36,10 +36,13 @@ fn matches_filter(filter: &str, entry: &Value) -> VendorResult<bool> {
 }
 
 /// Returns the entries on the requested page, and the token of the next page.
-fn page(request: &VendorRequest, all: Vec<Value>) -> VendorResult<(Vec<Value>, Option<String>)> {
+fn page(
+    request: &VendorRequest,
+    entries: Vec<Value>,
+) -> VendorResult<(Vec<Value>, Option<String>)> {
     let filter = request.parameter("filter").unwrap_or_default();
     let mut items = Vec::new();
-    for entry in all {
+    for entry in entries {
         if matches_filter(filter, &entry)? {
             items.push(entry);
         }
@@ -53,10 +56,10 @@ fn page(request: &VendorRequest, all: Vec<Value>) -> VendorResult<(Vec<Value>, O
         }
     };
     let per_page = number("maxResults")?.unwrap_or(PER_PAGE).clamp(1, PER_PAGE);
-    let skipped = number("pageToken")?.unwrap_or(0);
-    let next = skipped + per_page;
+    let offset = number("pageToken")?.unwrap_or(0);
+    let next = offset + per_page;
     let token = (next < items.len()).then(|| next.to_string());
-    let items = items.into_iter().skip(skipped).take(per_page);
+    let items = items.into_iter().skip(offset).take(per_page);
     Ok((items.collect(), token))
 }
 
@@ -89,8 +92,8 @@ pub(super) fn aggregated(
             [_, _, scope, scopes] => format!("{scopes}/{scope}"),
             _ => "global".to_owned(),
         };
-        let part = scopes.entry(scope).or_insert_with(|| json!({ plural: [] }));
-        if let Some(entries) = part[plural].as_array_mut() {
+        let scoped_list = scopes.entry(scope).or_insert_with(|| json!({ plural: [] }));
+        if let Some(entries) = scoped_list[plural].as_array_mut() {
             entries.push(entry);
         }
     }

@@ -19,7 +19,7 @@ impl FakeGoogle {
         Ok(Insertion {
             body: body_of(context),
             duration: self.network_change_time(context),
-            end: OperationEnd::Done,
+            outcome: OperationEnd::Done,
             error: None,
         })
     }
@@ -34,7 +34,7 @@ impl FakeGoogle {
     ) -> VendorResult<Insertion> {
         let mut insertion = self.prepare_network(context)?;
         let network = self.resolve_link(context.now, project, fields.text("network")?)?;
-        let block = fields.block("ipCidrRange")?;
+        let block = fields.cidr("ipCidrRange")?;
         if block.prefix_len() > 29 {
             return fields.reject("ipCidrRange", "must be a /29 or larger");
         }
@@ -96,20 +96,20 @@ impl FakeGoogle {
 
 /// A rule must allow or deny some traffic, and its sources must be of one address family.
 pub(super) fn check_rule(fields: &GoogleFields) -> VendorResult<()> {
-    let parts = [fields.objects("allowed")?, fields.objects("denied")?];
-    let parts: Vec<_> = parts.into_iter().flatten().collect();
-    if parts.is_empty() {
+    let entries = [fields.objects("allowed")?, fields.objects("denied")?];
+    let entries: Vec<_> = entries.into_iter().flatten().collect();
+    if entries.is_empty() {
         return fields.reject("allowed", "a rule must allow or deny something");
     }
-    for part in parts {
-        let protocol = part.text("IPProtocol")?;
+    for entry in entries {
+        let protocol = entry.text("IPProtocol")?;
         if !["tcp", "udp", "icmp", "esp", "ah", "sctp", "ipip", "all"].contains(&protocol) {
-            return part.reject("IPProtocol", "must be a known protocol");
+            return entry.reject("IPProtocol", "must be a known protocol");
         }
-        let ports = part.texts("ports")?;
+        let ports = entry.texts("ports")?;
         if ports.iter().any(|port| !is_port_range(port)) || protocol == "icmp" && !ports.is_empty()
         {
-            return part.reject("ports", "must be ports of tcp or udp");
+            return entry.reject("ports", "must be ports of tcp or udp");
         }
     }
     let ranges = fields.texts("sourceRanges")?;

@@ -18,7 +18,7 @@ pub(super) struct NewOperation<'a> {
     pub(super) target: &'a str,
     pub(super) target_id: u64,
     pub(super) duration: Span,
-    pub(super) end: OperationEnd,
+    pub(super) outcome: OperationEnd,
     pub(super) error: Option<GoogleOperationError>,
 }
 
@@ -27,37 +27,42 @@ impl FakeGoogle {
     pub(super) fn start_operation(
         &mut self,
         context: &VendorContext<'_>,
-        new: NewOperation<'_>,
+        spec: NewOperation<'_>,
     ) -> VendorResponse {
         let id = self.store.next_id();
-        let parts: Vec<_> = new.target.split('/').collect();
+        let parts: Vec<_> = spec.target.split('/').collect();
         let scope = parts[..parts.len() - 2].join("/");
-        let ends_at = context.now + new.duration.max(Span::from_ms(1));
-        if let Some(object) = self.store.objects.get_mut(new.target) {
+        let ends_at = context.now + spec.duration.max(Span::from_ms(1));
+        if let Some(object) = self.store.objects.get_mut(spec.target) {
             object.busy_until = ends_at;
         }
         let operation = GoogleOperation {
             id,
             scope,
-            operation_type: new.operation_type,
-            target: new.target.to_owned(),
-            target_id: new.target_id,
+            operation_type: spec.operation_type,
+            target: spec.target.to_owned(),
+            target_id: spec.target_id,
             started_at: context.now,
             ends_at,
-            end: new.end,
-            error: new.error,
+            outcome: spec.outcome,
+            error: spec.error,
             is_finished: false,
         };
         self.store.operations.insert(id, operation);
-        if let Some(request) = context.request.parameter("requestId") {
-            self.store.requests.insert(request.to_owned(), id);
+        if let Some(request_id) = context.request.parameter("requestId") {
+            self.store
+                .operation_by_request
+                .insert(request_id.to_owned(), id);
         }
         self.operation_response(context.request, id)
     }
 
     /// If an earlier request had the same request ID, responds with the current state of its operation.
     pub(super) fn replay_response(&self, request: &VendorRequest) -> Option<VendorResponse> {
-        let id = self.store.requests.get(request.parameter("requestId")?)?;
+        let id = self
+            .store
+            .operation_by_request
+            .get(request.parameter("requestId")?)?;
         Some(self.operation_response(request, *id))
     }
 
@@ -70,8 +75,8 @@ impl FakeGoogle {
         for (at, id) in due {
             let operation = self.store.operations.get_mut(&id).expect("they are kept");
             operation.is_finished = true;
-            let (end, path) = (operation.end, operation.target.clone());
-            match end {
+            let (outcome, path) = (operation.outcome, operation.target.clone());
+            match outcome {
                 OperationEnd::Done => {}
                 OperationEnd::Running => {
                     if let Some(object) = self.store.objects.get_mut(&path) {
@@ -121,10 +126,10 @@ impl FakeGoogle {
     fn operation_response(&self, request: &VendorRequest, id: u64) -> VendorResponse {
         let project = request.path.split('/').nth(2).unwrap_or_default();
         let operation = &self.store.operations[&id];
-        VendorResponse::new(200, self.show_operation(project, operation))
+        VendorResponse::new(200, self.operation_json(project, operation))
     }
 
-    fn show_operation(&self, project: &str, operation: &GoogleOperation) -> Value {
+    fn operation_json(&self, project: &str, operation: &GoogleOperation) -> Value {
         let name = format!("operation-{}", operation.id);
         let path = format!("{}/operations/{name}", operation.scope);
         let started_at = self.account.calendar.timestamp(operation.started_at);

@@ -36,22 +36,22 @@ impl FakeGoogle {
             target: path,
             target_id: instance.id,
             duration: context.slowed(POWER_CHANGE_TIME),
-            end: OperationEnd::Done,
+            outcome: OperationEnd::Done,
             error: None,
         };
         match (operation_type, body["status"].as_str().unwrap_or_default()) {
             ("start" | "reset", "RUNNING") | ("stop", "TERMINATED") => {}
             ("stop", "RUNNING" | "SUSPENDED") => {
                 body["status"] = json!("STOPPING");
-                operation.end = OperationEnd::Halted("TERMINATED");
+                operation.outcome = OperationEnd::Halted("TERMINATED");
             }
             ("suspend", "RUNNING") => {
                 body["status"] = json!("SUSPENDING");
-                operation.end = OperationEnd::Halted("SUSPENDED");
+                operation.outcome = OperationEnd::Halted("SUSPENDED");
             }
             ("start", "TERMINATED") | ("resume", "SUSPENDED") => {
                 match self.stage_instance(context, &mut body) {
-                    Ok(()) => operation.end = OperationEnd::Running,
+                    Ok(()) => operation.outcome = OperationEnd::Running,
                     Err(error) => {
                         (operation.duration, operation.error) = (SHORTAGE_DELAY, Some(error))
                     }
@@ -63,7 +63,7 @@ impl FakeGoogle {
         Ok(self.start_operation(context, operation))
     }
 
-    /// Checks quota and capacity for a halted instance, assigns its public address, and sets it to `STAGING`.
+    /// Checks quota and capacity for a halted instance, assigns its public address, and sets its status to `STAGING`.
     fn stage_instance(
         &mut self,
         context: &mut VendorContext<'_>,

@@ -41,8 +41,8 @@ pub(super) fn not_ready(path: &str) -> VendorRefusal {
     VendorRefusal::coded(400, "resourceNotReady", message)
 }
 
-pub(super) fn in_use(path: &str, user: &str) -> VendorRefusal {
-    let message = format!("The resource '{path}' is already being used by '{user}'");
+pub(super) fn in_use(path: &str, dependent: &str) -> VendorRefusal {
+    let message = format!("The resource '{path}' is already being used by '{dependent}'");
     VendorRefusal::coded(400, "resourceInUseByAnotherResource", message)
 }
 
@@ -63,7 +63,7 @@ pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
     }
 }
 
-/// The refusal's details are the messages of further errors with the same reason.
+/// Builds the error response. The refusal's details are the messages of further errors with the same reason.
 pub(super) fn response(refusal: VendorRefusal) -> VendorResponse {
     let reason = refusal.code.as_deref().unwrap_or("backendError");
     let first = json!(refusal.message);

@@ -86,12 +86,13 @@ impl FakeGoogle {
     fn regions(&self, project: &str) -> Vec<Value> {
         let limit = self.account.quota.unwrap_or(catalog::INSTANCES_MAX);
         let used = self.store.machines().len();
-        let quota = json!({"metric": "INSTANCES", "limit": f64::from(limit), "usage": used as f64});
+        let instances =
+            json!({"metric": "INSTANCES", "limit": f64::from(limit), "usage": used as f64});
         let (limit, usage) = (8.0 * f64::from(limit), 2.0 * used as f64);
         let cpus = json!({"metric": "CPUS", "limit": limit, "usage": usage});
         let mut regions = catalog::regions(project);
         for region in &mut regions {
-            region["quotas"] = json!([quota, cpus]);
+            region["quotas"] = json!([instances, cpus]);
         }
         regions
     }
@@ -123,7 +124,7 @@ impl FakeGoogle {
             ("POST", None, None) => self.insert(context, project, scope, kind),
             ("GET", None, Some(path)) => {
                 let found = self.store.objects.get(&path).ok_or_else(missing)?;
-                respond(self.show(found))
+                respond(self.render(found))
             }
             ("DELETE", None, Some(path)) => self.delete(context, &path),
             ("PATCH", None, Some(path)) if plural == "firewalls" => {
@@ -149,7 +150,7 @@ impl FakeGoogle {
     ) -> Vec<Value> {
         let all = self.store.objects.iter();
         let all = all.filter(|(path, it)| it.kind == kind && path.starts_with(scope));
-        let all = all.map(|(_, it)| (it.listed_from, self.show(it)));
+        let all = all.map(|(_, it)| (it.listed_from, self.render(it)));
         let mut items = self.account.listed(context, kind.plural, all);
         let is_in_host = |path: &Value| path.as_str().is_some_and(|it| it.contains(HOST_PATH));
         let is_host_request = context.request.path.starts_with(HOST_PATH);
@@ -158,7 +159,7 @@ impl FakeGoogle {
     }
 
     /// Returns an object's body. A network's body also lists its subnets.
-    fn show(&self, object: &GoogleObject) -> Value {
+    fn render(&self, object: &GoogleObject) -> Value {
         let mut body = object.body.clone();
         if object.kind.singular == "network" {
             let subnets = self.objects_in_network(&object.body["selfLink"], "subnetwork");
@@ -170,14 +171,14 @@ impl FakeGoogle {
         body
     }
 
-    /// Issues a token to a service account, as Google's OAuth server does. The signature of the assertion is not
+    /// Issues a token to a service account, as Google's OAuth server does. The signature of the JWT assertion is not
     /// verified, because this server has no service accounts.
     pub(super) fn issue_token(&self, request: &VendorRequest) -> VendorResponse {
         let form = String::from_utf8_lossy(&request.body);
-        let is_known = ["jwt-bearer", "refresh_token"]
+        let is_supported = ["jwt-bearer", "refresh_token"]
             .iter()
             .any(|grant| form.contains(grant));
-        if !is_known {
+        if !is_supported {
             let why =
                 json!({"error": "unsupported_grant_type", "error_description": "Invalid grant"});
             return VendorResponse::new(400, why);

@@ -64,7 +64,7 @@ impl GoogleObject {
     }
 }
 
-/// What happens at the end of an operation.
+/// The change that an operation makes when it finishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OperationEnd {
     /// No further change.
@@ -96,7 +96,7 @@ pub(super) struct GoogleOperation {
     pub(super) target_id: u64,
     pub(super) started_at: Time,
     pub(super) ends_at: Time,
-    pub(super) end: OperationEnd,
+    pub(super) outcome: OperationEnd,
     pub(super) error: Option<GoogleOperationError>,
     pub(super) is_finished: bool,
 }
@@ -107,11 +107,10 @@ pub(super) struct GoogleStore {
     id_count: u64,
     pub(super) objects: BTreeMap<String, GoogleObject>,
     pub(super) operations: BTreeMap<u64, GoogleOperation>,
-    /// Operation IDs by the ID of the request that started the operation.
-    pub(super) requests: BTreeMap<String, u64>,
+    pub(super) operation_by_request: BTreeMap<String, u64>,
 }
 
-/// Real IDs have the same length.
+/// Chosen so that IDs have as many digits as real ones.
 const FIRST_ID: u64 = 4_000_000_000_000_000_000;
 
 impl GoogleStore {
@@ -142,9 +141,9 @@ impl GoogleStore {
             let disks = disks.filter(|disk| disk["autoDelete"] == true);
             let sizes = disks.filter_map(|disk| disk["initializeParams"]["diskSizeGb"].as_str());
             let sizes = sizes.filter_map(|size| size.parse().ok()).collect();
-            let boot = it.body["disks"][0]["initializeParams"]["diskSizeGb"].as_str();
+            let boot_size = it.body["disks"][0]["initializeParams"]["diskSizeGb"].as_str();
             SimulatedMachine {
-                system_disk_gib: boot.and_then(|size| size.parse().ok()),
+                system_disk_gib: boot_size.and_then(|size| size.parse().ok()),
                 ..SimulatedMachine::behind_nat(describe(it), public, &subnet, range, sizes)
             }
         });
@@ -160,8 +159,8 @@ pub(super) fn fingerprint(value: &Value) -> Value {
 fn describe(object: &GoogleObject) -> FakeCloudObject {
     let body = &object.body;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let pairs = body["labels"].as_object().into_iter().flatten();
-    let pairs = pairs.map(|(name, value)| (name.clone(), text(value)));
+    let labels = body["labels"].as_object().into_iter().flatten();
+    let labels = labels.map(|(name, value)| (name.clone(), text(value)));
     let tags = body["tags"]["items"].as_array().into_iter().flatten();
     let tags = tags.map(|tag| (text(tag), String::new()));
     let private = body["networkInterfaces"][0]["networkIP"].as_str();
@@ -171,7 +170,7 @@ fn describe(object: &GoogleObject) -> FakeCloudObject {
         kind: object.kind.singular.to_owned(),
         id: object.id,
         name: text(&body["name"]),
-        labels: pairs.chain(tags).collect(),
+        labels: labels.chain(tags).collect(),
         state: text(&body["status"]),
         private: private.and_then(|it| it.parse().ok()).into_iter().collect(),
         user_data: metadata.next().map(|entry| text(&entry["value"])),

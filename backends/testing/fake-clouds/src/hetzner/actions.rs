@@ -8,7 +8,7 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    /// Starts an action that finishes after `duration`, and returns its ID.
+    /// Starts an action on the resources `subjects` that finishes after `duration`, and returns its ID.
     pub(super) fn start_action(
         &mut self,
         now: Time,
@@ -41,7 +41,7 @@ impl FakeHetzner {
         };
         self.store.actions.insert(id, action);
         self.store
-            .due
+            .events
             .insert((ends_at, id), HetznerEvent::ActionFinished(id));
         id
     }
@@ -60,7 +60,7 @@ impl FakeHetzner {
 
     /// Processes all events that are due, in order.
     pub(super) fn process_due_events(&mut self, now: Time) {
-        while let Some(entry) = self.store.due.first_entry().filter(|e| e.key().0 <= now) {
+        while let Some(entry) = self.store.events.first_entry().filter(|e| e.key().0 <= now) {
             let at = entry.key().0;
             match entry.remove() {
                 HetznerEvent::ActionFinished(id) => {
@@ -110,8 +110,8 @@ impl FakeHetzner {
             HetznerEffect::Power {
                 server,
                 generation,
-                to,
-            } => self.set_power_status(server, generation, to),
+                status,
+            } => self.set_power_status(server, generation, status),
             HetznerEffect::Attached { server, network } => {
                 let server = self.store.servers.get_mut(&server);
                 let nets = server.into_iter().flat_map(|server| &mut server.nets);
@@ -150,7 +150,7 @@ impl FakeHetzner {
         }
     }
 
-    pub(super) fn show_action(&self, now: Time, id: u64) -> Value {
+    pub(super) fn action_json(&self, now: Time, id: u64) -> Value {
         let action = &self.store.actions[&id];
         let status = match (action.is_finished, action.error) {
             (false, _) => "running",
@@ -179,7 +179,7 @@ impl FakeHetzner {
 
     /// Returns a 201 response with one action.
     pub(super) fn action_response(&self, context: &VendorContext<'_>, id: u64) -> VendorResponse {
-        VendorResponse::new(201, json!({"action": self.show_action(context.now, id)}))
+        VendorResponse::new(201, json!({"action": self.action_json(context.now, id)}))
     }
 
     pub(super) fn get_action(
@@ -194,7 +194,7 @@ impl FakeHetzner {
         {
             Some(_) => Ok(VendorResponse::new(
                 200,
-                json!({"action": self.show_action(context.now, id)}),
+                json!({"action": self.action_json(context.now, id)}),
             )),
             None => Err(refusal::not_found("action", id)),
         }
@@ -215,7 +215,7 @@ impl FakeHetzner {
             .into_iter()
             .filter(|id| self.store.actions.contains_key(id));
         let all: Vec<Value> = existing
-            .map(|id| self.show_action(context.now, id))
+            .map(|id| self.action_json(context.now, id))
             .collect();
         Ok(VendorResponse::new(200, json!({"actions": all})))
     }
@@ -225,14 +225,16 @@ impl FakeHetzner {
         &self,
         context: &VendorContext<'_>,
         kind: &str,
-        id: Option<u64>,
+        object_id: Option<u64>,
     ) -> VendorResult<VendorResponse> {
         let is_relevant = |action: &&HetznerAction| {
             let mut subjects = action.subjects.iter();
-            subjects.any(|(k, subject_id)| *k == kind && id.is_none_or(|id| id == *subject_id))
+            subjects.any(|(k, subject_id)| {
+                *k == kind && object_id.is_none_or(|object_id| object_id == *subject_id)
+            })
         };
         let all = self.store.actions.values().filter(is_relevant);
-        let all = all.map(|action| self.show_action(context.now, action.id));
+        let all = all.map(|action| self.action_json(context.now, action.id));
         listing::respond(context.request, "actions", &["id", "status"], all.collect())
     }
 }

@@ -12,30 +12,30 @@ use std::net::Ipv4Addr;
 const MAX_NETWORKS: usize = 3;
 
 impl FakeHetzner {
-    /// Prepares a server's attachment to another network, with the requested address or the first free one. `nets` are
-    /// the server's existing attachments.
+    /// Prepares a server's attachment to another network, with the requested address or the first free one. `existing`
+    /// has the server's current attachments.
     pub(super) fn new_attachment(
         &self,
         network: u64,
         location: &HetznerLocation,
         address: Option<Ipv4Addr>,
         ip_range: Option<Ipv4Net>,
-        nets: &[HetznerAttachment],
+        existing: &[HetznerAttachment],
     ) -> VendorResult<HetznerAttachment> {
-        let refused = |code, why| Err(VendorRefusal::coded(422, code, why));
+        let refuse = |code, why| Err(VendorRefusal::coded(422, code, why));
         let target = self.network(network)?;
-        if nets.iter().any(|net| net.network == network) {
+        if existing.iter().any(|net| net.network == network) {
             let why = "the server is already attached to the network";
-            return refused("server_already_attached", why);
+            return refuse("server_already_attached", why);
         }
-        if nets.len() >= MAX_NETWORKS {
+        if existing.len() >= MAX_NETWORKS {
             return Err(refusal::limit_exceeded("network_attachment"));
         }
-        for net in nets {
+        for net in existing {
             let other = self.network(net.network)?.block;
             if other.contains(&target.block) || target.block.contains(&other) {
                 let why = "the networks overlap";
-                return refused("networks_overlap", why);
+                return refuse("networks_overlap", why);
             }
         }
         let subnets = target.subnets.iter().filter(|subnet| {
@@ -46,7 +46,7 @@ impl FakeHetzner {
             Some(address) => {
                 let is_in_subnet = subnets.iter().any(|block| block.contains(&address));
                 if !is_in_subnet || !self.is_free(target, address) {
-                    return refused("ip_not_available", "the IP is not available");
+                    return refuse("ip_not_available", "the IP is not available");
                 }
                 address
             }
@@ -54,7 +54,7 @@ impl FakeHetzner {
                 let mut all = subnets.iter().flat_map(Ipv4Net::hosts);
                 let Some(free) = all.find(|address| self.is_free(target, *address)) else {
                     let why = "no subnet or IP is available";
-                    return refused("no_subnet_available", why);
+                    return refuse("no_subnet_available", why);
                 };
                 free
             }
@@ -82,7 +82,7 @@ impl FakeHetzner {
     ) -> VendorResult<u64> {
         let network = fields.number("network")?;
         let server = &self.store.servers[&id];
-        let (address, ip_range) = (fields.maybe_address("ip")?, fields.maybe_block("ip_range")?);
+        let (address, ip_range) = (fields.maybe_address("ip")?, fields.maybe_cidr("ip_range")?);
         let mut attachment =
             self.new_attachment(network, server.location, address, ip_range, &server.nets)?;
         for alias in fields.texts("alias_ips")? {

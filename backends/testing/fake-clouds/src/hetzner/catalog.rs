@@ -1,7 +1,7 @@
 //! The locations, server types and images that Hetzner Cloud offers, as of October 2026.
 //!
 //! Names and sizes are the vendor's (server types and prices are from third-party quotes of the price list of
-//! 2026-06-15). An unknown price is zero. Does not know which types are sold out, which faults decide.
+//! 2026-06-15). An unknown price is zero. Whether a type is sold out is determined by faults, not here.
 
 use serde_json::{Value, json};
 
@@ -93,7 +93,7 @@ pub(super) static LOCATIONS: [HetznerLocation; 6] = [
 ];
 
 /// Returns whether any location is in this network zone.
-pub(super) fn is_zone(name: &str) -> bool {
+pub(super) fn is_network_zone(name: &str) -> bool {
     LOCATIONS.iter().any(|location| location.zone == name)
 }
 
@@ -166,7 +166,7 @@ pub(super) static SERVER_TYPES: [ServerType; 22] = [
 ];
 
 impl ServerType {
-    /// Cost-optimised and ARM types are only sold in Europe, and the first CPX types only in the USA.
+    /// CX (cost-optimised) and CAX (ARM) types are only sold in Europe, and the older CPX types only in the USA.
     pub(super) fn is_sold_in(&self, location: &HetznerLocation) -> bool {
         if self.name.starts_with("cpx") && self.name.ends_with('1') {
             return location.country == "US";
@@ -218,14 +218,14 @@ impl ServerType {
     }
 
     fn price(&self, location: &HetznerLocation) -> Value {
-        let month = f64::from(self.monthly_cents) / 100.0;
+        let monthly = f64::from(self.monthly_cents) / 100.0;
         // The vendor's hourly price is the monthly price divided by 624. The tax is 19%.
         let net_and_gross =
             |net: f64| json!({"net": format!("{net:.10}"), "gross": format!("{:.10}", net * 1.19)});
         json!({
             "location": location.name,
-            "price_hourly": net_and_gross(month / 624.0),
-            "price_monthly": net_and_gross(month),
+            "price_hourly": net_and_gross(monthly / 624.0),
+            "price_monthly": net_and_gross(monthly),
             "included_traffic": 20_u64 << 40,
             "price_per_tb_traffic": net_and_gross(1.0),
         })

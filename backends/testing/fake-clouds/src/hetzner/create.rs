@@ -50,12 +50,12 @@ impl FakeHetzner {
         self.check_availability(context, &order)?;
         let id = self.insert_server(context, &order)?;
         let (action, next) = self.start_build(context, id, &order);
-        let next = next.into_iter().map(|id| self.show_action(context.now, id));
+        let next = next.into_iter().map(|id| self.action_json(context.now, id));
         let body = json!({
-            "action": self.show_action(context.now, action),
+            "action": self.action_json(context.now, action),
             "next_actions": next.collect::<Vec<_>>(),
             "root_password": (!order.has_keys).then(|| self.password(&order.name)),
-            "server": self.show_server(id),
+            "server": self.server_json(id),
         });
         Ok(VendorResponse::new(201, body))
     }
@@ -142,7 +142,7 @@ impl FakeHetzner {
     }
 
     fn requested_firewalls(&self, fields: &HetznerFields) -> VendorResult<Vec<u64>> {
-        let each = fields.objects("firewalls")?.into_iter().map(|entry| {
+        let ids = fields.objects("firewalls")?.into_iter().map(|entry| {
             let id = entry.number("firewall")?;
             if self.store.firewalls.contains_key(&id) {
                 Ok(id)
@@ -150,7 +150,7 @@ impl FakeHetzner {
                 Err(refusal::not_found("firewall", id))
             }
         });
-        each.collect()
+        ids.collect()
     }
 
     /// Checks that all SSH keys in the request exist, and returns whether there are any.
@@ -238,12 +238,12 @@ impl FakeHetzner {
                 .firewalls
                 .get_mut(firewall)
                 .expect("it was found");
-            firewall.applied.push(FirewallScope::Server(id));
+            firewall.scopes.push(FirewallScope::Server(id));
         }
         Ok(id)
     }
 
-    /// Starts the actions that create, attach and start the server.
+    /// Starts the actions that create, attach and start the server. Returns the IDs of the first and of the others.
     fn start_build(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -259,7 +259,7 @@ impl FakeHetzner {
             self.account
                 .build_time(context, target, "server", &order.name);
         let part = |share: f64| Span((build_time.0 as f64 * share) as u64);
-        let on = ("server", id);
+        let subject = ("server", id);
         let starts = order.start_after_create;
         let effect = if succeeds {
             HetznerEffect::Created { server: id, starts }
@@ -268,7 +268,7 @@ impl FakeHetzner {
         };
         // The disk takes most of the time; networks and power follow.
         let create_action =
-            self.start_action(context.now, "create_server", &[on], part(0.6), effect);
+            self.start_action(context.now, "create_server", &[subject], part(0.6), effect);
         let mut next = Vec::new();
         if !succeeds {
             return (create_action, next);
@@ -278,16 +278,28 @@ impl FakeHetzner {
                 server: id,
                 network: *network,
             };
-            let on = [on, ("network", *network)];
-            next.push(self.start_action(context.now, "attach_to_network", &on, part(0.8), effect));
+            let subject = [subject, ("network", *network)];
+            next.push(self.start_action(
+                context.now,
+                "attach_to_network",
+                &subject,
+                part(0.8),
+                effect,
+            ));
         }
         if starts {
             let effect = HetznerEffect::Power {
                 server: id,
                 generation: 0,
-                to: HetznerStatus::Running,
+                status: HetznerStatus::Running,
             };
-            next.push(self.start_action(context.now, "start_server", &[on], part(1.0), effect));
+            next.push(self.start_action(
+                context.now,
+                "start_server",
+                &[subject],
+                part(1.0),
+                effect,
+            ));
         }
         (create_action, next)
     }

@@ -12,11 +12,11 @@ const MAX_BLOCKS: usize = 100;
 
 /// Parses rules into the form in which responses show them.
 pub(super) fn parse_rules(fields: &HetznerFields) -> VendorResult<Vec<Value>> {
-    let all = fields.objects("rules")?;
-    if all.len() > MAX_RULES {
+    let rules = fields.objects("rules")?;
+    if rules.len() > MAX_RULES {
         return fields.reject("rules", "must not be more than 50");
     }
-    all.iter().map(parse_rule).collect()
+    rules.iter().map(parse_rule).collect()
 }
 
 fn parse_rule(fields: &HetznerFields) -> VendorResult<Value> {
@@ -58,11 +58,11 @@ fn parse_rule(fields: &HetznerFields) -> VendorResult<Value> {
 }
 
 fn parse_blocks(fields: &HetznerFields, name: &str) -> VendorResult<Vec<String>> {
-    let all = fields.texts(name)?;
-    if all.is_empty() || all.len() > MAX_BLOCKS {
+    let texts = fields.texts(name)?;
+    if texts.is_empty() || texts.len() > MAX_BLOCKS {
         return fields.reject(name, "must hold 1 to 100 blocks");
     }
-    let each = all.into_iter().map(|text| {
+    let blocks = texts.into_iter().map(|text| {
         let Ok(block) = text.parse::<IpNet>() else {
             return fields.reject(name, "must be in CIDR notation");
         };
@@ -73,5 +73,5 @@ fn parse_blocks(fields: &HetznerFields, name: &str) -> VendorResult<Vec<String>>
         }
         Ok(block.to_string())
     });
-    each.collect()
+    blocks.collect()
 }

@@ -56,7 +56,7 @@ impl FakeHetzner {
         let firewall = HetznerFirewall {
             base,
             rules,
-            applied: Vec::new(),
+            scopes: Vec::new(),
             pending: Vec::new(),
         };
         self.store.firewalls.insert(id, firewall);
@@ -67,12 +67,12 @@ impl FakeHetzner {
             &subjects,
             HetznerEffect::Nothing,
         )];
-        actions.extend(self.apply(context, id, applied));
+        actions.extend(self.apply_to_scopes(context, id, applied));
         let actions = actions.into_iter();
-        let actions = actions.map(|action| self.show_action(context.now, action));
+        let actions = actions.map(|action| self.action_json(context.now, action));
         let body = json!({
             "actions": actions.collect::<Vec<_>>(),
-            "firewall": self.show_firewall(self.firewall(id)?),
+            "firewall": self.firewall_json(self.firewall(id)?),
         });
         Ok(VendorResponse::new(201, body))
     }
@@ -83,7 +83,7 @@ impl FakeHetzner {
         id: u64,
     ) -> VendorResult<VendorResponse> {
         let firewall = self.firewall(id)?;
-        if !firewall.applied.is_empty() {
+        if !firewall.scopes.is_empty() {
             let why = format!("firewall with ID '{id}' is still in use");
             return Err(VendorRefusal::coded(422, "resource_in_use", why));
         }
@@ -114,13 +114,13 @@ impl FakeHetzner {
                 fields.required_list("apply_to")?;
                 let added = self.parse_scopes(&fields, "apply_to", 404)?;
                 for scope in &added {
-                    if self.firewall(id)?.applied.contains(scope) {
+                    if self.firewall(id)?.scopes.contains(scope) {
                         let why = "the firewall is already applied";
                         return Err(VendorRefusal::coded(422, "firewall_already_applied", why));
                     }
                     self.check_firewall_limit(scope)?;
                 }
-                self.apply(context, id, added)
+                self.apply_to_scopes(context, id, added)
             }
             "remove_from_resources" => {
                 fields.required_list("remove_from")?;
@@ -130,7 +130,7 @@ impl FakeHetzner {
             _ => return Err(refusal::method_not_allowed()),
         };
         let actions = actions.into_iter();
-        let actions = actions.map(|action| self.show_action(context.now, action));
+        let actions = actions.map(|action| self.action_json(context.now, action));
         let body = json!({"actions": actions.collect::<Vec<_>>()});
         Ok(VendorResponse::new(201, body))
     }
@@ -142,7 +142,7 @@ impl FakeHetzner {
         name: &str,
         not_found_status: u16,
     ) -> VendorResult<Vec<FirewallScope>> {
-        let each = fields.objects(name)?.into_iter().map(|scope| {
+        let scopes = fields.objects(name)?.into_iter().map(|scope| {
             let nested = |name: &str| match scope.object(name)? {
                 Some(object) => Ok(object),
                 None => scope.reject(name, "is missing"),
@@ -168,7 +168,7 @@ impl FakeHetzner {
                 _ => scope.reject("type", "must be server or label_selector"),
             }
         });
-        each.collect()
+        scopes.collect()
     }
 
     /// Refuses another firewall for a server that has no public interface or has reached the limit.
@@ -187,7 +187,7 @@ impl FakeHetzner {
         Ok(())
     }
 
-    fn apply(
+    fn apply_to_scopes(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
@@ -196,11 +196,11 @@ impl FakeHetzner {
         let mut actions = Vec::new();
         for scope in added {
             let FirewallScope::Server(server) = scope else {
-                self.firewall_mut(id).applied.push(scope);
+                self.firewall_mut(id).scopes.push(scope);
                 continue;
             };
             let firewall = self.firewall_mut(id);
-            firewall.applied.push(scope);
+            firewall.scopes.push(scope);
             firewall.pending.push(server);
             let subjects = [("server", server), ("firewall", id)];
             let effect = HetznerEffect::FirewallChanged {
@@ -220,13 +220,13 @@ impl FakeHetzner {
     ) -> VendorResult<Vec<u64>> {
         for scope in removed {
             let firewall = self.firewall(id)?;
-            if firewall.applied.contains(scope) {
+            if firewall.scopes.contains(scope) {
                 continue;
             }
             let by_selector = match scope {
                 FirewallScope::Server(server) => {
                     let server = &self.store.servers[server];
-                    firewall.applied.iter().any(|other| other.includes(server))
+                    firewall.scopes.iter().any(|other| other.includes(server))
                 }
                 FirewallScope::Selector(_) => false,
             };
@@ -247,7 +247,7 @@ impl FakeHetzner {
         let mut actions = Vec::new();
         for scope in removed {
             let firewall = self.firewall_mut(id);
-            firewall.applied.retain(|other| other != scope);
+            firewall.scopes.retain(|other| other != scope);
             if let FirewallScope::Server(server) = *scope {
                 firewall.pending.retain(|pending| *pending != server);
                 let subjects = [("server", server), ("firewall", id)];
@@ -269,7 +269,7 @@ impl FakeHetzner {
     /// Returns the firewalls of a server, as responses show them.
     pub(super) fn firewalls_of(&self, server: &HetznerServer) -> Vec<Value> {
         let all = self.store.firewalls.values();
-        let applying = all.filter(|it| it.applied.iter().any(|applied| applied.includes(server)));
+        let applying = all.filter(|it| it.scopes.iter().any(|applied| applied.includes(server)));
         let entries = applying.map(|it| {
             let pending = it.pending.contains(&server.base.id);
             let status = if pending { "pending" } else { "applied" };
@@ -278,8 +278,8 @@ impl FakeHetzner {
         entries.collect()
     }
 
-    pub(super) fn show_firewall(&self, firewall: &HetznerFirewall) -> Value {
-        let applied = firewall.applied.iter().map(|scope| match scope {
+    pub(super) fn firewall_json(&self, firewall: &HetznerFirewall) -> Value {
+        let applied = firewall.scopes.iter().map(|scope| match scope {
             FirewallScope::Server(id) => json!({"type": "server", "server": {"id": id}}),
             FirewallScope::Selector(text) => {
                 let servers = self.store.servers.values().filter(|it| scope.includes(it));

@@ -21,7 +21,7 @@ impl FakeHetzner {
         let base = self.new_object(context, "placement_group", name, labels);
         let id = base.id;
         self.store.groups.insert(id, PlacementGroup { base });
-        let body = json!({"placement_group": self.show_group(id), "action": null});
+        let body = json!({"placement_group": self.group_json(id), "action": null});
         Ok(VendorResponse::new(201, body))
     }
 
@@ -30,7 +30,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
     ) -> VendorResult<VendorResponse> {
-        // Delete the group first, so that stale lists still show its members.
+        // Delete the group before its servers leave it, so that stale lists still show its members.
         let response = self.delete_object(context, HetznerKind::PlacementGroup, id)?;
         for server in self.store.servers.values_mut() {
             server.group = server.group.filter(|group| *group != id);
@@ -77,7 +77,7 @@ impl FakeHetzner {
         )
     }
 
-    pub(super) fn show_group(&self, id: u64) -> Value {
+    pub(super) fn group_json(&self, id: u64) -> Value {
         let base = &self.store.groups[&id].base;
         let members = self
             .store

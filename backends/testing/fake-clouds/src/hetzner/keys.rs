@@ -26,7 +26,7 @@ impl FakeHetzner {
             .values()
             .any(|it| it.fingerprint == fingerprint)
         {
-            return Err(refusal::taken("SSH key", "public_key"));
+            return Err(refusal::duplicate("SSH key", "public_key"));
         }
         let base = self.new_object(context, "ssh_key", name, labels);
         let key = HetznerKey {
@@ -34,12 +34,12 @@ impl FakeHetzner {
             public_key,
             fingerprint,
         };
-        let body = self.show_key(&key);
+        let body = self.key_json(&key);
         self.store.keys.insert(key.base.id, key);
         Ok(VendorResponse::new(201, json!({"ssh_key": body})))
     }
 
-    pub(super) fn show_key(&self, key: &HetznerKey) -> Value {
+    pub(super) fn key_json(&self, key: &HetznerKey) -> Value {
         json!({
             "id": key.base.id,
             "name": key.base.name,

@@ -135,8 +135,8 @@ fn parse_condition(term: &str) -> Option<LabelCondition> {
     if let Some(list) = term.strip_suffix(')') {
         let (left, list) = list.split_once('(')?;
         let (name, operator) = left.trim().rsplit_once(char::is_whitespace)?;
-        let each = list.split(',').map(value);
-        let values = each.collect::<Option<Vec<_>>>()?.concat();
+        let parsed = list.split(',').map(value);
+        let values = parsed.collect::<Option<Vec<_>>>()?.concat();
         return match operator {
             "in" => Some(LabelCondition::In(key(name)?, values)),
             "notin" => Some(LabelCondition::NotIn(key(name)?, values)),

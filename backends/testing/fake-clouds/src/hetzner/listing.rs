@@ -20,7 +20,7 @@ pub(super) fn respond(
     for name in filters {
         let values: Vec<&str> = request.parameters(name).collect();
         if !values.is_empty() {
-            entities.retain(|entity| values.iter().any(|w| matches_value(&entity[*name], w)));
+            entities.retain(|entity| values.iter().any(|it| matches_value(&entity[*name], it)));
         }
     }
     if let Some(text) = request.parameter("label_selector") {
@@ -53,10 +53,10 @@ fn labels(entity: &Value) -> HetznerLabels {
 
 fn sort(entities: &mut [Value], order: &str) -> VendorResult<()> {
     let (field, direction) = order.split_once(':').unwrap_or((order, "asc"));
-    let known = [
+    let sortable = [
         "id", "name", "created", "command", "status", "started", "finished",
     ];
-    if !known.contains(&field) || !["asc", "desc"].contains(&direction) {
+    if !sortable.contains(&field) || !["asc", "desc"].contains(&direction) {
         return Err(refusal::invalid("sort", "is not a known order"));
     }
     entities.sort_by(|a, b| {

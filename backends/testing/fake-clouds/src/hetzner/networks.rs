@@ -1,6 +1,6 @@
 //! Networks, subnets and routes.
 
-use super::catalog::is_zone;
+use super::catalog::is_network_zone;
 use super::refusal::{self, HetznerFields};
 use super::store::{HetznerEffect, HetznerKind, HetznerNetwork, HetznerSubnet};
 use super::{FakeHetzner, VendorContext, labels};
@@ -36,26 +36,26 @@ impl HetznerNetwork {
             return fields.reject("type", "must be cloud, server or vswitch");
         }
         let zone = fields.text("network_zone")?.to_owned();
-        if !is_zone(&zone) {
+        if !is_network_zone(&zone) {
             return fields.reject("network_zone", "is not known");
         }
         let vswitch = fields.maybe_number("vswitch_id")?;
         if vswitch.is_some() != (kind == "vswitch") {
             return fields.reject("vswitch_id", "belongs to subnets of type vswitch");
         }
-        let taken = |block: &Ipv4Net| {
-            let subnets = self.subnets.iter().any(|it| overlap(&it.block, block));
-            subnets
+        let in_use = |block: &Ipv4Net| {
+            let in_subnet = self.subnets.iter().any(|it| overlap(&it.block, block));
+            in_subnet
                 || self
                     .routes
                     .iter()
                     .any(|(destination, _)| overlap(destination, block))
         };
-        let block = match fields.maybe_block("ip_range")? {
+        let block = match fields.maybe_cidr("ip_range")? {
             Some(block) => block,
             None => {
                 let mut all = self.block.subnets(24).into_iter().flatten();
-                let Some(free) = all.find(|block| !taken(block)) else {
+                let Some(free) = all.find(|block| !in_use(block)) else {
                     return fields.reject("ip_range", "no /24 is left");
                 };
                 free
@@ -64,7 +64,7 @@ impl HetznerNetwork {
         if !self.block.contains(&block) || block.prefix_len() > 30 {
             return fields.reject("ip_range", "must be within the network and at least a /30");
         }
-        if taken(&block) {
+        if in_use(&block) {
             return fields.reject("ip_range", "overlaps a subnet or a route");
         }
         Ok(HetznerSubnet {
@@ -76,12 +76,12 @@ impl HetznerNetwork {
     }
 
     fn parse_route(&self, fields: &HetznerFields) -> VendorResult<(Ipv4Net, Ipv4Addr)> {
-        let destination = fields.block("destination")?;
+        let destination = fields.cidr("destination")?;
         let is_default_route = destination.prefix_len() == 0;
         if !is_default_route && !PRIVATE.iter().any(|block| block.contains(&destination)) {
             return fields.reject("destination", "must be private or 0.0.0.0/0");
         }
-        let taken = self
+        let overlaps = self
             .subnets
             .iter()
             .any(|it| overlap(&it.block, &destination))
@@ -90,7 +90,7 @@ impl HetznerNetwork {
                 .iter()
                 .any(|(other, _)| overlap(other, &destination))
             || destination.contains(&PUBLIC_GATEWAY);
-        if taken && !is_default_route {
+        if overlaps && !is_default_route {
             return fields.reject("destination", "overlaps a subnet or a route");
         }
         let Some(gateway) = fields.maybe_address("gateway")? else {
@@ -116,7 +116,7 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(64)?;
-        let block = network_block(&fields)?;
+        let block = parse_ip_range(&fields)?;
         let exposes_routes = fields.flag("expose_routes_to_vswitch", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
         let (subnets, routes) = (fields.objects("subnets")?, fields.objects("routes")?);
@@ -137,7 +137,7 @@ impl FakeHetzner {
             network.routes.push(route);
         }
         let id = network.base.id;
-        let body = self.show_network(&network);
+        let body = self.network_json(&network);
         self.store.networks.insert(id, network);
         Ok(VendorResponse::new(201, json!({"network": body})))
     }
@@ -149,13 +149,13 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = self.name_and_labels(&fields, HetznerKind::Network, id)?;
-        let exposed = fields.flag("expose_routes_to_vswitch", self.network(id)?.exposes_routes)?;
+        let exposes = fields.flag("expose_routes_to_vswitch", self.network(id)?.exposes_routes)?;
         self.rename(HetznerKind::Network, id, name, labels)?;
-        self.network_mut(id).exposes_routes = exposed;
+        self.network_mut(id).exposes_routes = exposes;
         self.get_object(HetznerKind::Network, id)
     }
 
-    /// Detaches all servers (API reference: "Attached resources will be detached automatically").
+    /// Deletes a network and detaches its servers (API reference: "Attached resources will be detached automatically").
     pub(super) fn delete_network(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -168,7 +168,7 @@ impl FakeHetzner {
         if self.is_locked(("network", id)) {
             return Err(change_in_progress());
         }
-        // Delete the network first, so that stale lists still show its attached servers.
+        // Delete the network before detaching its servers, so that stale lists still show them.
         let response = self.delete_object(context, HetznerKind::Network, id)?;
         for server in self.store.servers.values_mut() {
             server.nets.retain(|net| net.network != id);
@@ -200,7 +200,7 @@ impl FakeHetzner {
                 "add_route"
             }
             "delete_route" => {
-                let destination = fields.block("destination")?;
+                let destination = fields.cidr("destination")?;
                 let old_count = self.network(id)?.routes.len();
                 let network = self.network_mut(id);
                 network.routes.retain(|(other, _)| *other != destination);
@@ -210,7 +210,7 @@ impl FakeHetzner {
                 "delete_route"
             }
             "change_ip_range" => {
-                let (current, requested) = (self.network(id)?.block, network_block(&fields)?);
+                let (current, requested) = (self.network(id)?.block, parse_ip_range(&fields)?);
                 if requested.network() != current.network()
                     || requested.prefix_len() > current.prefix_len()
                 {
@@ -237,7 +237,7 @@ impl FakeHetzner {
     }
 
     fn delete_subnet(&mut self, id: u64, fields: &HetznerFields) -> VendorResult<&'static str> {
-        let block = fields.block("ip_range")?;
+        let block = fields.cidr("ip_range")?;
         if self.network(id)?.subnets.iter().all(|it| it.block != block) {
             return fields.reject("ip_range", "there is no such subnet");
         }
@@ -250,7 +250,7 @@ impl FakeHetzner {
         Ok("delete_subnet")
     }
 
-    pub(super) fn show_network(&self, network: &HetznerNetwork) -> Value {
+    pub(super) fn network_json(&self, network: &HetznerNetwork) -> Value {
         let subnets = network.subnets.iter().map(|subnet| {
             json!({
                 "type": subnet.kind,
@@ -283,10 +283,10 @@ impl FakeHetzner {
     }
 }
 
-fn network_block(fields: &HetznerFields) -> VendorResult<Ipv4Net> {
-    let block = fields.block("ip_range")?;
-    let private = PRIVATE.iter().any(|range| range.contains(&block));
-    if !private || block.prefix_len() > 24 {
+fn parse_ip_range(fields: &HetznerFields) -> VendorResult<Ipv4Net> {
+    let block = fields.cidr("ip_range")?;
+    let is_private = PRIVATE.iter().any(|range| range.contains(&block));
+    if !is_private || block.prefix_len() > 24 {
         return fields.reject(
             "ip_range",
             "must be a private range of RFC 1918, at least a /24",

@@ -31,10 +31,10 @@ impl FakeHetzner {
         &self,
         kind: HetznerKind,
         name: &str,
-        except: Option<u64>,
+        own_id: Option<u64>,
     ) -> VendorResult<()> {
         let mut all = self.store.objects(kind).into_iter();
-        if !all.any(|base| base.name == name && Some(base.id) != except) {
+        if !all.any(|base| base.name == name && Some(base.id) != own_id) {
             return Ok(());
         }
         let noun = if kind == HetznerKind::SshKey {
@@ -42,7 +42,7 @@ impl FakeHetzner {
         } else {
             kind.singular()
         };
-        Err(refusal::taken(noun, "name"))
+        Err(refusal::duplicate(noun, "name"))
     }
 
     pub(super) fn object(&self, kind: HetznerKind, id: u64) -> VendorResult<&HetznerObject> {
@@ -50,15 +50,15 @@ impl FakeHetzner {
         found.ok_or_else(|| refusal::not_found(kind.singular(), id))
     }
 
-    fn show_object(&self, kind: HetznerKind, id: u64) -> Value {
+    fn object_json(&self, kind: HetznerKind, id: u64) -> Value {
         match kind {
-            HetznerKind::Server => self.show_server(id),
-            HetznerKind::Volume => self.show_volume(&self.store.volumes[&id]),
-            HetznerKind::Network => self.show_network(&self.store.networks[&id]),
-            HetznerKind::Firewall => self.show_firewall(&self.store.firewalls[&id]),
-            HetznerKind::SshKey => self.show_key(&self.store.keys[&id]),
-            HetznerKind::PlacementGroup => self.show_group(id),
-            HetznerKind::PrimaryIp => self.show_primary(&self.store.primary_ips[&id]),
+            HetznerKind::Server => self.server_json(id),
+            HetznerKind::Volume => self.volume_json(&self.store.volumes[&id]),
+            HetznerKind::Network => self.network_json(&self.store.networks[&id]),
+            HetznerKind::Firewall => self.firewall_json(&self.store.firewalls[&id]),
+            HetznerKind::SshKey => self.key_json(&self.store.keys[&id]),
+            HetznerKind::PlacementGroup => self.group_json(id),
+            HetznerKind::PrimaryIp => self.primary_json(&self.store.primary_ips[&id]),
         }
     }
 
@@ -75,14 +75,14 @@ impl FakeHetzner {
             HetznerKind::PrimaryIp => &["name", "ip"],
         };
         let all = self.store.objects(kind).into_iter();
-        let all = all.map(|it| (it.listed_from, self.show_object(kind, it.id)));
+        let all = all.map(|it| (it.listed_from, self.object_json(kind, it.id)));
         let all = self.account.listed(context, kind.plural(), all);
         listing::respond(context.request, kind.plural(), filters, all)
     }
 
     pub(super) fn get_object(&self, kind: HetznerKind, id: u64) -> VendorResult<VendorResponse> {
         self.object(kind, id)?;
-        let (key, body) = (kind.singular(), self.show_object(kind, id));
+        let (key, body) = (kind.singular(), self.object_json(kind, id));
         Ok(VendorResponse::new(200, json!({ key: body })))
     }
 
@@ -137,7 +137,7 @@ impl FakeHetzner {
         id: u64,
     ) -> VendorResult<VendorResponse> {
         let name = self.object(kind, id)?.name.clone();
-        let body = self.show_object(kind, id);
+        let body = self.object_json(kind, id);
         self.store.remove(kind, id);
         self.account
             .keep_listed(context, kind.singular(), kind.plural(), &name, body);

@@ -1,4 +1,4 @@
-//! Lists of locations, server types and images.
+//! The read-only collections of the catalog ("offers"): locations, server types and images.
 
 use super::catalog::{IMAGES, LOCATIONS, SERVER_TYPES};
 use super::refusal;

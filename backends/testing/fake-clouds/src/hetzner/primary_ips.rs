@@ -49,21 +49,21 @@ impl FakeHetzner {
         let Some(public) = fields.object("public_net")? else {
             return Ok((Some(PrimaryIpChoice::NewV4), Some(PrimaryIpChoice::NewV6)));
         };
-        let parse_choice = |flag: &str,
-                            field: &str,
+        let parse_choice = |enable_field: &str,
+                            id_field: &str,
                             new: PrimaryIpChoice|
          -> VendorResult<Option<PrimaryIpChoice>> {
-            if !public.flag(flag, true)? {
+            if !public.flag(enable_field, true)? {
                 return Ok(None);
             }
-            let Some(id) = public.maybe_number(field)? else {
+            let Some(id) = public.maybe_number(id_field)? else {
                 return Ok(Some(new));
             };
             let Some(existing) = self.store.primary_ips.get(&id) else {
                 return Err(refusal::not_found("primary_ip", id));
             };
-            let v4 = matches!(existing.ip, HetznerAddress::V4(_));
-            if v4 != (new == PrimaryIpChoice::NewV4) {
+            let is_v4 = matches!(existing.ip, HetznerAddress::V4(_));
+            if is_v4 != (new == PrimaryIpChoice::NewV4) {
                 let why = "the primary IP has the wrong version";
                 return Err(VendorRefusal::coded(
                     412,
@@ -130,11 +130,11 @@ impl FakeHetzner {
     }
 
     /// Allocates the next free address. An address is reused as late as possible.
-    fn allocate_address(&mut self, v4: bool) -> HetznerAddress {
+    fn allocate_address(&mut self, is_v4: bool) -> HetznerAddress {
         loop {
-            let count = &mut self.store.address_counts[usize::from(v4)];
+            let count = &mut self.store.address_counts[usize::from(is_v4)];
             *count += 1;
-            let ip = if v4 {
+            let ip = if is_v4 {
                 HetznerAddress::V4(self.account.public_address(u64::from(*count - 1)))
             } else {
                 HetznerAddress::V6(*count as u16)
@@ -156,7 +156,7 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
-        let v4 = match fields.text("type")? {
+        let is_v4 = match fields.text("type")? {
             "ipv4" => true,
             "ipv6" => false,
             _ => return fields.reject("type", "must be ipv4 or ipv6"),
@@ -171,7 +171,7 @@ impl FakeHetzner {
         let auto_delete = fields.flag("auto_delete", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
         self.check_name_unused(HetznerKind::PrimaryIp, &name, None)?;
-        let ip = self.allocate_address(v4);
+        let ip = self.allocate_address(is_v4);
         let base = self.new_object(context, "primary_ip", name, labels);
         let id = base.id;
         let primary_ip = PrimaryIp {
@@ -182,8 +182,8 @@ impl FakeHetzner {
             auto_delete,
         };
         self.store.primary_ips.insert(id, primary_ip);
-        let shown = self.show_primary(self.primary(id)?);
-        let body = json!({"primary_ip": shown});
+        let rendered = self.primary_json(self.primary(id)?);
+        let body = json!({"primary_ip": rendered});
         Ok(VendorResponse::new(201, body))
     }
 
@@ -251,8 +251,8 @@ impl FakeHetzner {
         Ok(self.action_response(context, action))
     }
 
-    pub(super) fn show_primary(&self, address: &PrimaryIp) -> Value {
-        let reverse = match address.ip {
+    pub(super) fn primary_json(&self, address: &PrimaryIp) -> Value {
+        let dns_ptr = match address.ip {
             HetznerAddress::V4(ip) => json!([{"ip": ip, "dns_ptr": address.reverse_dns_name()}]),
             HetznerAddress::V6(_) => json!([]),
         };
@@ -265,10 +265,10 @@ impl FakeHetzner {
             "created": self.account.calendar.timestamp(address.base.created_at),
             "blocked": false,
             "protection": {"delete": address.base.protected},
-            "dns_ptr": reverse,
+            "dns_ptr": dns_ptr,
             "location": address.location.to_json(),
             "assignee_id": address.server,
-            // `unassigned` exists since 2026-08-01.
+            // The type `unassigned` was added on 2026-08-01.
             "assignee_type": if address.server.is_some() { "server" } else { "unassigned" },
             "auto_delete": address.auto_delete,
         })

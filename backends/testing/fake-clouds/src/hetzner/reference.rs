@@ -16,13 +16,13 @@ pub(super) fn refers_to(value: &Value, id: u64, name: &str) -> bool {
 pub(super) fn resolve<T>(
     fields: &HetznerFields,
     field: &str,
-    mut all: impl Iterator<Item = &'static T>,
+    mut candidates: impl Iterator<Item = &'static T>,
     id_and_name: impl Fn(&T) -> (u64, &str),
 ) -> VendorResult<&'static T> {
     let Some(value) = fields.get(field) else {
         return fields.reject(field, "is missing");
     };
-    let found = all.find(|it| {
+    let found = candidates.find(|it| {
         let (id, name) = id_and_name(it);
         refers_to(value, id, name)
     });

@@ -32,7 +32,7 @@ pub(super) fn not_found(kind: &str, id: impl std::fmt::Display) -> VendorRefusal
 }
 
 /// Another object already has this value in a unique field.
-pub(super) fn taken(kind: &str, field: &str) -> VendorRefusal {
+pub(super) fn duplicate(kind: &str, field: &str) -> VendorRefusal {
     let message = format!("{kind} {field} is already used");
     let details = json!({"fields": [{"name": field}]});
     VendorRefusal::coded(409, "uniqueness_error", message).with_details(details)

@@ -33,12 +33,12 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
-        let kind = collection(parts[0]);
+        let names = collection(parts[0]);
         let parse_id = |text: &str, noun: &str| {
             let id = text.parse::<u64>();
             id.map_err(|_| refusal::not_found(noun, text))
         };
-        match (request.method.as_str(), parts.as_slice(), kind) {
+        match (request.method.as_str(), parts.as_slice(), names) {
             ("GET", ["actions"], _) => self.get_actions(context),
             ("GET", ["actions", id], _) => {
                 let id = parse_id(id, "action")?;

@@ -76,13 +76,13 @@ impl FakeHetzner {
             duration,
             effect,
         );
-        let body = json!({"action": self.show_action(context.now, action)});
+        let body = json!({"action": self.action_json(context.now, action)});
         Ok(VendorResponse::new(200, body))
     }
 
     /// Removes a server at the end of its deletion, with everything that belongs only to it.
     pub(super) fn remove_server(&mut self, at: Time, id: u64) {
-        let body = self.show_server(id);
+        let body = self.server_json(id);
         let server = self.store.servers.remove(&id).expect("it is removed once");
         assert_eq!(
             server.status,
@@ -94,7 +94,7 @@ impl FakeHetzner {
         }
         for firewall in self.store.firewalls.values_mut() {
             firewall
-                .applied
+                .scopes
                 .retain(|scope| *scope != super::store::FirewallScope::Server(id));
             firewall.pending.retain(|pending| *pending != id);
         }
@@ -139,12 +139,12 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &'static str,
-        to: HetznerStatus,
+        status: HetznerStatus,
     ) -> u64 {
         let duration = context.slowed(POWER_CHANGE_TIME);
         let server = self.store.servers.get_mut(&id).expect("it was found");
         server.generation += 1;
-        server.status = match (to, server.status) {
+        server.status = match (status, server.status) {
             (HetznerStatus::Off, HetznerStatus::Running) => HetznerStatus::Stopping,
             (HetznerStatus::Running, HetznerStatus::Off) => HetznerStatus::Starting,
             (_, unchanged) => unchanged,
@@ -153,7 +153,7 @@ impl FakeHetzner {
         let effect = HetznerEffect::Power {
             server: id,
             generation,
-            to,
+            status,
         };
         self.start_action(context.now, command, &[("server", id)], duration, effect)
     }
@@ -169,15 +169,15 @@ impl FakeHetzner {
         );
         let server = self.store.servers.get_mut(&id).expect("it was found");
         server.generation += 1;
-        let down = HetznerEvent::ShutDown {
+        let event = HetznerEvent::ShutDown {
             server: id,
             generation: server.generation,
         };
         if server.status == HetznerStatus::Running {
-            let number = self.store.next_id();
+            let event_id = self.store.next_id();
             self.store
-                .due
-                .insert((context.now + SHUTDOWN_TIME, number), down);
+                .events
+                .insert((context.now + SHUTDOWN_TIME, event_id), event);
         }
         action
     }
@@ -204,7 +204,7 @@ impl FakeHetzner {
         ))
     }
 
-    pub(super) fn show_server(&self, id: u64) -> Value {
+    pub(super) fn server_json(&self, id: u64) -> Value {
         let server = &self.store.servers[&id];
         let nets = server.nets.iter().filter(|net| net.is_complete);
         let nets = nets.map(|net| {
@@ -220,7 +220,7 @@ impl FakeHetzner {
             "name": server.base.name,
             "status": server.status.as_str(),
             "created": self.account.calendar.timestamp(server.base.created_at),
-            "public_net": self.show_public_net(server),
+            "public_net": self.public_net_json(server),
             "private_net": nets.collect::<Vec<_>>(),
             "server_type": server.server_type.to_json(|_| true),
             "location": server.location.to_json(),
@@ -237,11 +237,11 @@ impl FakeHetzner {
             "volumes": server.volumes,
             "load_balancers": [],
             "primary_disk_size": server.server_type.disk_gb,
-            "placement_group": server.group.map(|group| self.show_group(group)),
+            "placement_group": server.group.map(|group| self.group_json(group)),
         })
     }
 
-    fn show_public_net(&self, server: &HetznerServer) -> Value {
+    fn public_net_json(&self, server: &HetznerServer) -> Value {
         let address = |id: Option<u64>| id.map(|id| &self.store.primary_ips[&id]);
         let render = |id| {
             address(id).map(|it| match it.ip {

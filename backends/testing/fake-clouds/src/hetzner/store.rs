@@ -42,7 +42,7 @@ pub(super) enum HetznerEffect {
     Power {
         server: u64,
         generation: u32,
-        to: HetznerStatus,
+        status: HetznerStatus,
     },
     Attached {
         server: u64,
@@ -122,7 +122,7 @@ pub(super) struct HetznerObject {
     pub(super) created_at: Time,
     /// Lists show the object from this time on.
     pub(super) listed_from: Time,
-    /// Protected from deletion.
+    /// Whether the object is protected from deletion.
     pub(super) protected: bool,
 }
 
@@ -209,7 +209,7 @@ pub(super) enum FirewallScope {
 pub(super) struct HetznerFirewall {
     pub(super) base: HetznerObject,
     pub(super) rules: Vec<Value>,
-    pub(super) applied: Vec<FirewallScope>,
+    pub(super) scopes: Vec<FirewallScope>,
     /// Servers on which the firewall is not active yet.
     pub(super) pending: Vec<u64>,
 }
@@ -242,7 +242,7 @@ pub(super) struct PrimaryIp {
     pub(super) ip: HetznerAddress,
     pub(super) location: &'static HetznerLocation,
     pub(super) server: Option<u64>,
-    /// Deleted together with its server.
+    /// Whether the address is deleted together with its server.
     pub(super) auto_delete: bool,
 }
 
@@ -260,7 +260,7 @@ pub(super) struct HetznerStore {
     pub(super) groups: BTreeMap<u64, PlacementGroup>,
     pub(super) primary_ips: BTreeMap<u64, PrimaryIp>,
     pub(super) actions: BTreeMap<u64, HetznerAction>,
-    pub(super) due: BTreeMap<(Time, u64), HetznerEvent>,
+    pub(super) events: BTreeMap<(Time, u64), HetznerEvent>,
 }
 
 /// Real projects have large IDs.

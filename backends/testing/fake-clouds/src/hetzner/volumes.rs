@@ -14,7 +14,7 @@ impl FakeHetzner {
         found.ok_or_else(|| refusal::not_found("volume", id))
     }
 
-    /// Returns a volume that is neither being created nor attached.
+    /// Returns a volume, or refuses the request if the volume is being created or is attached.
     fn free_volume(&self, id: u64) -> VendorResult<&HetznerVolume> {
         if self.is_locked(("volume", id)) {
             return Err(refusal::locked("volume"));
@@ -54,8 +54,8 @@ impl FakeHetzner {
             location,
         };
         let body = json!({
-            "volume": self.show_volume(&volume),
-            "action": self.show_action(context.now, action),
+            "volume": self.volume_json(&volume),
+            "action": self.action_json(context.now, action),
             "next_actions": [],
         });
         self.store.volumes.insert(volume.base.id, volume);
@@ -86,7 +86,7 @@ impl FakeHetzner {
         Ok(ids)
     }
 
-    pub(super) fn show_volume(&self, volume: &HetznerVolume) -> Value {
+    pub(super) fn volume_json(&self, volume: &HetznerVolume) -> Value {
         let (base, id) = (&volume.base, volume.base.id);
         let status = if self.is_locked(("volume", id)) {
             "creating"

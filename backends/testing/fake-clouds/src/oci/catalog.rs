@@ -6,7 +6,7 @@ use quorate_manifest::manifest::ProviderKind;
 use quorate_model::catalog::regions;
 use serde_json::{Value, json};
 
-pub(super) const PRICES: &str = "/pls/apex/cetools/api/v1/products/";
+pub(super) const PRICES_PATH: &str = "/pls/apex/cetools/api/v1/products/";
 
 /// Names, series, OCPUs and GB of memory. The size of a flexible shape is its default.
 const SHAPES: [(&str, &str, u32, u32); 5] = [
@@ -59,19 +59,24 @@ pub(super) fn shapes(domain: &str) -> Vec<Value> {
 
 impl OciCall<'_, '_> {
     pub(super) fn domains(&self) -> Vec<String> {
-        let large = [
+        let multi_domain = [
             "eu-frankfurt-1",
             "uk-london-1",
             "us-ashburn-1",
             "us-chicago-1",
             "us-phoenix-1",
         ];
-        let count = if large.contains(&self.region) { 3 } else { 1 };
+        let count = if multi_domain.contains(&self.region) {
+            3
+        } else {
+            1
+        };
         let name = |number| format!("hsVQ:{}-AD-{number}", self.region.to_uppercase());
         (1..=count).map(name).collect()
     }
 
-    /// Every image OCID of the region exists, so that manifests for real tenancies can be rehearsed.
+    /// Returns an image. Any image OCID of the region is accepted, so that manifests for real tenancies can be
+    /// rehearsed.
     pub(super) fn image(&self, id: &str) -> VendorResult<Value> {
         if id.starts_with("ocid1.image.") && self.is_in_region(id) {
             Ok(json!({"id": id, "lifecycleState": "AVAILABLE"}))
@@ -94,7 +99,7 @@ impl OciCall<'_, '_> {
         images.collect()
     }
 
-    /// Each availability domain's OCPU limit equals the account's machine quota.
+    /// Reports an availability domain's used and free OCPUs. Its OCPU limit equals the account's machine quota.
     fn availability(&self) -> VendorResult<VendorResponse> {
         let domain = self.required_parameter("availabilityDomain")?;
         let in_domain = self

@@ -11,11 +11,11 @@ const ID_PREFIX: &str = "ocid1.dns-zone.oc1..";
 pub(super) struct OciZones(BTreeMap<String, Vec<Value>>);
 
 fn new_zone(name: &str) -> (String, Vec<Value>) {
-    let server = json!({"domain": name, "rtype": "NS", "ttl": 86_400, "rdata": "ns1.oci.test."});
-    (name.to_owned(), vec![server])
+    let ns_record = json!({"domain": name, "rtype": "NS", "ttl": 86_400, "rdata": "ns1.oci.test."});
+    (name.to_owned(), vec![ns_record])
 }
 
-fn show(name: &str) -> Value {
+fn zone_json(name: &str) -> Value {
     let id = format!("{ID_PREFIX}{name}");
     json!({"id": id, "name": name, "scope": "GLOBAL", "lifecycleState": "ACTIVE"})
 }
@@ -40,7 +40,10 @@ impl OciZones {
         match (call.context.request.method.as_str(), path) {
             ("GET", []) => {
                 call.required_parameter("compartmentId")?;
-                Ok(call.page(self.0.keys().map(|it| show(it)).collect(), "name scope"))
+                Ok(call.page(
+                    self.0.keys().map(|it| zone_json(it)).collect(),
+                    "name scope",
+                ))
             }
             ("POST", []) => {
                 call.fields.text("compartmentId")?;
@@ -50,7 +53,7 @@ impl OciZones {
                     return Err(VendorRefusal::coded(409, code, "The zone exists."));
                 }
                 self.0.extend([new_zone(name)]);
-                Ok(VendorResponse::new(201, show(name)))
+                Ok(VendorResponse::new(201, zone_json(name)))
             }
             ("GET", [zone, "records"]) => {
                 let mut page = call.page(self.records(zone)?.clone(), "domain rtype");

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 const MAX_METADATA_BYTES: usize = 32_000;
 
-fn check_size(gib: &Value) -> VendorResult<()> {
+fn check_disk_size(gib: &Value) -> VendorResult<()> {
     match gib.as_u64() {
         None | Some(50..=32_768) => Ok(()),
         Some(_) => Err(VendorRefusal::new(400, "A volume has 50 to 32768 GB.")),
@@ -88,12 +88,12 @@ impl OciCall<'_, '_> {
         );
         body["shapeConfig"] = self.shape_config()?;
         self.image(text(&request["sourceDetails"], "imageId"))?;
-        check_size(&request["sourceDetails"]["bootVolumeSizeInGBs"])?;
+        check_disk_size(&request["sourceDetails"]["bootVolumeSizeInGBs"])?;
         let disks = items(&request["launchVolumeAttachments"]).iter();
         let disks: Vec<_> = disks.map(|it| &it["launchCreateVolumeDetails"]).collect();
         disks
             .iter()
-            .try_for_each(|it| check_size(&it["sizeInGBs"]))?;
+            .try_for_each(|it| check_disk_size(&it["sizeInGBs"]))?;
         let user_data = STANDARD
             .decode(text(&request["metadata"], "user_data"))
             .ok();
@@ -111,13 +111,13 @@ impl OciCall<'_, '_> {
             text(&request, "shape"),
         ];
         let instance_count = self.store.all("instance").count();
-        let built = self.store.build(
+        let build = self.store.build(
             self.context,
             target,
             text(&request, "displayName"),
             instance_count,
         );
-        let (ready_at, succeeds) = built.map_err(shortage_error)?;
+        let (ready_at, succeeds) = build.map_err(shortage_error)?;
 
         let instance = self.add("instance", body);
         let (id, number) = (instance.id.clone(), instance.number);
@@ -150,7 +150,7 @@ impl OciCall<'_, '_> {
     }
 
     pub(super) fn create_volume(&mut self, body: Value) -> VendorResult<Value> {
-        check_size(&body["sizeInGBs"])?;
+        check_disk_size(&body["sizeInGBs"])?;
         Ok(self.add("volume", body).body.clone())
     }
 

@@ -96,8 +96,11 @@ impl OciCall<'_, '_> {
         let body = self.get(kind, id)?.body.clone();
         let reference = body["id"].to_string();
         let mut others = self.store.objects.iter().filter(|it| it.id != id);
-        if let Some(user) = others.find(|it| it.body.to_string().contains(&reference)) {
-            return Err(VendorRefusal::new(409, format!("{} uses {id}.", user.id)));
+        if let Some(dependent) = others.find(|it| it.body.to_string().contains(&reference)) {
+            return Err(VendorRefusal::new(
+                409,
+                format!("{} uses {id}.", dependent.id),
+            ));
         }
         let ids = ["id", "defaultRouteTableId", "defaultSecurityListId"].map(|it| text(&body, it));
         self.store

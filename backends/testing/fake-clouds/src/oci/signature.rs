@@ -21,16 +21,16 @@ static KEY: LazyLock<RsaKeyPair> = LazyLock::new(|| {
     RsaKeyPair::from_pkcs8(&der).expect("the key is valid")
 });
 
-/// Returns the fingerprint or the session token of a correctly signed request. An account without a token
-/// accepts any key.
+/// Returns the key fingerprint or the session token of a correctly signed request. An account without a configured
+/// token accepts any key.
 pub(super) fn token(account: &FakeAccount, now: Time, request: &VendorRequest) -> Option<String> {
     let header = |name: &str| request.headers.get(name);
-    let proof = header("authorization")?.strip_prefix("Signature ")?;
+    let params = header("authorization")?.strip_prefix("Signature ")?;
     let field = |name: &str| {
-        let mut fields = proof.split(',').filter_map(|it| it.split_once('='));
+        let mut fields = params.split(',').filter_map(|it| it.split_once('='));
         Some(fields.find(|it| it.0 == name)?.1.trim_matches('"'))
     };
-    let names: Vec<&str> = field("headers")?.split(' ').collect();
+    let signed_names: Vec<&str> = field("headers")?.split(' ').collect();
     let mut required = vec!["date", "(request-target)", "host"];
     if matches!(request.method.as_str(), "POST" | "PUT" | "PATCH") {
         required.extend(["content-length", "content-type", "x-content-sha256"]);
@@ -38,11 +38,11 @@ pub(super) fn token(account: &FakeAccount, now: Time, request: &VendorRequest) -
         header("x-content-sha256").filter(|given| **given == hash)?;
     }
     let target = format!("{} {}", request.method.to_lowercase(), header(":path")?);
-    let lines = names.iter().map(|name| match *name {
+    let lines = signed_names.iter().map(|name| match *name {
         "(request-target)" => Some(format!("{name}: {target}")),
         _ => Some(format!("{name}: {}", header(name)?)),
     });
-    let signed = lines.collect::<Option<Vec<_>>>()?.join("\n");
+    let message = lines.collect::<Option<Vec<_>>>()?.join("\n");
     let signature = STANDARD.decode(field("signature")?).ok()?;
     let key = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, KEY.public());
     // The simulated clock may skip ahead of real time, so any date during the account's lifetime is accepted.
@@ -51,10 +51,10 @@ pub(super) fn token(account: &FakeAccount, now: Time, request: &VendorRequest) -
         .ok()?;
     let [first, last] = [Time::ZERO, now].map(|at| account.calendar.unix_seconds(at) as i64);
     let is_valid = field("algorithm")? == "rsa-sha256"
-        && required.iter().all(|name| names.contains(name))
+        && required.iter().all(|name| signed_names.contains(name))
         && (first - 300..last + 300).contains(&date.as_second())
-        && (account.token.is_none() || key.verify(signed.as_bytes(), &signature).is_ok());
-    let id = field("keyId")?;
-    let token = id.strip_prefix("ST$").or(id.split('/').nth(2))?;
+        && (account.token.is_none() || key.verify(message.as_bytes(), &signature).is_ok());
+    let key_id = field("keyId")?;
+    let token = key_id.strip_prefix("ST$").or(key_id.split('/').nth(2))?;
     is_valid.then(|| token.to_owned())
 }

@@ -32,7 +32,7 @@ const fn flavor(
     }
 }
 
-/// The introductory flavors of Nova's documentation, one for servers that boot from a volume, and two of OVHcloud's.
+/// The example flavors of Nova's documentation, one for servers that boot from a volume, and two flavors of OVHcloud.
 pub(super) static FLAVORS: [OpenStackFlavor; 7] = [
     flavor("1", "m1.tiny", 1, 512, 1),
     flavor("2", "m1.small", 1, 2_048, 20),
@@ -87,7 +87,7 @@ pub(super) fn has_image(id: &str) -> bool {
 
 impl FakeOpenStack {
     /// Reports the limits. Only instances are limited, and only if the settings have a quota.
-    pub(super) fn show_limits(&self) -> VendorResponse {
+    pub(super) fn get_limits(&self) -> VendorResponse {
         let servers = self.store.servers.values();
         let flavors: Vec<_> = servers.map(|server| server.flavor).collect();
         let sum = |size: fn(&OpenStackFlavor) -> u32| -> u32 {

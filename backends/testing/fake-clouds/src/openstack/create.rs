@@ -41,24 +41,24 @@ const NO_NETWORK: &str = "Failed to allocate the network(s), not rescheduling.";
 
 const NO_HOST: &str = "No valid host was found. There are not enough hosts available.";
 
-fn refused<T>(status: u16, message: impl Into<String>) -> VendorResult<T> {
+fn refuse<T>(status: u16, message: impl Into<String>) -> VendorResult<T> {
     Err(VendorRefusal::new(status, message))
 }
 
 /// Parses metadata. Keys consist of letters, digits and `-_:. `; keys and values have at most 255 characters.
 pub(super) fn parse_metadata(input: &Value) -> VendorResult<BTreeMap<String, String>> {
-    let mut found = BTreeMap::new();
+    let mut metadata = BTreeMap::new();
     for (name, value) in input.as_object().into_iter().flatten() {
-        let allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_:. ".contains(letter);
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_:. ".contains(letter);
         let short = value.as_str().filter(|text| text.len() <= 255);
-        let is_valid_key = !name.is_empty() && name.len() <= 255 && name.chars().all(allowed);
+        let is_valid_key = !name.is_empty() && name.len() <= 255 && name.chars().all(is_allowed);
         let Some(value) = short.filter(|_| is_valid_key) else {
             let why = format!("Invalid input for field/attribute metadata. Value: {name}.");
-            return refused(400, why);
+            return refuse(400, why);
         };
-        found.insert(name.clone(), value.to_owned());
+        metadata.insert(name.clone(), value.to_owned());
     }
-    Ok(found)
+    Ok(metadata)
 }
 
 fn decode_user_data(encoded: Option<&str>) -> VendorResult<Option<String>> {
@@ -69,7 +69,7 @@ fn decode_user_data(encoded: Option<&str>) -> VendorResult<Option<String>> {
     let decoded = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
     match decoded.filter(|_| text.len() <= USER_DATA_MAX) {
         Some(text) => Ok(Some(text)),
-        None => refused(400, "Invalid input for field/attribute user_data."),
+        None => refuse(400, "Invalid input for field/attribute user_data."),
     }
 }
 
@@ -83,7 +83,7 @@ fn volume_sizes(mapping: &Value) -> Vec<u64> {
 }
 
 /// Checks the image of a new server, and returns the size of its boot volume, if it has one.
-fn boot_volume(request: &Value) -> VendorResult<Option<u64>> {
+fn boot_volume_gib(request: &Value) -> VendorResult<Option<u64>> {
     let mut all = request["block_device_mapping_v2"]
         .as_array()
         .into_iter()
@@ -91,10 +91,10 @@ fn boot_volume(request: &Value) -> VendorResult<Option<u64>> {
     let volume = all.find(|it| it["boot_index"] == 0 && it["destination_type"] == "volume");
     let image = volume.map_or(&request["imageRef"], |it| &it["uuid"]);
     if !image.as_str().is_some_and(has_image) {
-        return refused(400, "Invalid imageRef provided.");
+        return refuse(400, "Invalid imageRef provided.");
     }
     match volume.map(|it| it["volume_size"].as_u64()) {
-        Some(None) => refused(400, "A volume from an image needs a size."),
+        Some(None) => refuse(400, "A volume from an image needs a size."),
         size => Ok(size.flatten()),
     }
 }
@@ -122,24 +122,24 @@ impl FakeOpenStack {
                 "Quota exceeded for instances: Requested 1, but already used {used} of {used} \
                  instances"
             );
-            return refused(403, why);
+            return refuse(403, why);
         }
         let groups = self.requested_groups(&request)?;
-        let connected = self.add_ports(&mut server, &groups);
+        let has_ports = self.add_ports(&mut server, &groups);
         self.account.count_creation("server", &server.name);
         let (duration, succeeds) = self
             .account
             .build_time(context, target, "server", &server.name);
         server.id = self.store.next_id();
         let id = uuid(server.id);
-        let aborted = format!("Build of instance {id} aborted: Failed to provision instance");
+        let failure = format!("Build of instance {id} aborted: Failed to provision instance");
         server.state = match shortage {
             // The scheduler detects the lack of capacity only after the request was accepted.
             Some(_) => OpenStackServerState::Failed(NO_HOST.to_owned()),
-            None if !connected => OpenStackServerState::Failed(NO_NETWORK.to_owned()),
+            None if !has_ports => OpenStackServerState::Failed(NO_NETWORK.to_owned()),
             None => {
                 let end = context.now + duration.max(Span::from_ms(1));
-                OpenStackServerState::Building(end, (!succeeds).then_some(aborted))
+                OpenStackServerState::Building(end, (!succeeds).then_some(failure))
             }
         };
         for port in &server.ports {
@@ -159,36 +159,36 @@ impl FakeOpenStack {
         let mut names = names.map(|(name, _)| name.as_str());
         if let Some(name) = names.find(|name| !PROPERTIES.contains(name)) {
             let why = format!("Additional properties are not allowed ('{name}' was unexpected)");
-            return refused(400, why);
+            return refuse(400, why);
         }
         let text = |name: &str| request[name].as_str();
         let Some(name) = text("name").filter(|name| (1..=255).contains(&name.len())) else {
-            return refused(400, "Invalid input for field/attribute name.");
+            return refuse(400, "Invalid input for field/attribute name.");
         };
         let flavor = text("flavorRef").unwrap_or_default();
         let Some(flavor) = FLAVORS.iter().find(|known| known.id == flavor) else {
-            return refused(400, format!("Flavor {flavor} could not be found."));
+            return refuse(400, format!("Flavor {flavor} could not be found."));
         };
-        let system_disk_gib = boot_volume(request)?;
+        let system_disk_gib = boot_volume_gib(request)?;
         if flavor.disk_gb == 0 && system_disk_gib.is_none() {
-            return refused(
+            return refuse(
                 403,
                 "Only volume-backed servers are allowed for flavors with zero disk.",
             );
         }
         if text("key_name").is_some_and(|name| !self.has_key_pair(name)) {
-            return refused(400, "Invalid key_name provided.");
+            return refuse(400, "Invalid key_name provided.");
         }
         let counts = ["min_count", "max_count"].map(|name| request[name].as_u64());
         if counts
             .iter()
             .any(|count| count.is_some_and(|count| count != 1))
         {
-            return refused(400, "only one server at once can be simulated");
+            return refuse(400, "only one server at once can be simulated");
         }
         let zone = text("availability_zone").unwrap_or(ZONE);
         if zone != ZONE {
-            return refused(400, "The requested availability zone is not available");
+            return refuse(400, "The requested availability zone is not available");
         }
         Ok(OpenStackServer {
             id: 0,
@@ -210,46 +210,46 @@ impl FakeOpenStack {
 
     /// Returns the IDs of the networks and ports that a new server requests. A port must not be in use.
     fn interfaces(&self, requested: &Value) -> VendorResult<Vec<Value>> {
-        let mut found = Vec::new();
+        let mut ids = Vec::new();
         for entry in requested.as_array().into_iter().flatten() {
             let (id, network) = (&entry["port"], &entry["uuid"]);
             if id.is_null() && self.store.get("network", network).is_some() {
-                found.push(network.clone());
+                ids.push(network.clone());
                 continue;
             }
             let Some(port) = self.store.get("port", id) else {
                 let missing = if id.is_null() { network } else { id };
-                return refused(
+                return refuse(
                     400,
                     format!("Port or network {missing} could not be found."),
                 );
             };
             if port["device_id"] != "" {
-                return refused(409, format!("Port {id} is still in use."));
+                return refuse(409, format!("Port {id} is still in use."));
             }
-            found.push(id.clone());
+            ids.push(id.clone());
         }
-        if found.is_empty() {
-            refused(
+        if ids.is_empty() {
+            refuse(
                 400,
                 "'networks' is a required property, with ports or networks",
             )
         } else {
-            Ok(found)
+            Ok(ids)
         }
     }
 
     /// Returns the IDs of the security groups for the ports of a new server.
     fn requested_groups(&self, request: &Value) -> VendorResult<Value> {
-        let mut found = Vec::new();
+        let mut ids = Vec::new();
         for group in request["security_groups"].as_array().into_iter().flatten() {
             let name = group["name"].as_str().unwrap_or_default();
             match self.find_group_id(name) {
-                Some(id) => found.push(id),
-                None => return refused(400, format!("Security group {name} not found.")),
+                Some(id) => ids.push(id),
+                None => return refuse(400, format!("Security group {name} not found.")),
             }
         }
-        Ok(json!(found))
+        Ok(json!(ids))
     }
 
     /// Creates a port in each network that a new server requests. Returns false if a network has no free address.

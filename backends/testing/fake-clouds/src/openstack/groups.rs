@@ -37,11 +37,10 @@ impl FakeOpenStack {
         found.map(|group| group["id"].clone())
     }
 
-    /// Adds the default egress rules of a new group.
-    pub(super) fn allow_outgoing(&mut self, group: &Value) {
+    pub(super) fn add_default_egress(&mut self, group_id: &Value) {
         for family in ["IPv4", "IPv6"] {
             let rule = json!({
-                "security_group_id": group,
+                "security_group_id": group_id,
                 "direction": "egress",
                 "ethertype": family,
                 "protocol": null,

@@ -31,7 +31,8 @@ fn secret(body: &Value) -> Option<&str> {
 }
 
 impl FakeOpenStack {
-    /// Returns the password behind a request: the one for which its token was issued, or the one in a token request.
+    /// Returns the password with which a request's token was obtained or, for a token request, the password in its
+    /// body.
     pub(super) fn password(&self, request: &VendorRequest) -> Option<String> {
         if let Some(token) = request.headers.get("x-auth-token") {
             // An unknown token is refused like a wrong password.

@@ -109,13 +109,13 @@ impl FakeOpenStack {
     ) -> VendorResult<VendorResponse> {
         let unknown = || VendorRefusal::new(404, "The resource could not be found.");
         let (collection, rest) = parts.split_first().ok_or_else(unknown)?;
-        let mut known = KINDS.iter();
-        let kind = known.find(|(path, _)| path == collection);
+        let mut kinds = KINDS.iter();
+        let kind = kinds.find(|(path, _)| path == collection);
         let (_, kind) = *kind.ok_or_else(unknown)?;
         let request = context.request;
         let (status, id) = match (method, rest) {
             ("GET", []) => {
-                let all = self.store.all(kind).map(|object| self.show(kind, object));
+                let all = self.store.all(kind).map(|object| self.render(kind, object));
                 let found: Vec<_> = all.filter(|rendered| matches(request, rendered)).collect();
                 return Ok(VendorResponse::new(200, json!({plural(kind): found})));
             }
@@ -140,7 +140,7 @@ impl FakeOpenStack {
             }
             (_, _) => return Err(unknown()),
         };
-        let rendered = self.show(kind, self.object(kind, &id)?);
+        let rendered = self.render(kind, self.object(kind, &id)?);
         Ok(VendorResponse::new(status, json!({ kind: rendered })))
     }
 
@@ -150,7 +150,7 @@ impl FakeOpenStack {
     }
 
     /// Returns an object with its children: a network's subnets, or a security group's rules.
-    fn show(&self, kind: &str, object: &Value) -> Value {
+    fn render(&self, kind: &str, object: &Value) -> Value {
         let mut rendered = object.clone();
         let id = &object["id"];
         if kind == "network" {
@@ -185,16 +185,16 @@ impl FakeOpenStack {
         self.account.count_creation(kind, name);
         let id = self.store.add(kind, object);
         if kind == "security_group" {
-            self.allow_outgoing(&id);
+            self.add_default_egress(&id);
         }
         Ok(id)
     }
 
     /// Creates security group rules atomically: all or none.
-    fn create_rules(&mut self, all: &[Value]) -> VendorResult<VendorResponse> {
+    fn create_rules(&mut self, specs: &[Value]) -> VendorResult<VendorResponse> {
         let kind = RULE;
         let mut created: Vec<Value> = Vec::new();
-        for fields in all {
+        for fields in specs {
             match self.create(kind, fields) {
                 Ok(id) => created.push(id),
                 Err(refusal) => {
@@ -226,7 +226,7 @@ impl FakeOpenStack {
     /// If a port still uses the object, returns Neutron's error type for the refused deletion.
     fn in_use_error(&self, kind: &str, id: &Value) -> Option<&'static str> {
         let mut ports = self.store.all("port");
-        let (name, used) = match kind {
+        let (code, is_used) = match kind {
             "network" => ("NetworkInUse", ports.any(|it| it["network_id"] == *id)),
             "subnet" => (
                 "SubnetInUse",
@@ -240,14 +240,14 @@ impl FakeOpenStack {
             ),
             _ => return None,
         };
-        used.then_some(name)
+        is_used.then_some(code)
     }
 
     fn delete(&mut self, kind: &str, id: &Value) -> VendorResult<()> {
         self.object(kind, id)?;
-        if let Some(name) = self.in_use_error(kind, id) {
+        if let Some(code) = self.in_use_error(kind, id) {
             let why = format!("Unable to complete operation on {kind} {id}. It is in use.");
-            return Err(VendorRefusal::coded(409, name, why));
+            return Err(VendorRefusal::coded(409, code, why));
         }
         match kind {
             "network" => self.store.remove("subnet", |it| it["network_id"] == *id),

@@ -58,14 +58,14 @@ impl FakeOpenStack {
         let port = self.object("port", &floating["port_id"])?;
         if !self.has_external_gateway(&port["network_id"]) {
             let why = "External network is not reachable from the subnet of the port.";
-            let name = "ExternalGatewayForFloatingIPNotFound";
-            return Err(VendorRefusal::coded(404, name, why));
+            let code = "ExternalGatewayForFloatingIPNotFound";
+            return Err(VendorRefusal::coded(404, code, why));
         }
         floating["fixed_ip_address"] = port["fixed_ips"][0]["ip_address"].clone();
         Ok(())
     }
 
-    /// A floating address outlives its port.
+    /// Detaches any floating address from a port that is being deleted. The address itself remains.
     pub(super) fn release_floating_address(&mut self, port: &Value) {
         for floating in self.store.all_mut("floatingip") {
             if floating["port_id"] == *port {

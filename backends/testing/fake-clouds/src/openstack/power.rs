@@ -30,15 +30,16 @@ const ACTIONS: [(&str, &[&str], &str, &str); 11] = [
 ];
 
 impl FakeOpenStack {
-    /// Returns `None` if the request is not a power action.
+    /// Starts a power action. Returns `None` if the request is another kind of action.
     pub(super) fn change_power(
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
     ) -> VendorResult<Option<VendorResponse>> {
         let body: Value = serde_json::from_slice(&context.request.body).unwrap_or_default();
-        let mut known = ACTIONS.into_iter();
-        let Some((action, allowed, name, final_status)) = known.find(|it| body.get(it.0).is_some())
+        let mut actions = ACTIONS.into_iter();
+        let Some((action, allowed, name, final_status)) =
+            actions.find(|it| body.get(it.0).is_some())
         else {
             return Ok(None);
         };
@@ -49,7 +50,7 @@ impl FakeOpenStack {
                 "Only a hard reboot can be simulated.",
             ));
         }
-        let (number, status) = (server.id, server.status());
+        let (server_id, status) = (server.id, server.status());
         let conflict = match server.state {
             OpenStackServerState::Switching(task) => Some(format!("task_state {}", task.name)),
             OpenStackServerState::Deleting(_) => Some("task_state deleting".to_owned()),
@@ -65,10 +66,14 @@ impl FakeOpenStack {
                 ("reboot", "ACTIVE") => "HARD_REBOOT",
                 (_, status) => status,
             },
-            until: context.now + context.slowed(POWER_CHANGE_TIME),
+            ends_at: context.now + context.slowed(POWER_CHANGE_TIME),
             final_status,
         };
-        let server = self.store.servers.get_mut(&number).expect("it was found");
+        let server = self
+            .store
+            .servers
+            .get_mut(&server_id)
+            .expect("it was found");
         server.state = OpenStackServerState::Switching(task);
         Ok(Some(accepted()))
     }

@@ -61,7 +61,7 @@ pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
     }
 }
 
-/// Only Neutron shows the refusal's code.
+/// Builds the error response in the service's format. Only Neutron shows the refusal's code.
 pub(super) fn response(refusal: VendorRefusal, service: OpenStackService) -> VendorResponse {
     let (status, message) = (refusal.status, &refusal.message);
     let body = match service {

@@ -46,8 +46,8 @@ impl FakeOpenStack {
         self.object("router", router)?;
         let (subnet, port) = (&body["subnet_id"], &body["port_id"]);
         let is_target = |it: &&Value| {
-            let named = it["id"] == *port || it["fixed_ips"][0]["subnet_id"] == *subnet;
-            named && it["device_id"] == *router
+            let is_named = it["id"] == *port || it["fixed_ips"][0]["subnet_id"] == *subnet;
+            is_named && it["device_id"] == *router
         };
         let existing = self.store.all("port").find(is_target).cloned();
         match (action, existing) {
@@ -78,8 +78,8 @@ impl FakeOpenStack {
                 });
                 if is_needed {
                     let why = "Router interface is required by one or more floating IPs.";
-                    let name = "RouterInterfaceInUseByFloatingIP";
-                    return Err(VendorRefusal::coded(409, name, why));
+                    let code = "RouterInterfaceInUseByFloatingIP";
+                    return Err(VendorRefusal::coded(409, code, why));
                 }
                 self.store.remove("port", |it| it["id"] == port["id"]);
                 Ok(json!({"id": router, "port_id": port["id"]}))

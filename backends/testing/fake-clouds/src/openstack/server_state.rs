@@ -60,12 +60,12 @@ pub(super) struct PowerTask {
     pub(super) name: &'static str,
     /// The server's status while the task runs.
     pub(super) status: &'static str,
-    pub(super) until: Time,
+    pub(super) ends_at: Time,
     pub(super) final_status: &'static str,
 }
 
 impl PowerTask {
-    pub(super) fn result(&self) -> OpenStackServerState {
+    pub(super) fn final_state(&self) -> OpenStackServerState {
         match self.final_status {
             "ACTIVE" => OpenStackServerState::Active,
             status => OpenStackServerState::Halted(status),

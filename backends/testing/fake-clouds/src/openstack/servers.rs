@@ -25,14 +25,14 @@ impl FakeOpenStack {
         let mut deleted = Vec::new();
         for server in self.store.servers.values_mut() {
             match &server.state {
-                OpenStackServerState::Building(until, failed) if *until <= now => {
-                    server.state = match failed.clone() {
+                OpenStackServerState::Building(until, failure) if *until <= now => {
+                    server.state = match failure.clone() {
                         Some(why) => OpenStackServerState::Failed(why),
                         None => OpenStackServerState::Active,
                     };
                 }
-                OpenStackServerState::Switching(task) if task.until <= now => {
-                    server.state = task.result();
+                OpenStackServerState::Switching(task) if task.ends_at <= now => {
+                    server.state = task.final_state();
                 }
                 OpenStackServerState::Deleting(until) if *until <= now => deleted.push(server.id),
                 _ => {}
@@ -43,7 +43,7 @@ impl FakeOpenStack {
         }
     }
 
-    /// Ports that Nova did not create are only detached.
+    /// Removes a server with the ports that Nova created for it. Its other ports are only detached.
     fn remove_server(&mut self, id: u64) {
         let server = self.store.servers.remove(&id);
         for port in server.into_iter().flat_map(|server| server.own_ports) {
@@ -70,17 +70,17 @@ impl FakeOpenStack {
                 let all: Vec<_> = FLAVORS.iter().map(OpenStackFlavor::to_json).collect();
                 Ok(VendorResponse::new(200, json!({ "flavors": all })))
             }
-            ("GET", ["limits"]) => Ok(self.show_limits()),
+            ("GET", ["limits"]) => Ok(self.get_limits()),
             ("GET", ["servers", "detail"]) => Ok(self.list_servers(context)),
             ("POST", ["servers"]) => self.create_server(context),
             ("GET", ["servers", id]) => {
-                let body = self.show_server(self.server(id)?);
+                let body = self.server_json(self.server(id)?);
                 Ok(VendorResponse::new(200, json!({ "server": body })))
             }
             ("DELETE", ["servers", id]) => self.delete_server(context, id),
             ("POST", ["servers", id, "action"]) => {
-                let switched = self.change_power(context, id)?;
-                switched.map_or_else(|| self.change_groups(context, id), Ok)
+                let response = self.change_power(context, id)?;
+                response.map_or_else(|| self.change_groups(context, id), Ok)
             }
             ("PUT", ["servers", id, "metadata"]) => self.replace_metadata(context, id),
             ("GET", ["os-keypairs"]) => {
@@ -90,7 +90,7 @@ impl FakeOpenStack {
             }
             ("POST", ["os-keypairs"]) => self.create_key_pair(context),
             ("DELETE", ["os-keypairs", name]) => {
-                // Spaces are the only characters in names that a URL encodes.
+                // Of the characters that key pair names may have, only spaces are percent-encoded.
                 let name = name.replace("%20", " ");
                 if !self.has_key_pair(&name) {
                     return Err(refusal::not_found("Keypair", &name));
@@ -126,12 +126,12 @@ impl FakeOpenStack {
         found.ok_or_else(|| refusal::not_found("Instance", id))
     }
 
-    /// Nova treats the name as a pattern; the model matches it as a substring.
+    /// Lists servers. Nova treats the `name` filter as a pattern; the model matches it as a substring.
     fn list_servers(&self, context: &VendorContext<'_>) -> VendorResponse {
-        let part = context.request.parameter("name").unwrap_or_default();
+        let filter = context.request.parameter("name").unwrap_or_default();
         let all = self.store.servers.values();
-        let found = all.filter(|server| server.name.contains(part));
-        let body: Vec<_> = found.map(|server| self.show_server(server)).collect();
+        let found = all.filter(|server| server.name.contains(filter));
+        let body: Vec<_> = found.map(|server| self.server_json(server)).collect();
         VendorResponse::new(200, json!({ "servers": body }))
     }
 
@@ -141,12 +141,12 @@ impl FakeOpenStack {
         id: &str,
     ) -> VendorResult<VendorResponse> {
         let server = self.server(id)?;
-        let (id, failed) = (server.id, server.status() == "ERROR");
+        let (id, has_failed) = (server.id, server.status() == "ERROR");
         if let OpenStackServerState::Deleting(_) = server.state {
             return Ok(VendorResponse::no_content());
         }
         let duration = self.account.deletion_time(context, "server", &server.name);
-        if failed {
+        if has_failed {
             // A failed server is on no host, so it is deleted immediately.
             self.remove_server(id);
         } else if let Some(server) = self.store.servers.get_mut(&id) {
@@ -163,7 +163,7 @@ impl FakeOpenStack {
     ) -> VendorResult<VendorResponse> {
         let ports = self.server(id)?.ports.clone();
         let fields = OpenStackFields::read(&context.request.body)?;
-        let (adds, group) = match (
+        let (should_add, group) = match (
             fields.object("addSecurityGroup")?,
             fields.object("removeSecurityGroup")?,
         ) {
@@ -172,13 +172,13 @@ impl FakeOpenStack {
             (_, _) => return Err(VendorRefusal::new(400, "There is no such action")),
         };
         let name = group.text("name")?;
-        let found = self.find_group_id(name);
-        let found = found.ok_or_else(|| refusal::not_found("Security group", name))?;
+        let group_id = self.find_group_id(name);
+        let group_id = group_id.ok_or_else(|| refusal::not_found("Security group", name))?;
         for port in &ports {
             let port = self.store.get_mut("port", port);
             if let Some(groups) = port.and_then(|port| port["security_groups"].as_array_mut()) {
-                groups.retain(|group| *group != found);
-                groups.extend(adds.then(|| found.clone()));
+                groups.retain(|group| *group != group_id);
+                groups.extend(should_add.then(|| group_id.clone()));
             }
         }
         Ok(accepted())
@@ -194,8 +194,8 @@ impl FakeOpenStack {
             return fields.reject("keypair", "is missing");
         };
         let (name, line) = (pair.text("name")?, pair.text("public_key")?);
-        let allowed = |letter: char| letter.is_ascii_alphanumeric() || "_- ".contains(letter);
-        if name.is_empty() || name.len() > 255 || !name.chars().all(allowed) {
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "_- ".contains(letter);
+        if name.is_empty() || name.len() > 255 || !name.chars().all(is_allowed) {
             return pair.reject("name", "Keypair name contains unsafe characters");
         }
         let Some(fingerprint) = fingerprint(line) else {
@@ -230,16 +230,16 @@ impl FakeOpenStack {
             let network = self.store.get("network", &port["network_id"]);
             let name = network.and_then(|network| network["name"].as_str());
             let address = |address: &Value, kind: &str| json!({"addr": address, "version": 4, "OS-EXT-IPS:type": kind});
-            let mut body = vec![address(&port["fixed_ips"][0]["ip_address"], "fixed")];
+            let mut entries = vec![address(&port["fixed_ips"][0]["ip_address"], "fixed")];
             let floating = self.store.all("floatingip");
             let floating = floating.filter(|it| it["port_id"] == port["id"]);
-            body.extend(floating.map(|it| address(&it["floating_ip_address"], "floating")));
-            networks.insert(name.unwrap_or_default().to_owned(), json!(body));
+            entries.extend(floating.map(|it| address(&it["floating_ip_address"], "floating")));
+            networks.insert(name.unwrap_or_default().to_owned(), json!(entries));
         }
         Value::Object(networks)
     }
 
-    fn show_server(&self, server: &OpenStackServer) -> Value {
+    fn server_json(&self, server: &OpenStackServer) -> Value {
         let groups = self.store.groups_of(server).into_iter();
         let groups: Vec<_> = groups.map(|name| json!({ "name": name })).collect();
         let task = match server.state {

@@ -21,7 +21,7 @@ pub(super) struct OpenStackStore {
 }
 
 impl OpenStackStore {
-    /// Creates a store with an external network of these addresses, which is visible to every project.
+    /// Creates a store with the external network, which has the range `addresses` and is visible to every project.
     pub(super) fn new(addresses: Ipv4Net) -> Self {
         let mut store = Self {
             // The lowest IDs are reserved for images.
@@ -53,7 +53,7 @@ impl OpenStackStore {
         self.last_id
     }
 
-    /// Returns the new object's UUID.
+    /// Adds an object and returns its new UUID.
     pub(super) fn add(&mut self, kind: &'static str, mut value: Value) -> Value {
         let id = self.next_id();
         let uuid = json!(uuid(id));

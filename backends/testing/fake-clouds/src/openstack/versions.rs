@@ -7,20 +7,20 @@ use serde_json::{Value, json};
 /// Returns the document at the root of a service or of its version, or `None` for other requests.
 pub(super) fn document(request: &VendorRequest, service: OpenStackService) -> Option<Value> {
     let parts: Vec<&str> = request.path.trim_matches('/').split('/').collect();
-    let (path, id) = match service {
+    let (segment, id) = match service {
         OpenStackService::Identity => ("v3", "v3.14"),
         OpenStackService::Network => ("v2.0", "v2.0"),
         OpenStackService::Compute => ("v2.1", "v2.1"),
         OpenStackService::Image => ("v2", "v2.15"),
     };
-    let is_known_version = parts.get(1).is_none_or(|version| *version == path);
+    let is_known_version = parts.get(1).is_none_or(|version| *version == segment);
     if request.method != "GET" || parts.len() > 2 || !is_known_version {
         return None;
     }
     let host = request.headers.get("host");
     let host = host.map_or("localhost", String::as_str);
-    let address = format!("http://{host}/{}/{path}/", parts[0]);
-    let links = json!([{"rel": "self", "href": address}]);
+    let url = format!("http://{host}/{}/{segment}/", parts[0]);
+    let links = json!([{"rel": "self", "href": url}]);
     let mut version = json!({"id": id, "status": "CURRENT", "links": links});
     match service {
         OpenStackService::Identity => version["status"] = json!("stable"),

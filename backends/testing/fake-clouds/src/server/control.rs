@@ -13,11 +13,11 @@ pub(super) fn control(
     body: &[u8],
 ) -> VendorResponse {
     let now = shared.clock.now();
-    let mut world = shared.world();
+    let mut model = shared.model();
     let fault_id = path.strip_prefix("faults/").map(str::parse::<u32>);
     match (method, path, fault_id) {
         ("GET", "faults", _) => {
-            let all = world
+            let all = model
                 .faults
                 .list()
                 .map(|(id, fault, hits)| json!({"id": id, "fault": fault, "hits": hits}));
@@ -25,7 +25,7 @@ pub(super) fn control(
         }
         ("POST", "faults", _) => match faults::read(body) {
             Ok(parsed) => {
-                let faults = &mut world.faults;
+                let faults = &mut model.faults;
                 let ids = parsed.into_iter().map(|fault| faults.inject(now, fault));
                 VendorResponse::new(201, json!({"ids": ids.collect::<Vec<_>>()}))
             }
@@ -38,18 +38,18 @@ pub(super) fn control(
             }
         },
         ("DELETE", "faults", _) => {
-            world.faults.clear();
+            model.faults.clear();
             VendorResponse::no_content()
         }
-        ("DELETE", _, Some(Ok(id))) if world.faults.remove(VendorFaultId(id)) => {
+        ("DELETE", _, Some(Ok(id))) if model.faults.remove(VendorFaultId(id)) => {
             VendorResponse::no_content()
         }
         ("GET", "requests", _) => {
-            VendorResponse::new(200, json!({"requests": world.requests.len()}))
+            VendorResponse::new(200, json!({"requests": model.requests.len()}))
         }
-        ("GET", "company", _) => VendorResponse::new(200, world.vendor.at(now).company_objects()),
+        ("GET", "company", _) => VendorResponse::new(200, model.vendor.at(now).company_objects()),
         ("GET", "machines", _) => {
-            let all = world.vendor.at(now).machines().into_iter().map(|it| {
+            let all = model.vendor.at(now).machines().into_iter().map(|it| {
                 json!({
                     "name": it.name, "public": it.public,
                     "private": it.private.first().map(|it| it.address),
@@ -59,7 +59,7 @@ pub(super) fn control(
             VendorResponse::new(200, json!({"machines": all.collect::<Vec<_>>()}))
         }
         ("GET", "things", _) => {
-            let all = world
+            let all = model
                 .vendor
                 .at(now)
                 .cloud_objects()

@@ -13,13 +13,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) async fn sync_machines(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHost>) {
     let mut closing = shared.closing.clone();
     let mut running = BTreeSet::new();
-    let mut closed = false;
+    let mut is_closed = false;
     loop {
-        let desired = if closed {
+        let desired = if is_closed {
             Vec::new()
         } else {
             let now = shared.clock.now();
-            shared.world().vendor.at(now).machines()
+            shared.model().vendor.at(now).machines()
         };
         match next_change(desired, &running) {
             Some(MachineChange::Start(machine)) => {
@@ -30,12 +30,12 @@ pub(super) async fn sync_machines(shared: Arc<FakeCloudState>, host: Arc<dyn Mac
                 host.stop(&id).await;
                 running.remove(&id);
             }
-            None if closed => return,
+            None if is_closed => return,
             None => {
                 tokio::select! {
                     () = tokio::time::sleep(POLL_INTERVAL) => {}
                     // An error means that the handle was dropped.
-                    _ = closing.wait_for(|closing| *closing) => closed = true,
+                    _ = closing.wait_for(|closing| *closing) => is_closed = true,
                 }
             }
         }

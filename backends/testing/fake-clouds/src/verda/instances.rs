@@ -17,32 +17,32 @@ pub(super) const KEY: &str = "key";
 
 const ASSUMED_ACTION_TIME: Span = Span::from_secs(15);
 
-fn one_of<'a>(fields: &'a JsonFields, name: &str, known: &[&str]) -> VendorResult<&'a str> {
+fn one_of<'a>(fields: &'a JsonFields, name: &str, allowed: &[&str]) -> VendorResult<&'a str> {
     match fields.text(name)? {
-        text if known.contains(&text) => Ok(text),
+        text if allowed.contains(&text) => Ok(text),
         _ => fields.reject(name, "is not valid"),
     }
 }
 
 fn tags(fields: &JsonFields) -> VendorResult<BTreeMap<String, String>> {
-    let mut all = BTreeMap::new();
+    let mut tags = BTreeMap::new();
     for tag in fields.objects("tags")? {
         let (key, value) = (
             tag.text("key")?,
             tag.maybe_text("value")?.unwrap_or_default(),
         );
-        all.insert(key.to_lowercase(), value.to_owned());
-        if all.len() > 10 || key.len() > 63 || value.len() > 127 {
+        tags.insert(key.to_lowercase(), value.to_owned());
+        if tags.len() > 10 || key.len() > 63 || value.len() > 127 {
             return fields.reject("tags", "are too many or too long");
         }
     }
-    Ok(all)
+    Ok(tags)
 }
 
 /// A validated request for a volume.
 struct VolumeOrder {
     name: String,
-    size: u64,
+    size_gb: u64,
     is_os: bool,
     spot_policy: Option<String>,
 }
@@ -54,13 +54,13 @@ impl VolumeOrder {
         }
         Ok(Self {
             name: fields.text("name")?.to_owned(),
-            size: fields.number("size")?,
+            size_gb: fields.number("size")?,
             is_os,
             spot_policy: fields.maybe_text("on_spot_discontinue")?.map(str::to_owned),
         })
     }
 
-    /// Reads the volumes of a new instance, the system disk first. Unlike Verda, the model has no default for it.
+    /// Reads the volumes of a new instance, the system disk first. Unlike Verda, the model has no default system disk.
     fn of_instance(fields: &JsonFields) -> VendorResult<Vec<Self>> {
         let Some(system) = fields.object("os_volume")? else {
             return fields.reject("os_volume", "is required by the simulation");
@@ -79,7 +79,7 @@ impl VolumeOrder {
         instance: Option<&str>,
     ) -> String {
         let body = json!({
-            "name": self.name, "size": self.size, "type": "NVMe", "is_os_volume": self.is_os,
+            "name": self.name, "size": self.size_gb, "type": "NVMe", "is_os_volume": self.is_os,
             "instance_id": instance, "status": instance.map_or("detached", |_| "attached"),
             "created_at": store.account.calendar.timestamp(context.now),
         });
@@ -167,7 +167,7 @@ pub(super) fn create(
     Ok(id)
 }
 
-pub(super) fn act(
+pub(super) fn apply_action(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     fields: &JsonFields,
@@ -213,13 +213,13 @@ pub(super) fn act(
     Ok(VendorResponse::new(status, results.into()))
 }
 
-/// Without `volume_ids`, the system disk goes to the trash. Volumes that are not deleted are detached.
+/// Moves the volumes in `volume_ids` (by default the system disk) to the trash, and detaches the instance's others.
 fn release_volumes(store: &mut JsonStore, instance: &str, fields: &JsonFields) -> VendorResult<()> {
-    let named = fields.texts("volume_ids")?;
+    let to_delete = fields.texts("volume_ids")?;
     if fields.flag("delete_permanently", false)? {
         store
             .objects
-            .retain(|it| it.kind != VOLUME || !named.contains(&it.id));
+            .retain(|it| it.kind != VOLUME || !to_delete.contains(&it.id));
     }
     for volume in store
         .objects
@@ -227,7 +227,7 @@ fn release_volumes(store: &mut JsonStore, instance: &str, fields: &JsonFields) -
         .filter(|it| it.text("instance_id") == instance)
     {
         let is_deleted = match fields.get("volume_ids") {
-            Some(_) => named.contains(&volume.id),
+            Some(_) => to_delete.contains(&volume.id),
             None => volume.body["is_os_volume"] == true,
         };
         volume.body["status"] = json!(if is_deleted { "deleted" } else { "detached" });

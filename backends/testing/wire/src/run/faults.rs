@@ -56,13 +56,13 @@ impl WireRun<'_> {
             .collect();
         let dead_machines: Vec<ResourceId> = machines.iter().map(|node| node.id.clone()).collect();
         let load_balancers = self.hosts.load_balancers.iter();
-        let hit = load_balancers.filter(|known| dead_machines.contains(&known.id));
-        let hosts: Vec<IpAddr> = hit.map(|known| IpAddr::V4(known.address)).collect();
+        let affected = load_balancers.filter(|known| dead_machines.contains(&known.id));
+        let hosts: Vec<IpAddr> = affected.map(|known| IpAddr::V4(known.address)).collect();
         let others = self.other_hosts(&hosts);
         let pairs = hosts
             .iter()
             .flat_map(|one| others.iter().map(|other| (*one, *other)));
-        let (what, stops_host) = match fault.verb {
+        let (effect, stops_host) = match fault.verb {
             FaultVerb::NodeKill => ("power cut", true),
             FaultVerb::NodeDestroy => ("destroyed", true),
             FaultVerb::NodePause => ("paused", false),
@@ -77,7 +77,7 @@ impl WireRun<'_> {
         };
         stopped_hosts.extend(servers.iter().map(|server| IpAddr::V4(server.address)));
         (!names.is_empty()).then(|| WireFault {
-            label: format!("{}: {what}", names.join(", ")),
+            label: format!("{}: {effect}", names.join(", ")),
             held_links: pairs.collect(),
             stopped_hosts,
             is_permanent: fault.verb == FaultVerb::NodeDestroy,
@@ -96,17 +96,17 @@ impl WireRun<'_> {
 
     pub(super) fn inject(&mut self, fault: &WireFault) {
         for link in &fault.held_links {
-            if add_reason(&mut self.held_links, link) {
+            if increment(&mut self.held_links, link) {
                 self.sim.hold(link.0, link.1);
             }
         }
         for host in &fault.stopped_hosts {
-            if add_reason(&mut self.stopped_hosts, host) {
+            if increment(&mut self.stopped_hosts, host) {
                 self.sim.crash(*host);
             }
         }
         for machine in &fault.dead_machines {
-            add_reason(&mut self.dead_machines, machine);
+            increment(&mut self.dead_machines, machine);
         }
         self.update_backends();
     }
@@ -117,17 +117,17 @@ impl WireRun<'_> {
             return;
         }
         for link in &fault.held_links {
-            if remove_reason(&mut self.held_links, link) {
+            if decrement(&mut self.held_links, link) {
                 self.sim.release(link.0, link.1);
             }
         }
         for host in &fault.stopped_hosts {
-            if remove_reason(&mut self.stopped_hosts, host) {
+            if decrement(&mut self.stopped_hosts, host) {
                 self.sim.bounce(*host);
             }
         }
         for machine in &fault.dead_machines {
-            remove_reason(&mut self.dead_machines, machine);
+            decrement(&mut self.dead_machines, machine);
         }
         self.update_backends();
         let text = format!("{}: over", fault.label);
@@ -144,15 +144,15 @@ impl WireRun<'_> {
     }
 }
 
-/// Counts a fault on a link, host or machine. Returns true if no other fault affects it.
-fn add_reason<K: Ord + Clone>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
+/// Increments the count of faults on a link, host or machine. Returns true if this is the only one.
+fn increment<K: Ord + Clone>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.entry(key.clone()).or_default();
     *count += 1;
     *count == 1
 }
 
-/// Uncounts a fault on a link, host or machine. Returns true if no other fault affects it.
-fn remove_reason<K: Ord>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
+/// Decrements the count of faults on a link, host or machine. Returns true if none is left.
+fn decrement<K: Ord>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.get_mut(key).expect("it was counted");
     *count -= 1;
     let is_last = *count == 0;

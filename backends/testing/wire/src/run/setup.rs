@@ -98,7 +98,7 @@ impl<'a> WireRun<'a> {
 
     fn add_clients(&mut self) {
         let scenario = Arc::clone(self.scenario);
-        let phases: Span = scenario
+        let until: Span = scenario
             .phases
             .iter()
             .fold(WARM_UP, |sum, phase| sum + phase.duration.0);
@@ -112,7 +112,7 @@ impl<'a> WireRun<'a> {
                 systems: client_systems(clients),
                 connect_timeout: clients.connect_timeout.map(|timeout| timeout.0),
                 timeout: clients.timeout.0,
-                until: phases,
+                until,
             });
             let servers = self
                 .hosts

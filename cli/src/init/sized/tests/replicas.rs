@@ -58,7 +58,7 @@ fn with_operator(mut items: Vec<Value>) -> Vec<Value> {
 /// The manifest with its workloads, and the codes of its findings.
 fn checked(files: &StarterFiles) -> (Manifest, Vec<&'static str>) {
     let workloads = &files.workloads.as_ref().unwrap().1;
-    let (manifest, mut findings) = imported(&files.manifest, "workloads", workloads).unwrap();
+    let (manifest, mut findings) = load_manifest(&files.manifest, "workloads", workloads).unwrap();
     findings.extend(quorate_validate::validate(&manifest));
     (manifest, findings.iter().map(|it| it.code).collect())
 }

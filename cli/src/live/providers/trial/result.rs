@@ -24,8 +24,8 @@ const CHECKS: [&str; 11] = [
 ];
 
 /// Renders a table with a column for each provider. A dash marks a check that did not run for that provider.
-pub(super) fn text(result: &TrialResult, trial: &Manifest) -> String {
-    let providers = &trial.spec.providers;
+pub(super) fn text(result: &TrialResult, manifest: &Manifest) -> String {
+    let providers = &manifest.spec.providers;
     let cell = |provider: &str, check: &str| {
         let ran = result
             .checks
@@ -63,9 +63,9 @@ pub(super) fn text(result: &TrialResult, trial: &Manifest) -> String {
 }
 
 /// Renders the JSON report. It takes only types, regions and images from the manifest, and nothing about credentials.
-pub(super) fn to_json(result: &TrialResult, trial: &Manifest) -> String {
-    let providers = trial.spec.providers.iter().map(|provider| {
-        let pool = trial
+pub(super) fn to_json(result: &TrialResult, manifest: &Manifest) -> String {
+    let providers = manifest.spec.providers.iter().map(|provider| {
+        let pool = manifest
             .spec
             .node_pools
             .iter()

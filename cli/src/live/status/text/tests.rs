@@ -36,10 +36,10 @@ fn status_after(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
     }
 }
 
-fn render(status: &Status, nodes: bool) -> String {
+fn render(status: &Status, show_nodes: bool) -> String {
     let view = View {
-        nodes,
-        resources: false,
+        show_nodes,
+        show_resources: false,
         width: Width::Columns(100),
         plan: "quorate plan".to_owned(),
         apply: "quorate apply".to_owned(),

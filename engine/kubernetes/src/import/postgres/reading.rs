@@ -37,7 +37,7 @@ impl PostgresClusters {
             let (name, mut controller, spec) = read(raw, namespace)?;
             let key = (kind.clone(), name.clone());
             controller.line = objects.custom.get(&key).map_or(0, |it| it.line);
-            if self.0.get(&name).is_some_and(|known| *known != spec) {
+            if self.0.get(&name).is_some_and(|earlier| *earlier != spec) {
                 objects.add_unknown(Unknown {
                     line: controller.line,
                     ..Unknown::new(UnknownReason::Duplicate, &format!("{kind} {name}"), "")
@@ -71,8 +71,8 @@ fn read(
     let text = object.to_string();
     let (name, mut controller) =
         Controller::read(&raw.with_json(text.as_bytes()), &filtered.unknown)?;
-    for (key, harmless) in SUSPENSIONS {
-        if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != harmless) {
+    for (key, normal) in SUSPENSIONS {
+        if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != normal) {
             let rules = &mut Arc::make_mut(&mut controller.pod).unknown_rules;
             rules.push(format!("it has the annotation `{key}`"));
         }

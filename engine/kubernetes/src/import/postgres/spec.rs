@@ -116,7 +116,7 @@ impl ClusterSpec {
     pub(super) fn as_stateful_set(&self, name: &str) -> Value {
         let selector =
             json!({"matchLabels": {"cnpg.io/cluster": name, "cnpg.io/podRole": "instance"}});
-        let own = [
+        let standard = [
             ("cnpg.io/cluster", name),
             ("cnpg.io/podRole", "instance"),
             ("app.kubernetes.io/name", "postgresql"),
@@ -125,7 +125,7 @@ impl ClusterSpec {
             ("app.kubernetes.io/managed-by", "cloudnative-pg"),
         ];
         let mut labels = self.inherited_metadata.labels.clone();
-        labels.extend(own.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        labels.extend(standard.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let metadata =
             json!({"labels": labels, "annotations": self.inherited_metadata.annotations});
         let mut claims = vec![self.storage.claim(name)];
@@ -165,8 +165,8 @@ impl ClusterSpec {
     }
 }
 
-fn with_defaults(own: Option<&Value>, mut defaults: Value) -> Value {
-    for (key, value) in own.and_then(Value::as_object).into_iter().flatten() {
+fn with_defaults(overrides: Option<&Value>, mut defaults: Value) -> Value {
+    for (key, value) in overrides.and_then(Value::as_object).into_iter().flatten() {
         defaults[key] = value.clone();
     }
     defaults
@@ -203,14 +203,14 @@ impl Affinity {
 impl Storage {
     fn claim(&self, name: &str) -> Value {
         // Helm charts render empty values for the fields that they do not use.
-        let first = |all: [&Value; 2]| {
+        let first_set = |all: [&Value; 2]| {
             all.into_iter()
                 .find(|it| !it.is_null() && **it != "")
                 .cloned()
         };
         let template = &self.pvc_template;
-        let size = first([&self.size, &template["resources"]["requests"]["storage"]]);
-        let class = first([&self.class, &template["storageClassName"]]);
+        let size = first_set([&self.size, &template["resources"]["requests"]["storage"]]);
+        let class = first_set([&self.class, &template["storageClassName"]]);
         let spec = json!({"storageClassName": class, "resources": {"requests": {"storage": size}}});
         json!({"metadata": {"name": name}, "spec": spec})
     }

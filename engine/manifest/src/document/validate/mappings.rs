@@ -42,8 +42,8 @@ impl<'s> SchemaValidator<'s> {
                 entries.next();
                 continue;
             }
-            let known = shape.fields.iter().find(|(name, _)| *name == entry.key);
-            match (known, shape.additional) {
+            let declared = shape.fields.iter().find(|(name, _)| *name == entry.key);
+            match (declared, shape.additional) {
                 (Some((_, inner)), _) => self.node(inner, &entry.value, &location),
                 (None, Some(inner)) => self.node(inner, &entry.value, &location),
                 (None, None) => self.report_unknown(&shape, entry, &location),

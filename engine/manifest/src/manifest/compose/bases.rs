@@ -6,7 +6,6 @@ use crate::manifest::{API_VERSION, KIND};
 use crate::text::plain;
 use crate::yaml::{self, ParsedYaml, YamlNode, YamlScalar, YamlValue, quote};
 
-/// The maximum number of files that one manifest may extend.
 const MAX_BASES: usize = 32;
 
 /// A file that a manifest extends.
@@ -50,11 +49,11 @@ pub(super) fn layers(
 impl BaseReader<'_> {
     fn add(&mut self, path: String, mut root: YamlNode) {
         if let Some(entry) = root.take("extends") {
-            let named = match &entry.value.value {
+            let base_nodes = match &entry.value.value {
                 YamlValue::Sequence(items) => items.iter().map(|it| (it, it.head())).collect(),
                 _ => vec![(&entry.value, entry.head())],
             };
-            for (node, span) in named {
+            for (node, span) in base_nodes {
                 match node.scalar() {
                     Some(YamlScalar::Text(name)) if !name.is_empty() && !name.contains("${") => {
                         self.extend(resolve_path(&path, name), span);
@@ -104,8 +103,8 @@ impl BaseReader<'_> {
         }
         self.elements += parsed.documents.iter().map(count_elements).sum::<usize>();
         if self.elements > yaml::MAX_NODES {
-            let most = yaml::MAX_NODES;
-            let message = format!("the extended files have more than {most} elements together");
+            let limit = yaml::MAX_NODES;
+            let message = format!("the extended files have more than {limit} elements together");
             return (self.findings).error(
                 "extends-too-many",
                 span,
@@ -125,17 +124,17 @@ impl BaseReader<'_> {
         self.add(path, root.unwrap_or(empty));
     }
 
-    /// Returns a file's only document, with its spans moved to the file's number.
-    fn document(&mut self, parsed: ParsedYaml, number: usize) -> Option<YamlNode> {
+    /// Returns a file's only document, with its spans moved to the file with this index.
+    fn document(&mut self, parsed: ParsedYaml, index: usize) -> Option<YamlNode> {
         for Diagnostic { finding, span } in parsed.diagnostics {
-            self.findings.add(finding, span.in_file(number));
+            self.findings.add(finding, span.in_file(index));
         }
         let mut documents = parsed.documents.into_iter();
         let mut root = documents.next()?;
-        set_file(&mut root, number);
+        set_file(&mut root, index);
         if let Some(second) = documents.next() {
             let message = "a file in `extends` has one document, and a second one begins here";
-            let (span, fix) = (second.head().in_file(number), "keep one document per file");
+            let (span, fix) = (second.head().in_file(index), "keep one document per file");
             self.findings.error("second-document", span, message, fix);
         }
         Some(root)
@@ -144,24 +143,24 @@ impl BaseReader<'_> {
 
 /// Whether a file has a top-level manifest field, and is not of another kind. `root` is `None` for invalid YAML.
 fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
-    let is_own =
+    let is_our_key =
         |key: &str| ["spec", "variables", "extends"].contains(&key) || key.starts_with("x-");
     let Some(root) = root else {
         let text = String::from_utf8_lossy(bytes);
         let mut lines = text.trim_start_matches('\u{feff}').lines();
-        let has_own = |line: &str| line.split_once(':').is_some_and(|(key, _)| is_own(key));
-        return text.trim().is_empty() || text.contains(API_VERSION) || lines.any(has_own);
+        let has_our_key = |line: &str| line.split_once(':').is_some_and(|(key, _)| is_our_key(key));
+        return text.trim().is_empty() || text.contains(API_VERSION) || lines.any(has_our_key);
     };
     let YamlValue::Mapping(entries) = &root.value else {
         return false;
     };
-    let field_is = |name, own| root.get(name).map(|it| it.text() == Some(own));
+    let field_is = |name, expected| root.get(name).map(|it| it.text() == Some(expected));
     let identity = [field_is("apiVersion", API_VERSION), field_is("kind", KIND)];
     let mut keys = entries.iter().map(|it| it.key.as_str());
     !identity.contains(&Some(false))
         && (keys.clone().all(|it| IDENTITY.contains(&it))
             || identity[0].is_some()
-            || keys.any(is_own))
+            || keys.any(is_our_key))
 }
 
 fn count_elements(node: &YamlNode) -> usize {
@@ -172,15 +171,15 @@ fn count_elements(node: &YamlNode) -> usize {
     }
 }
 
-fn set_file(node: &mut YamlNode, number: usize) {
-    node.span = node.span.in_file(number);
+fn set_file(node: &mut YamlNode, index: usize) {
+    node.span = node.span.in_file(index);
     match &mut node.value {
         YamlValue::Scalar { .. } => {}
-        YamlValue::Sequence(items) => items.iter_mut().for_each(|item| set_file(item, number)),
+        YamlValue::Sequence(items) => items.iter_mut().for_each(|item| set_file(item, index)),
         YamlValue::Mapping(entries) => {
             for entry in entries {
-                entry.key_span = entry.key_span.in_file(number);
-                set_file(&mut entry.value, number);
+                entry.key_span = entry.key_span.in_file(index);
+                set_file(&mut entry.value, index);
             }
         }
     }
@@ -222,14 +221,14 @@ fn rebase(node: &mut YamlNode, fields: &[&str], file: &str) {
     }
 }
 
-/// Resolves a path that `file` names. The result has no `.`, and has `..` only at the start.
-fn resolve_path(file: &str, named: &str) -> String {
-    let whole = match file.rsplit_once('/') {
-        Some((dir, _)) if !named.starts_with('/') => format!("{dir}/{named}"),
-        _ => named.to_owned(),
+/// Resolves `target`, a path that is written in `file`. The result has no `.`, and has `..` only at the start.
+fn resolve_path(file: &str, target: &str) -> String {
+    let joined = match file.rsplit_once('/') {
+        Some((dir, _)) if !target.starts_with('/') => format!("{dir}/{target}"),
+        _ => target.to_owned(),
     };
     let mut parts: Vec<&str> = Vec::new();
-    for part in whole.split('/') {
+    for part in joined.split('/') {
         match part {
             "" | "." => {}
             ".." if parts.last().is_some_and(|last| *last != "..") => {
@@ -238,7 +237,7 @@ fn resolve_path(file: &str, named: &str) -> String {
             _ => parts.push(part),
         }
     }
-    match (whole.starts_with('/'), parts.is_empty()) {
+    match (joined.starts_with('/'), parts.is_empty()) {
         (true, _) => format!("/{}", parts.join("/")),
         (false, true) => ".".to_owned(),
         (false, false) => parts.join("/"),

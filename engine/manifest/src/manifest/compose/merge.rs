@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const PATCH: &str = "$patch";
 
-/// Merges `node` over `base`, which is the value of the earlier files if they have one.
+/// Merges a file's own `node` over `base`, which is the value of the earlier files if they have one.
 pub(super) fn merge_node(
     base: Option<YamlNode>,
     mut node: YamlNode,
@@ -55,24 +55,24 @@ pub(super) fn merge_node(
 fn merge_fields(base: Vec<YamlEntry>, own: Vec<YamlEntry>, findings: &mut Findings) -> YamlValue {
     let keys = base.iter().map(|entry| entry.key.clone());
     let indexes: BTreeMap<String, usize> = keys.zip(0..).collect();
-    let mut all: Vec<Option<YamlEntry>> = base.into_iter().map(Some).collect();
+    let mut slots: Vec<Option<YamlEntry>> = base.into_iter().map(Some).collect();
     for mut entry in own {
         let Some(&at) = indexes.get(&entry.key) else {
             entry.value = merge_node(None, entry.value, findings);
-            all.push(Some(entry));
+            slots.push(Some(entry));
             continue;
         };
-        let previous = all[at].take().map(|previous| previous.value);
+        let previous = slots[at].take().map(|previous| previous.value);
         if entry.value.scalar() != Some(YamlScalar::Null) {
             entry.value = merge_node(previous, entry.value, findings);
-            all[at] = Some(entry);
+            slots[at] = Some(entry);
         } else if entry.value.text() == Some("") || entry.value.span.start == entry.value.span.end {
             let message = format!("{} is empty, but a base file sets it", quote(&entry.key));
             let fix = "remove this line to keep that value, or write `null` to remove it";
             findings.error("merge-empty", entry.key_span, &message, fix);
         }
     }
-    YamlValue::Mapping(all.into_iter().flatten().collect())
+    YamlValue::Mapping(slots.into_iter().flatten().collect())
 }
 
 fn merge_list(
@@ -81,10 +81,10 @@ fn merge_list(
     span: TextSpan,
     findings: &mut Findings,
 ) -> YamlValue {
-    let written = own.len();
-    own.retain(|item| !has_only(item, 1, "replace"));
+    let old_len = own.len();
+    own.retain(|item| !is_patch(item, 1, "replace"));
     let has_names = base.iter().any(|item| name_of(item).is_some());
-    if own.len() < written || !has_names {
+    if own.len() < old_len || !has_names {
         let own = own.into_iter().map(|item| merge_node(None, item, findings));
         return YamlValue::Sequence(own.collect());
     }
@@ -107,7 +107,7 @@ fn merge_by_name(
             indexes.entry(name.to_owned()).or_default().push(at);
         }
     }
-    let mut all: Vec<Option<YamlNode>> = base.into_iter().map(Some).collect();
+    let mut slots: Vec<Option<YamlNode>> = base.into_iter().map(Some).collect();
     let mut seen = BTreeSet::new();
     for item in own {
         let Some(name) = name_of(&item).map(str::to_owned) else {
@@ -125,9 +125,9 @@ fn merge_by_name(
         }
         let deletes = item.get(PATCH).and_then(YamlNode::text) == Some("delete");
         match (existing.first(), deletes) {
-            (None, false) => all.push(Some(merge_node(None, item, findings))),
-            (Some(&at), false) => all[at] = Some(merge_node(all[at].take(), item, findings)),
-            (Some(&at), true) if has_only(&item, 2, "delete") => all[at] = None,
+            (None, false) => slots.push(Some(merge_node(None, item, findings))),
+            (Some(&at), false) => slots[at] = Some(merge_node(slots[at].take(), item, findings)),
+            (Some(&at), true) if is_patch(&item, 2, "delete") => slots[at] = None,
             (Some(_), true) => {
                 let message = format!(
                     "{} has both `$patch: delete` and other fields",
@@ -147,7 +147,7 @@ fn merge_by_name(
             }
         }
     }
-    all.into_iter().flatten().collect()
+    slots.into_iter().flatten().collect()
 }
 
 fn name_of(item: &YamlNode) -> Option<&str> {
@@ -155,7 +155,7 @@ fn name_of(item: &YamlNode) -> Option<&str> {
 }
 
 /// Whether an entry has this `$patch`, and exactly `count` fields including `$patch`.
-fn has_only(item: &YamlNode, count: usize, patch: &str) -> bool {
+fn is_patch(item: &YamlNode, count: usize, patch: &str) -> bool {
     matches!(&item.value, YamlValue::Mapping(entries) if entries.len() == count)
         && item.get(PATCH).and_then(YamlNode::text) == Some(patch)
 }

@@ -10,33 +10,33 @@ pub(super) enum TextPart<'t> {
 }
 
 pub(super) fn parts(mut rest: &str) -> Vec<TextPart<'_>> {
-    let mut all = Vec::new();
+    let mut parts = Vec::new();
     while let Some((before, after)) = rest.split_once("${") {
         rest = after;
         if let Some(before) = before.strip_suffix('$') {
-            all.extend([TextPart::Text(before), TextPart::Text("${")]);
+            parts.extend([TextPart::Text(before), TextPart::Text("${")]);
             continue;
         }
-        all.push(TextPart::Text(before));
-        let (name, tail) = after.split_at(after.find(|c| !is_in_name(c)).unwrap_or(after.len()));
+        parts.push(TextPart::Text(before));
+        let (name, tail) = after.split_at(after.find(|c| !is_name_char(c)).unwrap_or(after.len()));
         match tail.strip_prefix('}').filter(|_| is_name(name)) {
             Some(tail) => {
-                all.push(TextPart::Variable(name));
+                parts.push(TextPart::Variable(name));
                 rest = tail;
             }
-            None => all.push(TextPart::Malformed),
+            None => parts.push(TextPart::Malformed),
         }
     }
-    all.push(TextPart::Text(rest));
-    all.retain(|part| *part != TextPart::Text(""));
-    all
+    parts.push(TextPart::Text(rest));
+    parts.retain(|part| *part != TextPart::Text(""));
+    parts
 }
 
 /// Whether a shell can set a variable of this name.
 pub(super) fn is_name(text: &str) -> bool {
-    text.starts_with(|c: char| !c.is_ascii_digit()) && text.chars().all(is_in_name)
+    text.starts_with(|c: char| !c.is_ascii_digit()) && text.chars().all(is_name_char)
 }
 
-fn is_in_name(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }

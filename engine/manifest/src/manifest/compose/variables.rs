@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// The prefix of a variable's name in the environment.
 const PREFIX: &str = "QUORATE_VAR_";
 
-/// The size that a node counts in addition to its text, so that one limit bounds both bytes and nodes.
+/// The bytes charged for each node in addition to its text, so that one limit bounds both bytes and nodes.
 const NODE_BYTES: usize = MAX_BYTES / MAX_NODES;
 
 struct Variable {
@@ -25,10 +25,10 @@ struct Variable {
 }
 
 pub(super) struct Variables<'a> {
-    all: BTreeMap<String, Variable>,
+    by_name: BTreeMap<String, Variable>,
     /// The number of bytes that may still be substituted, or `None` once the limit was exceeded.
     budget: Option<usize>,
-    found: &'a mut Findings,
+    report: &'a mut Findings,
 }
 
 impl Variables<'_> {
@@ -36,12 +36,12 @@ impl Variables<'_> {
     pub(super) fn substitute(
         layers: &mut [Layer],
         sources: ManifestSources<'_>,
-        found: &mut Findings,
+        report: &mut Findings,
     ) {
         let mut variables = Variables {
-            all: BTreeMap::new(),
+            by_name: BTreeMap::new(),
             budget: Some(MAX_BYTES),
-            found,
+            report,
         };
         let declare = |layer: &mut Layer| {
             let declared = layer.root.take("variables");
@@ -49,13 +49,13 @@ impl Variables<'_> {
         };
         let has_variables: Vec<bool> = layers.iter_mut().map(declare).collect();
         variables.read_environment(sources);
-        let is_alone = layers.len() == 1;
+        let is_only_file = layers.len() == 1;
         for (layer, has_variables) in layers.iter_mut().zip(has_variables) {
             each_reference(&mut layer.root, &mut |node| {
                 if has_variables {
                     variables.replace(node)
                 } else {
-                    variables.report_undeclared(node, is_alone)
+                    variables.report_undeclared(node, is_only_file)
                 }
             });
         }
@@ -66,32 +66,32 @@ impl Variables<'_> {
         let YamlValue::Mapping(entries) = declared.value.value else {
             let message = "`variables` takes names and their values";
             let fix = "write `variables: { NAME: VALUE }`, or `variables: {}`";
-            return (self.found).error("variable-form", declared.key_span, message, fix);
+            return (self.report).error("variable-form", declared.key_span, message, fix);
         };
         for mut entry in entries {
             if !is_name(&entry.key) {
                 let message = format!("{} is not a valid variable name", quote(&entry.key));
                 let fix = "use letters, digits and `_`, and do not begin with a digit";
-                (self.found).error("variable-form", entry.key_span, &message, fix);
+                (self.report).error("variable-form", entry.key_span, &message, fix);
                 continue;
             }
             each_reference(&mut entry.value, &mut |node| {
                 let message = "the value of a variable cannot have `${` in it";
                 let fix = "write the value out, or join the variables where they are used";
-                self.found.error("variable-form", node.span, message, fix);
+                self.report.error("variable-form", node.span, message, fix);
             });
             let variable = Variable {
                 span: entry.key_span,
                 value: Some(entry.value).filter(|it| it.scalar() != Some(YamlScalar::Null)),
                 is_used: false,
             };
-            self.all.insert(entry.key, variable);
+            self.by_name.insert(entry.key, variable);
         }
     }
 
     /// Sets only variables that have no value in any file: a leftover shell variable must not change another cluster.
     fn read_environment(&mut self, sources: ManifestSources<'_>) {
-        for (name, variable) in &mut self.all {
+        for (name, variable) in &mut self.by_name {
             let env_name = format!("{PREFIX}{name}");
             let Some(text) = (sources.environment)(&env_name).filter(|it| !it.trim().is_empty())
             else {
@@ -109,7 +109,7 @@ impl Variables<'_> {
                     .why("the value is stored in the state, and plans and reports show it")
                     .fix("do not put a secret in a variable; refer to secrets with `credentials`")
             };
-            self.found.add(finding, variable.span);
+            self.report.add(finding, variable.span);
         }
     }
 
@@ -134,14 +134,14 @@ impl Variables<'_> {
                             "`{name}` is a list or a mapping, so it cannot be part of a string"
                         );
                         let fix = format!("write `${{{name}}}` alone");
-                        self.found.error("variable-form", span, &message, &fix);
+                        self.report.error("variable-form", span, &message, &fix);
                     }
                     None => {}
                 },
                 TextPart::Malformed => {
                     let message = "`${` is not followed by the name of a variable and `}`";
                     let fix = "write `${NAME}`, with its default in `variables`; for the text `${` write `$${`";
-                    self.found.error("variable-form", span, message, fix);
+                    self.report.error("variable-form", span, message, fix);
                 }
             }
         }
@@ -154,15 +154,15 @@ impl Variables<'_> {
     /// Returns the value for the reference at `span`, or `None` after an error.
     fn value(&mut self, name: &str, span: TextSpan) -> Option<YamlNode> {
         let budget = self.budget?;
-        let Some(variable) = self.all.get_mut(name) else {
-            let fix = match nearest(name, self.all.keys().map(String::as_str)) {
+        let Some(variable) = self.by_name.get_mut(name) else {
+            let fix = match nearest(name, self.by_name.keys().map(String::as_str)) {
                 Some(near) => format!("write `${{{near}}}`, or add `{name}` to `variables`"),
                 None => {
                     format!("add `{name}` to `variables`; if this is text, write `$${{{name}}}`")
                 }
             };
             let message = format!("there is no variable `{name}`");
-            self.found.error("variable-not-set", span, &message, &fix);
+            self.report.error("variable-not-set", span, &message, &fix);
             return None;
         };
         let is_first_use = !std::mem::replace(&mut variable.is_used, true);
@@ -170,7 +170,7 @@ impl Variables<'_> {
             if is_first_use {
                 let message = format!("the variable `{name}` is not set");
                 let fix = format!("give it a value in `variables`, or set `{PREFIX}{name}`");
-                self.found.error("variable-not-set", span, &message, &fix);
+                self.report.error("variable-not-set", span, &message, &fix);
             }
             return None;
         };
@@ -178,17 +178,18 @@ impl Variables<'_> {
         if self.budget.is_none() {
             let message = format!("the variables expand to more than {} MiB", MAX_BYTES >> 20);
             let fix = "write less; variables count each time they are used";
-            self.found.error("yaml-too-large", span, &message, fix);
+            self.report.error("yaml-too-large", span, &message, fix);
         }
         self.budget.map(|_| value.clone())
     }
 
-    /// Reports an apparent reference in a file without `variables`. Skips scripts, which have spaces and other names.
-    fn report_undeclared(&mut self, node: &YamlNode, is_alone: bool) {
+    /// Reports an apparent reference in a file without `variables`. Skips text with spaces, which is probably a script,
+    /// unless it names a declared variable.
+    fn report_undeclared(&mut self, node: &YamlNode, is_only_file: bool) {
         let text = node.text().unwrap_or_default();
         let is_word = !text.contains(char::is_whitespace);
         let name = parts(text).into_iter().find_map(|part| match part {
-            TextPart::Variable(name) if is_word || self.all.contains_key(name) => Some(name),
+            TextPart::Variable(name) if is_word || self.by_name.contains_key(name) => Some(name),
             _ => None,
         });
         let Some(name) = name else { return };
@@ -198,20 +199,20 @@ impl Variables<'_> {
             "add `variables: {{ {name}: null }}` beside `spec`; if this is text, add `variables: {{}}` \
              and write `$${{{name}}}`"
         ));
-        if is_alone {
+        if is_only_file {
             finding.severity = Severity::Warning;
         }
-        self.found.add(finding, node.span);
+        self.report.add(finding, node.span);
     }
 
-    /// A misspelt name would leave the default in effect.
+    /// Reports unused variables, because a misspelt name would leave the default in effect.
     fn report_unused(&mut self) {
-        if self.found.has_errors() {
+        if self.report.has_errors() {
             return;
         }
-        let unused = self.all.iter().filter(|(_, it)| !it.is_used);
+        let unused = self.by_name.iter().filter(|(_, it)| !it.is_used);
         for (name, variable) in unused.take(crate::yaml::MAX_ERRORS) {
-            let used = self.all.iter().filter(|(_, it)| it.is_used);
+            let used = self.by_name.iter().filter(|(_, it)| it.is_used);
             let message = format!("no file uses the variable `{name}`");
             let finding = match nearest(name, used.map(|(name, _)| name.as_str())) {
                 Some(near) => Finding::error("variable-unused", &Path::root(), message)
@@ -220,7 +221,7 @@ impl Variables<'_> {
                     Finding::warning("variable-unused", &Path::root(), message).fix("remove it")
                 }
             };
-            self.found.add(finding, variable.span);
+            self.report.add(finding, variable.span);
         }
     }
 }
@@ -231,7 +232,7 @@ fn each_reference(node: &mut YamlNode, visit: &mut dyn FnMut(&mut YamlNode)) {
         YamlValue::Scalar { text, .. } if text.contains("${") => visit(node),
         YamlValue::Scalar { .. } => {}
         YamlValue::Sequence(items) => items.iter_mut().for_each(|it| each_reference(it, visit)),
-        YamlValue::Mapping(all) => all
+        YamlValue::Mapping(entries) => entries
             .iter_mut()
             .for_each(|it| each_reference(&mut it.value, visit)),
     }

@@ -93,7 +93,7 @@ pub enum AddonContent {
     Read(Arc<AddonFiles>),
 }
 
-/// [`Addon::digest`] represents the content, so a manifest equals its copy in the state.
+/// Always equal, because [`Addon::digest`] represents the content. So a manifest equals its copy in the state.
 impl PartialEq for AddonContent {
     fn eq(&self, _: &Self) -> bool {
         true

@@ -92,8 +92,8 @@ impl fmt::Display for BudgetRule {
 }
 
 impl<'de> Deserialize<'de> for PodAmount {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let value = Value::deserialize(from)?;
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        let value = Value::deserialize(input)?;
         let count = value.as_u64().and_then(|count| count.try_into().ok());
         let percent = || value.as_str()?.strip_suffix('%')?.parse().ok();
         let amount = count
@@ -104,10 +104,10 @@ impl<'de> Deserialize<'de> for PodAmount {
 }
 
 impl Serialize for PodAmount {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+    fn serialize<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Count(count) => to.serialize_u32(*count),
-            Self::Percent(percent) => to.serialize_str(&format!("{percent}%")),
+            Self::Count(count) => output.serialize_u32(*count),
+            Self::Percent(percent) => output.serialize_str(&format!("{percent}%")),
         }
     }
 }

@@ -184,7 +184,7 @@ pub struct Audit {
 }
 
 impl Default for Audit {
-    /// The smallest numbers that the CIS benchmark accepts.
+    /// The smallest retention and size limits that the CIS benchmark accepts.
     fn default() -> Self {
         Self {
             level: AuditLevel::Metadata,

@@ -120,9 +120,9 @@ impl MaintenanceWindow {
         let starts = days.iter().map(|day| *day as u64 * DAY_S + self.start_s());
         // The seconds since the last opening on each of these days.
         let since = starts.map(|start| (now + WEEK_S - start) % WEEK_S);
-        let open = since.clone().any(|since| since < self.duration.0.as_secs());
-        let next = since.map(|since| WEEK_S - since).min();
-        next.filter(|_| !open).map(|next| now_s + next)
+        let is_open = since.clone().any(|since| since < self.duration.0.as_secs());
+        let wait = since.map(|since| WEEK_S - since).min();
+        wait.filter(|_| !is_open).map(|wait| now_s + wait)
     }
 
     /// Formats the time at which the window opens: `on Saturday at 02:00 UTC`.
@@ -145,8 +145,8 @@ impl MaintenanceWindow {
     fn second_of_week(&self, now_s: u64) -> u64 {
         // The Unix epoch was a Thursday.
         let since_monday = now_s % WEEK_S + 3 * DAY_S;
-        let ahead = i64::from(self.utc_offset.0) * 60;
-        (since_monday + WEEK_S).wrapping_add_signed(ahead) % WEEK_S
+        let offset_s = i64::from(self.utc_offset.0) * 60;
+        (since_monday + WEEK_S).wrapping_add_signed(offset_s) % WEEK_S
     }
 }
 

@@ -40,7 +40,7 @@ impl Default for Migration {
 }
 
 impl Migration {
-    /// The percentages that a shift passes through. A share is lowered in one step.
+    /// The new cluster's percentages of traffic during a shift from `from` to `to`. A decrease takes one step.
     #[must_use]
     pub fn shares(&self, from: u8, to: u8) -> Vec<u8> {
         let steps = self.steps.iter().map(|it| (it.0 / 10_000) as u8);

@@ -32,8 +32,7 @@ impl Workload {
         self.needs.iter().map(|name| WorkloadNeed::of(name))
     }
 
-    /// The transitive dependencies, without which the workload cannot respond. `all` lists the workloads of its
-    /// cluster.
+    /// The transitive dependencies, without which the workload cannot respond. `all` lists the cluster's workloads.
     #[must_use]
     pub fn all_needs<'a>(&'a self, all: &'a [Self]) -> Vec<WorkloadNeed<'a>> {
         let mut found = Vec::new();
@@ -67,8 +66,8 @@ impl Workload {
     #[must_use]
     pub fn reaches(&self, all: &[Self], predicate: impl Fn(&Self) -> bool) -> bool {
         let needs = self.all_needs(all);
-        let called = |other: &&Self| needs.iter().any(|need| other.satisfies(*need));
-        all.iter().filter(called).chain([self]).any(predicate)
+        let is_needed = |other: &&Self| needs.iter().any(|need| other.satisfies(*need));
+        all.iter().filter(is_needed).chain([self]).any(predicate)
     }
 
     /// The workload's traffic, with the calls of other workloads added to the rate. Returns `None` if its pods have no
@@ -82,7 +81,7 @@ impl Workload {
         })
     }
 
-    /// The workloads that have dependencies, each with the rate at which it calls every one of them.
+    /// The workloads that have dependencies, each with the rate at which it calls each of its dependencies.
     fn callers(all: &[Self]) -> Vec<(&Self, Rate)> {
         let callers = all.iter().filter(|it| !it.needs.is_empty());
         let mut callers: Vec<_> = callers.map(|it| (it, it.request_rate(&[]))).collect();
@@ -102,12 +101,12 @@ impl Workload {
 
     /// The rate of requests that the workload receives from clients and from these callers.
     fn request_rate(&self, callers: &[(&Self, Rate)]) -> Rate {
-        let own = self.traffic.as_ref().map_or(0, |it| it.rate.0);
+        let direct = self.traffic.as_ref().map_or(0, |it| it.rate.0);
         let calls = callers.iter().flat_map(|(caller, rate)| {
             let calls = caller.needs().filter(|need| self.satisfies(*need));
             calls.map(move |_| rate.0)
         });
-        Rate(calls.fold(own, u64::saturating_add))
+        Rate(calls.fold(direct, u64::saturating_add))
     }
 }
 

@@ -29,19 +29,19 @@ impl NodeTimers {
         }
     }
 
-    /// The timers of a cluster. A component does not start with an invalid duration, and keeps its old settings. This
-    /// function uses the default in that case.
+    /// The timers of a cluster. An invalid duration gives the default here, whereas a real component does not start
+    /// with it, and keeps its old settings.
     #[must_use]
     pub fn of(kubernetes: &Kubernetes) -> Self {
         let defaults = Self::of_minor(kubernetes.minor().unwrap_or(u32::MAX));
         let lease = kubernetes.kubelet.get("nodeLeaseDurationSeconds");
-        let lease = lease.and_then(|seconds| parse_time(&format!("{seconds}s")));
+        let lease = lease.and_then(|seconds| parse_span(&format!("{seconds}s")));
         let lease = lease.filter(|lease| *lease >= Span::from_secs(1));
         let manager = &kubernetes.controller_manager.extra_args;
-        let grace = argument(manager, "node-monitor-grace-period").and_then(parse_time);
+        let grace = argument(manager, "node-monitor-grace-period").and_then(parse_span);
         let server = &kubernetes.api_server.extra_args;
         let toleration = argument(server, "default-unreachable-toleration-seconds");
-        let toleration = toleration.and_then(|seconds| parse_time(&format!("{seconds}s")));
+        let toleration = toleration.and_then(|seconds| parse_span(&format!("{seconds}s")));
         Self {
             lease: lease.map_or(defaults.lease, |lease| Span(lease.0 / 4)),
             grace: grace.unwrap_or(defaults.grace),
@@ -53,7 +53,7 @@ impl NodeTimers {
 /// Longer durations count as never. The limit keeps their sums from overflowing.
 const MAX_DURATION: Span = Span::from_secs(365 * 86_400);
 
-fn parse_time(text: &str) -> Option<Span> {
+fn parse_span(text: &str) -> Option<Span> {
     let Duration(span) = text.parse().ok()?;
     Some(span.min(MAX_DURATION))
 }

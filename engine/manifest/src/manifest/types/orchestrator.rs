@@ -50,8 +50,8 @@ pub struct Standbys {
 }
 
 impl Cluster {
-    /// Whether only `quorate run` checks the addresses of this DNS record. Quorate's own name servers check them
-    /// themselves, and so does a provider with `byProvider`.
+    /// Whether only `quorate run` health-checks the addresses of this DNS record. Quorate's own name servers do their
+    /// own checks, and so does a provider with `byProvider`.
     #[must_use]
     pub fn is_checked_by_orchestrator(&self, dns: &Dns) -> bool {
         let mut providers = self.providers.iter();

@@ -50,8 +50,8 @@ impl Cluster {
     #[must_use]
     pub fn own_listener(&self, workload: &Workload) -> Option<&LbRole> {
         let through = &workload.traffic.as_ref()?.through;
-        let all = self.workloads.iter().flat_map(|it| &it.traffic);
-        let is_alone = all.filter(|it| it.through == *through).count() == 1;
+        let traffic = self.workloads.iter().flat_map(|it| &it.traffic);
+        let is_alone = traffic.filter(|it| it.through == *through).count() == 1;
         let (balancer, listener) = through.split_once('/').filter(|_| is_alone)?;
         let balancer = self.load_balancers.iter().find(|it| it.name == balancer)?;
         balancer.listeners.iter().find(|it| it.name == listener)
@@ -66,8 +66,8 @@ impl Cluster {
         }
     }
 
-    /// The routing of the Service that `quorate objects` writes. A Service's own setting would override the
-    /// preference for the provider, so it gets one only in clusters without that preference.
+    /// The routing of the Service that `quorate objects` writes. That Service gets its own `trafficDistribution` only
+    /// in clusters without `PreferSameProvider`, which it would override.
     fn generated_routing(&self, workload: &Workload) -> ServiceRouting {
         let minor = self.kubernetes.as_ref().and_then(Kubernetes::minor);
         let can_prefer_node = minor >= Some(PREFER_SAME_NODE_MINOR) && !workload.is_database();

@@ -77,12 +77,12 @@ impl VolumeBackups {
         let path = path.trim_end_matches('/');
         let (mut endpoint, mut region) = (None, None);
         for option in options.split_terminator('&') {
-            let earlier = match option.split_once('=')? {
+            let duplicate = match option.split_once('=')? {
                 ("endpoint", url) => endpoint.replace(url.trim_end_matches('/')),
                 ("region", name) => region.replace(name),
                 _ => return None,
             };
-            if earlier.is_some() {
+            if duplicate.is_some() {
                 return None;
             }
         }

@@ -255,7 +255,7 @@ impl Workload {
         needed.clamp(1, self.replicas.max(1))
     }
 
-    /// Whether the pods have volumes. A workload without an object is a StatefulSet if so, and otherwise a Deployment.
+    /// Whether the pods have volumes. A workload without an `object` is then a StatefulSet, and otherwise a Deployment.
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.data.is_some()
@@ -281,7 +281,7 @@ impl Workload {
         })
     }
 
-    /// Whether the workload is a DaemonSet, which has one pod on each of its nodes that a drain does not evict.
+    /// Whether the workload is a DaemonSet, which has one pod on each of its nodes. A drain does not evict these pods.
     #[must_use]
     pub fn is_daemon_set(&self) -> bool {
         self.is_object("DaemonSet")
@@ -357,14 +357,14 @@ impl Traffic {
     /// The request rate that `pods` pods can serve, or `None` if it is unlimited.
     #[must_use]
     pub fn capacity(&self, pods: u32) -> Option<Rate> {
-        let each = self.per_pod?;
-        Some(Rate(each.0.saturating_mul(pods.into())))
+        let per_pod = self.per_pod?;
+        Some(Rate(per_pod.0.saturating_mul(pods.into())))
     }
 
     /// Whether `pods` pods can serve all requests.
     #[must_use]
     pub fn is_served_by(&self, pods: u32) -> bool {
-        pods > 0 && self.capacity(pods).is_none_or(|most| most >= self.rate)
+        pods > 0 && self.capacity(pods).is_none_or(|limit| limit >= self.rate)
     }
 
     /// The minimum number of pods that can serve all requests.
@@ -372,7 +372,7 @@ impl Traffic {
     pub fn needed_pods(&self) -> u32 {
         let pods = self
             .per_pod
-            .map_or(1, |each| self.rate.0.div_ceil(each.0.max(1)));
+            .map_or(1, |per_pod| self.rate.0.div_ceil(per_pod.0.max(1)));
         u32::try_from(pods).unwrap_or(u32::MAX).max(1)
     }
 }

@@ -21,7 +21,7 @@ pub struct WorkloadObject {
     pub line: usize,
     /// The pod template for the scheduler.
     pub pod: Arc<PodTemplate>,
-    /// The widest spread among the pod's scheduling rules, in a manifest's terms.
+    /// The pod's scheduling rule that spreads across the largest kind of failure domain, as a manifest's `spread`.
     pub spread: Option<Spread>,
     /// Whether a HorizontalPodAutoscaler sets the number of replicas.
     pub is_autoscaled: bool,

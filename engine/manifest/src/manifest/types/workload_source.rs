@@ -55,7 +55,7 @@ impl From<&str> for WorkloadSource {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct UnknownInput {
-    /// The key that identifies this input in a baseline.
+    /// The key that identifies this input in a baseline, the file of accepted findings.
     pub key: String,
     /// Describes what is not understood.
     pub message: String,

@@ -8,7 +8,7 @@ const MAX_TEXT: usize = 2 * MAX_BYTES;
 
 pub(super) type Fatal = Box<Diagnostic>;
 
-/// The share of the budget that a node uses.
+/// The size of a node with its children: the number of nodes, the bytes of text, and the nesting depth.
 #[derive(Clone, Copy, Default)]
 pub(super) struct NodeCost {
     pub(super) nodes: usize,

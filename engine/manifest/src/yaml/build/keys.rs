@@ -11,7 +11,7 @@ pub(super) struct PendingKey {
     pub(super) is_merge_key: bool,
 }
 
-/// Checks the key of a pair.
+/// Validates the key of a new entry. `seen` has the mapping's earlier keys.
 pub(super) fn begin_entry(
     node: &YamlNode,
     seen: &mut BTreeMap<String, TextSpan>,

@@ -11,7 +11,7 @@ pub(super) fn fields(value: YamlNode, key: TextSpan, out: &mut Vec<Diagnostic>) 
         YamlValue::Sequence(items) => items,
         YamlValue::Mapping(_) | YamlValue::Scalar { .. } => vec![value],
     };
-    let mut all = Vec::new();
+    let mut merged = Vec::new();
     for source in sources {
         let YamlValue::Mapping(entries) = source.value else {
             let message = "`<<` merges mappings, but this value is not a mapping";
@@ -19,9 +19,9 @@ pub(super) fn fields(value: YamlNode, key: TextSpan, out: &mut Vec<Diagnostic>) 
             report(out, yaml_error("yaml-merge-key", key, message, fix));
             break;
         };
-        all.extend(entries);
+        merged.extend(entries);
     }
-    all
+    merged
 }
 
 /// A mapping's own fields, followed by the merged fields. If several have the same name, the first wins.

@@ -72,13 +72,13 @@ impl TreeBuilder {
             }
             Event::MappingStart(anchor, tag) => {
                 self.check_tag(tag.as_deref(), "map", span);
-                let open = CollectionItems::Mapping {
+                let items = CollectionItems::Mapping {
                     entries: Vec::new(),
                     merged: Vec::new(),
                     seen: BTreeMap::new(),
                     key: None,
                 };
-                self.open(open, anchor, span)
+                self.open(items, anchor, span)
             }
             Event::SequenceEnd | Event::MappingEnd => self.close(span),
         }
@@ -232,10 +232,10 @@ impl TreeBuilder {
     }
 
     /// Reports every tag, except one that repeats the type that the node has anyway.
-    fn check_tag(&mut self, check_tag: Option<&Tag>, own: &str, span: TextSpan) {
-        let Some(check_tag) = check_tag else { return };
-        if !(check_tag.is_yaml_core_schema() && check_tag.suffix == own) {
-            let name = quote(&check_tag.suffix);
+    fn check_tag(&mut self, tag: Option<&Tag>, node_type: &str, span: TextSpan) {
+        let Some(tag) = tag else { return };
+        if !(tag.is_yaml_core_schema() && tag.suffix == node_type) {
+            let name = quote(&tag.suffix);
             let message = format!("the tag {name} is not supported");
             let fix = "remove the tag; put text in quotes, and write numbers without";
             report(

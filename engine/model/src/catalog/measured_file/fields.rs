@@ -3,7 +3,7 @@
 use super::COLUMNS;
 
 /// Splits a line into fields, and strips the quotes and empty trailing columns that spreadsheets add.
-pub(super) fn fields(line: &str, separator: char) -> Vec<String> {
+pub(super) fn split_fields(line: &str, separator: char) -> Vec<String> {
     let mut fields = Vec::new();
     let mut rest = Some(line);
     while let Some(line) = rest {

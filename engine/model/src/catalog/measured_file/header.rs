@@ -1,6 +1,6 @@
 //! Parses the header line. The columns may be in any order, and spelled as spreadsheets write them.
 
-use super::fields::fields;
+use super::fields::split_fields;
 use super::{BadRow, COLUMNS};
 
 /// The layout of the data lines, as given by the header.
@@ -19,19 +19,20 @@ impl Header {
         let mut lines = lines.map(|(line, text)| (line, text.trim_start_matches('\u{feff}')));
         let header = lines.find(|(_, text)| !text.starts_with("sep="));
         let (line, text) = header.unwrap_or((1, ""));
-        let bad = |what: String, fix: String| Err(vec![BadRow { line, what, fix }]);
+        let fail = |what: String, fix: String| Err(vec![BadRow { line, what, fix }]);
         if text.contains('\r') {
             let what = "the file has classic Mac OS line endings (CR)";
-            return bad(what.to_owned(), "save it as `CSV UTF-8`".to_owned());
+            return fail(what.to_owned(), "save it as `CSV UTF-8`".to_owned());
         }
         // Spreadsheets use semicolons in locales where the comma is the decimal mark.
-        let readings = ['\t', ';', ','].map(|separator| (separator, names(text, separator)));
-        let best = readings
+        let candidates =
+            ['\t', ';', ','].map(|separator| (separator, column_names(text, separator)));
+        let best = candidates
             .into_iter()
             .max_by_key(|(_, names)| names.iter().filter(|name| is_column(name)).count());
         let (separator, names) = best.expect("there are three");
         if let Some(what) = header_error(&names) {
-            return bad(what, format!("write {COLUMNS}"));
+            return fail(what, format!("write {COLUMNS}"));
         }
         let position = |column: &str| names.iter().position(|name| name == column);
         let positions = COLUMNS.split(',').filter_map(position).collect();
@@ -54,8 +55,8 @@ impl Header {
 }
 
 /// Returns the normalized column names: `A Provider` becomes `a_provider`.
-fn names(text: &str, separator: char) -> Vec<String> {
-    let names = fields(text, separator).into_iter();
+fn column_names(text: &str, separator: char) -> Vec<String> {
+    let names = split_fields(text, separator).into_iter();
     let names = names.map(|name| name.to_lowercase().replace(' ', "_"));
     names.collect()
 }
@@ -75,6 +76,6 @@ fn header_error(names: &[String]) -> Option<String> {
     if let Some(name) = names.iter().find(|name| !is_column(name)) {
         return Some(format!("the column `{name}` is unknown"));
     }
-    let twice = names.len() > COLUMNS.split(',').count();
-    twice.then(|| "a column appears twice".to_owned())
+    let has_duplicate = names.len() > COLUMNS.split(',').count();
+    has_duplicate.then(|| "a column appears twice".to_owned())
 }

@@ -9,14 +9,15 @@ use quorate_manifest::units::Duration;
 /// over several geostationary satellites is faster.
 const RTT_MAX: Span = Span::from_secs(5);
 
+/// An error message and its fix.
 type RowError = (String, String);
 
 pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, Vec<RowError>> {
     let fields: Vec<&str> = fields.iter().map(String::as_str).collect();
     let [
-        a,
+        a_kind,
         a_region,
-        b,
+        b_kind,
         b_region,
         rtt,
         jitter,
@@ -34,10 +35,10 @@ pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, 
     };
     let mut errors = Vec::new();
     let locations = (
-        parse_location(a, a_region, &mut errors),
-        parse_location(b, b_region, &mut errors),
+        parse_location(a_kind, a_region, &mut errors),
+        parse_location(b_kind, b_region, &mut errors),
     );
-    let mut number = |column: &str, text: &str| {
+    let mut parse_ms = |column: &str, text: &str| {
         let found = match separator {
             ';' => milliseconds(&text.replace(',', ".")),
             _ => milliseconds(text),
@@ -49,17 +50,17 @@ pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, 
         }
         found
     };
-    let rtt = number("rtt_ms", rtt);
-    let jitter = (!jitter.is_empty()).then(|| number("jitter_ms", jitter));
+    let rtt = parse_ms("rtt_ms", rtt);
+    let jitter = (!jitter.is_empty()).then(|| parse_ms("jitter_ms", jitter));
     if rtt == Some(Span::ZERO) {
         errors.push((
             "the round-trip time is 0 ms".to_owned(),
             "write what was measured, like 0.080".to_owned(),
         ));
     }
-    // General knowledge needs no date.
-    let known = date.is_empty() && evidence == "general knowledge";
-    if !is_date(date) && !known {
+    // A row whose evidence is general knowledge needs no date.
+    let may_lack_date = date.is_empty() && evidence == "general knowledge";
+    if !is_date(date) && !may_lack_date {
         errors.push((
             format!("date is `{date}`"),
             "write the day, like 2026-11-22".to_owned(),
@@ -71,11 +72,12 @@ pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, 
             "write `measured`, `read` or `general knowledge`".to_owned(),
         ));
     }
-    let ((Some(a), Some(b)), Some(rtt), true) = (locations, rtt, errors.is_empty()) else {
+    let ((Some(a_kind), Some(b_kind)), Some(rtt), true) = (locations, rtt, errors.is_empty())
+    else {
         return Err(errors);
     };
     Ok(Distance {
-        between: [a, b],
+        between: [a_kind, b_kind],
         rtt: Duration(rtt),
         jitter: jitter.flatten().map(Duration),
         statistic: statistic.to_owned(),
@@ -115,12 +117,17 @@ fn milliseconds(text: &str) -> Option<Span> {
 /// Whether `text` is a date such as `2026-11-22`.
 fn is_date(text: &str) -> bool {
     let parts: Vec<_> = text.split('-').collect();
-    let number = |text: &str, length: usize, range: std::ops::RangeInclusive<u32>| {
-        text.len() == length && text.parse().is_ok_and(|number| range.contains(&number))
+    let is_in_range = |text: &str, length: usize, range: std::ops::RangeInclusive<u32>| {
+        text.len() == length
+            && text
+                .parse()
+                .is_ok_and(|is_in_range| range.contains(&is_in_range))
     };
     match parts[..] {
         [year, month, day] => {
-            number(year, 4, 1970..=9999) && number(month, 2, 1..=12) && number(day, 2, 1..=31)
+            is_in_range(year, 4, 1970..=9999)
+                && is_in_range(month, 2, 1..=12)
+                && is_in_range(day, 2, 1..=31)
         }
         _ => false,
     }

@@ -1,5 +1,5 @@
-//! A private machine is also unreachable when only the routes to it have failed. That is no reason to restart or
-//! replace it, and Quorate could not reach its replacement either.
+//! A private machine is also unreachable when only the routes to it have failed. A route failure is no reason to
+//! restart or replace the machine, and Quorate could not reach its replacement either.
 
 use quorate_model::call::MachineState;
 use quorate_model::jump_nodes::is_private;
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// Blocks the repair of running private machines, unless the observation shows that routes to them work.
 pub(super) fn note_missing_routes(peers: &PeerTable, observed: &mut Observation) {
-    let (reached, unreachable): (Vec<_>, Vec<_>) = peers
+    let (reachable, unreachable): (Vec<_>, Vec<_>) = peers
         .values()
         .filter(|it| is_private(it))
         .partition(|it| observed.responds(&it.machine));
@@ -26,7 +26,7 @@ pub(super) fn note_missing_routes(peers: &PeerTable, observed: &mut Observation)
             continue;
         } else if !networks.contains(&peer.underlay) {
             "no jump node or other machine in its network is reachable"
-        } else if reached.is_empty() && observed.cluster().is_none() {
+        } else if reachable.is_empty() && observed.cluster().is_none() {
             "no private machine is reachable, so the jump nodes may not forward connections"
         } else {
             continue;

@@ -23,7 +23,7 @@ pub(super) struct Forecast<'a> {
     pods_to_move: Vec<(Pod, NodeId)>,
     /// Pods that a new taint will evict. They are not bound to any node.
     pub(super) displaced: Vec<&'a PodGroup>,
-    /// The group of each pod, by its id.
+    /// The group of each pod, by pod ID.
     groups: BTreeMap<usize, &'a PodGroup>,
     awaits_nodes: bool,
 }
@@ -78,7 +78,7 @@ impl<'a> Forecast<'a> {
         forecast
     }
 
-    /// `expected` is what a young node will look like once ready. `new_taints` are the taints that it is about to get.
+    /// `expected` is what a joining node will look like once ready. `new_taints` are the taints that it will get.
     fn add_existing(
         &mut self,
         observed: &'a NodePods,
@@ -130,10 +130,10 @@ impl<'a> Forecast<'a> {
     ) -> NodeId {
         let templates = &self.view.templates;
         // A node size taken from the manifest already reserves capacity for the system's pods.
-        let counts =
+        let is_counted =
             |template: &PodTemplate| shapes.is_learned(pool) || template.namespace != "kube-system";
         let daemons = self.view.daemons.iter().copied();
-        let daemons = daemons.filter(|it| templates.get(*it).is_some_and(|it| counts(it)));
+        let daemons = daemons.filter(|it| templates.get(*it).is_some_and(|it| is_counted(it)));
         let daemons: Vec<_> = daemons.map(TemplateId).collect();
         let node = shapes.node(manifest, pool, site);
         self.cluster.add_node_with_daemons(node, &daemons)
@@ -172,13 +172,13 @@ impl<'a> Forecast<'a> {
 
     /// Moves the pods that will lose their node to other nodes, as far as they fit.
     pub(super) fn reschedule_pods(&mut self) {
-        let mut refused = BTreeSet::new();
+        let mut unplaced = BTreeSet::new();
         for (pod, node) in std::mem::take(&mut self.pods_to_move) {
             self.cluster.unbind(pod, node);
-            let is_hopeless = refused.contains(&pod.template);
+            let is_hopeless = unplaced.contains(&pod.template);
             match (!is_hopeless).then(|| self.cluster.best_node(pod, SEED)) {
                 Some(Some(to)) => self.cluster.bind(pod, to),
-                _ => drop(refused.insert(pod.template)),
+                _ => drop(unplaced.insert(pod.template)),
             }
         }
     }

@@ -49,6 +49,7 @@ pub(super) struct ScaleUp {
 /// The new machines of one pool.
 #[derive(Default)]
 pub(super) struct Purchase {
+    /// The ID and location of each new machine.
     pub(super) sites: Vec<FreeSite>,
     /// The number of pods that need these machines, by workload.
     pods: BTreeMap<String, u32>,
@@ -57,24 +58,25 @@ pub(super) struct Purchase {
 impl Purchase {
     pub(super) fn reason(&self) -> String {
         let count = self.pods.values().sum::<u32>() as usize;
-        let whose = match Vec::from_iter(self.pods.keys()).as_slice() {
+        let owner = match Vec::from_iter(self.pods.keys()).as_slice() {
             [workload] => String::clone(workload),
             several => format!("{} workloads", several.len()),
         };
         format!(
-            "{} of {whose} cannot be scheduled",
+            "{} of {owner} cannot be scheduled",
             count_text(count, "pod")
         )
     }
 }
 
-/// A machine that a pool could add. Its node counts as deleted until the machine is bought.
+/// A machine that a pool could add. Its node counts as deleted in the forecast until the machine is bought (ordered).
 struct Offer {
     pool: usize,
     site: FreeSite,
     node: NodeId,
 }
 
+/// The state of one scale-up decision, which chooses among the offers of all pools.
 struct Market<'a, 'view> {
     forecast: &'a mut Forecast<'view>,
     scaling: &'a Scaling,
@@ -177,9 +179,9 @@ impl Market<'_, '_> {
         }
     }
 
-    /// Binds as many of these identical pods as possible, and removes them from the list. False if none was bound.
+    /// Binds as many of these identical pods as possible, and removes them from `pods`. Returns whether any was bound.
     fn place(&mut self, group: &PodGroup, pods: &mut Vec<Pod>) -> bool {
-        let before = pods.len();
+        let count = pods.len();
         while let Some(pod) = pods
             .last()
             .copied()
@@ -196,7 +198,7 @@ impl Market<'_, '_> {
             }
             pods.pop();
         }
-        pods.len() < before
+        pods.len() < count
     }
 
     fn buy(&mut self, pod: Pod) -> Option<NodeId> {
@@ -246,7 +248,7 @@ impl Market<'_, '_> {
         )
     }
 
-    /// Explains why an offer does not suit this pod, in a sentence that names the pool.
+    /// Explains why the offer with index `at` does not suit this pod, in a sentence that names the pool.
     fn refusal(&mut self, at: usize, pod: Pod) -> Option<String> {
         let node = self.offers[at].node;
         let cluster = &mut self.forecast.cluster;
@@ -301,9 +303,9 @@ impl Market<'_, '_> {
 
     /// Merges entries with the same workload and reason, such as the pods of a StatefulSet, whose labels differ.
     fn note_waiting(&mut self, group: &PodGroup, pods: u32, why: String) {
-        let mut known = self.growth.waiting.iter_mut();
-        match known.find(|it| it.workload == group.workload && it.why == why) {
-            Some(known) => known.pods += pods,
+        let mut entry = self.growth.waiting.iter_mut();
+        match entry.find(|it| it.workload == group.workload && it.why == why) {
+            Some(entry) => entry.pods += pods,
             None => self.growth.waiting.push(WaitingPods {
                 workload: group.workload.clone(),
                 pods,

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// values are Cluster Autoscaler's defaults.
 const INITIAL_BACKOFF: Span = Span::from_secs(300);
 const MAX_BACKOFF: Span = Span::from_secs(1_800);
-/// After this long without a failure, a zone gets back the rank that the manifest gives it.
+/// After this long without a failure, a zone is no longer ranked behind the zones that have not failed.
 const BACKOFF_RESET: Span = Span::from_secs(3 * 3_600);
 
 #[derive(Debug, Clone, Default)]
@@ -29,12 +29,12 @@ struct Order {
     zone: String,
     /// When the order was placed, or when its first plan ended.
     since: Time,
+    /// Whether a plan has ended since the order was placed.
     was_planned: bool,
     /// Why the last plan for the order failed.
     failure: Option<String>,
 }
 
-/// The last failure of a pool's zone to provide a node.
 #[derive(Debug, Clone)]
 pub(super) struct ZoneFailure {
     pub(super) why: String,

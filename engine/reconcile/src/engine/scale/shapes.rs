@@ -1,5 +1,5 @@
-//! Predicts what a new node of a pool will look like: the manifest's description, corrected by what the pool's earlier
-//! nodes had.
+//! Predicts the shape (resources and labels) of a pool's new node: the manifest's description, corrected by what was
+//! observed on the pool's earlier nodes.
 
 use super::JOIN_TIMEOUT;
 use quorate_manifest::manifest::{DiskCapacity, Manifest, NodePool, Role};
@@ -32,7 +32,7 @@ struct PoolShape {
 }
 
 impl Shapes {
-    /// Records machines that have not been ready nodes so far.
+    /// Records that these machines are new: they have not been ready nodes so far.
     pub(super) fn note_new<'a>(
         &mut self,
         now: Time,
@@ -134,9 +134,9 @@ impl Shapes {
 }
 
 impl PoolShape {
-    /// `nodes` are the pool's ready nodes, each with a flag for whether it is young.
+    /// `nodes` are the pool's ready nodes, each with a flag for whether it is still within its join timeout.
     fn learn(&mut self, pool: &NodePool, nodes: &[(&NodePods, bool)], pods: &PodsView) {
-        let lists = nodes.iter().map(|(node, is_young)| {
+        let capacities = nodes.iter().map(|(node, is_young)| {
             let mut list = without_storage_pods(node, pods);
             // A device plugin reports its devices some time after the node is ready.
             let declared = pool.extended_resources.iter().filter(|_| *is_young);
@@ -144,7 +144,7 @@ impl PoolShape {
                 .extend(declared.map(|(name, it)| (name.clone(), *it)));
             list
         });
-        let least = lists.reduce(|mut least, list| {
+        let least = capacities.reduce(|mut least, list| {
             for (name, amount) in &mut least.0 {
                 *amount = list.get(name).min(*amount);
             }
@@ -152,7 +152,7 @@ impl PoolShape {
         });
         self.allocatable = least.unwrap_or_default();
         let mature = nodes.iter().filter(|(_, is_young)| !is_young);
-        let mut mature = mature.map(|(seen, _)| &seen.node);
+        let mut mature = mature.map(|(observed, _)| &observed.node);
         let Some(first) = mature.next() else {
             return;
         };
@@ -170,9 +170,9 @@ impl PoolShape {
 }
 
 /// A node's allocatable resources, minus the storage pods that a new node also gets, which no DaemonSet declares.
-fn without_storage_pods(seen: &NodePods, pods: &PodsView) -> ResourceList {
-    let mut list = seen.node.allocatable.clone();
-    for group in &seen.pods {
+fn without_storage_pods(node: &NodePods, pods: &PodsView) -> ResourceList {
+    let mut list = node.node.allocatable.clone();
+    for group in &node.pods {
         let template = pods.templates.get(group.template);
         if let Some(pod) = template.filter(|it| StoragePod::of(it) == Some(StoragePod::OnEachNode))
         {

@@ -63,11 +63,11 @@ pub(super) fn candidates<'a>(
     if cluster.nodes.iter().any(|node| node.drained && node.ready) {
         return Vec::new();
     }
-    let is_spare = |node: &&NodeView| {
+    let is_eligible = |node: &&NodeView| {
         let desired = topology.node(&node.machine);
         desired.is_some_and(|it| pools.contains(&it.pool)) && !node.control_plane
     };
-    let idle = cluster.nodes.iter().filter(is_spare);
+    let idle = cluster.nodes.iter().filter(is_eligible);
     let idle = idle.filter(|node| node.ready && node.load_permille <= LOAD_MAX_PERMILLE);
     idle.collect()
 }
@@ -99,8 +99,8 @@ pub(super) fn verdicts(
             break;
         }
         let machine = node.machine.clone();
-        let data = data_guard.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
-        let why = data.err().map(|refusal| refusal.to_string());
+        let verdict = data_guard.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
+        let why = verdict.err().map(|refusal| refusal.to_string());
         let why = why.or_else(|| node.budgets.first().map(ToString::to_string));
         match why.or_else(|| why_pods_stay(forecast, &machine)) {
             Some(why) => verdicts.kept.push(KeptNode { machine, why }),
@@ -111,10 +111,10 @@ pub(super) fn verdicts(
 }
 
 fn why_pods_stay(forecast: &mut Forecast<'_>, machine: &ResourceId) -> Option<String> {
-    let Some((node, seen)) = forecast.node_of(machine) else {
+    let Some((node, observed)) = forecast.node_of(machine) else {
         return Some("its pods are not known".to_owned());
     };
-    if seen.stays {
+    if observed.stays {
         return Some("it has the annotation scale-down-disabled".to_owned());
     }
     let bound = forecast.cluster.pods_on(node).iter();

@@ -58,16 +58,16 @@ impl JournalState {
     pub(super) fn confirm(&mut self, resource: &ResourceId, verb: Verb) -> EntryCheck {
         let machine = resource.machine();
         let prepares = verb == Verb::Create && *resource == machine.child("host");
-        let known =
+        let has_history =
             self.incarnations.contains_key(resource) && !(prepares && self.is_unprepared(&machine));
-        if known || self.in_flight.contains_key(resource) {
+        if has_history || self.in_flight.contains_key(resource) {
             return self.finish_call(resource, verb, &Ok(()));
         }
         self.succeed(resource, verb);
         Ok(())
     }
 
-    /// Whether Quorate has created a machine, and no call has prepared it or may still do so.
+    /// Whether Quorate has created a machine, no call has prepared it, and no call in flight may still prepare it.
     #[must_use]
     pub fn is_unprepared(&self, machine: &ResourceId) -> bool {
         self.created.contains(machine)

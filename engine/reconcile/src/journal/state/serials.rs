@@ -1,4 +1,4 @@
-//! Run serial numbers. Machines record them, which distinguishes this state from an older one or from a copy.
+//! Serial numbers: a run's number and plan fingerprint. Machines record them, which exposes an old or copied state.
 
 use super::{EntryCheck, JournalState, ensure};
 use quorate_model::call::StateSerial;
@@ -31,7 +31,7 @@ impl JournalState {
     /// Whether this state has executed or adopted the run.
     #[must_use]
     pub fn has_run(&self, serial: StateSerial) -> bool {
-        let own = self.plans.get(&serial.run);
-        serial.run <= self.runs && own.is_none_or(|plan| *plan == serial.plan)
+        let recorded = self.plans.get(&serial.run);
+        serial.run <= self.runs && recorded.is_none_or(|plan| *plan == serial.plan)
     }
 }

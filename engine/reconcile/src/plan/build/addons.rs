@@ -35,7 +35,7 @@ impl PlanBuilder<'_> {
                 Some(None) => (Verb::Update, format!("not ready yet ({summary})")),
                 None => (Verb::Create, summary.clone()),
             };
-            // The file may be unchanged, so the plan shows no update.
+            // An unreadable file may be unchanged, so the add-on is blocked instead of updated.
             let unreadable = unreadable_file(self.desired, addon).filter(|_| verb == Verb::Update);
             let cluster = self.observed.cluster().filter(|_| !is_unchanged);
             let preview = cluster.and_then(|it| it.addons.preview(addon));
@@ -63,11 +63,10 @@ impl PlanBuilder<'_> {
             if let Some(init) = init {
                 self.draft.after(step, init);
             }
-            self.after_needs(step, id);
+            self.after_deps(step, id);
         }
     }
 
-    /// Why an add-on cannot be applied now.
     fn addon_obstacle(&self, id: &ResourceId, fingerprint: u64) -> Option<String> {
         if let Some(cause) = self.cluster().and_then(|it| it.addons.unknown.as_ref()) {
             return Some(format!("the state of the add-on is unknown: {cause}"));
@@ -79,9 +78,9 @@ impl PlanBuilder<'_> {
         if let Some(failure) = failure.filter(|it| it.fingerprint == fingerprint) {
             return Some(failure.reason.clone());
         }
-        let needs = self.desired.dependencies(id);
+        let deps = self.desired.dependencies(id);
         let mut blocked = self.draft.blocked.iter().map(|it| &it.resource);
-        let name = blocked.find(|it| needs.contains(it))?.addon_name()?;
+        let name = blocked.find(|it| deps.contains(it))?.addon_name()?;
         Some(format!("the add-on {name} must be ready first"))
     }
 }
@@ -109,7 +108,7 @@ fn addons_in_order(desired: &Desired) -> Vec<(&ResourceId, &AddonSpec)> {
 
 /// Whether an add-on waits for a step to finish. Built-in add-ons only need nodes with their registries and kubelet
 /// settings, so they start while control plane nodes are still joining. The user's add-ons may need any service of the
-/// cluster, and their admission webhooks could reject what those steps write.
+/// cluster, and their admission webhooks could reject what the steps that install those services write.
 fn waits_for(addon: &AddonSpec, step: &Step) -> bool {
     match (step.verb, step.kind) {
         (Verb::Create | Verb::Update, Kind::Worker)

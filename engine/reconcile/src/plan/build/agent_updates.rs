@@ -22,10 +22,10 @@ impl PlanBuilder<'_> {
         let mut obstacle = self.agent_update_obstacle();
         for node in nodes {
             let mut reports = self.observed.machines[&node.id].iter();
-            let relayed = reports.any(|it| it.software.uses_relays);
-            let relayed = relayed
+            let relay_wait = reports.any(|it| it.software.uses_relays);
+            let relay_wait = relay_wait
                 .then_some("once the machine needs no relay, which a restart would interrupt");
-            if let Some(when) = relayed.or(obstacle.as_deref()) {
+            if let Some(when) = relay_wait.or(obstacle.as_deref()) {
                 let why = format!("outdated agents will be updated {when}");
                 self.draft.postpone(node.id.agents(), why);
                 continue;

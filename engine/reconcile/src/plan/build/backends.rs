@@ -26,7 +26,7 @@ pub(super) struct Rerouting {
 struct FinalList {
     resource: Arc<Resource>,
     /// The step that installs the first list, unless the machine already has it.
-    first: Option<StepRef>,
+    first_step: Option<StepRef>,
     /// The joins of worker nodes that must succeed first.
     joins: Vec<StepRef>,
     /// Whether the list drops API servers, in which case all new control plane nodes must join first.
@@ -93,7 +93,7 @@ impl PlanBuilder<'_> {
             if first != last && !self.is_blocked(&machine) {
                 rerouting.final_lists.push(FinalList {
                     resource: with_spec(&proxy, &last),
-                    first: step,
+                    first_step: step,
                     joins: Vec::new(),
                     drops_api_servers: true,
                 });
@@ -127,15 +127,15 @@ impl PlanBuilder<'_> {
             drops_api_servers |= forward.api && !old.replaced.is_empty();
             [first[at].backends, last[at].backends] = old.lists(&forward.backends);
         }
-        let with = |forwards: &[ForwardedPort]| {
+        let with_ports = |forwards: &[ForwardedPort]| {
             let forwards = forwards.to_vec();
             with_spec(desired, &ResourceSpec::LoadBalancer { forwards })
         };
-        let resource = with(&first);
+        let resource = with_ports(&first);
         let fingerprint = resource.spec.fingerprint();
         let machine = desired.id.machine();
         let installed = self.observed.installed(&machine, Kind::LoadBalancer);
-        let mut needed = Vec::new();
+        let mut required = Vec::new();
         if installed.is_some_and(|installed| installed != fingerprint) {
             for forward in first.iter().filter(|it| self.has_only_new_backends(it)) {
                 let joins = self.joins_of(forward);
@@ -146,7 +146,7 @@ impl PlanBuilder<'_> {
                     );
                     return self.draft.block(&desired.id, why);
                 }
-                needed.extend(joins);
+                required.extend(joins);
             }
         }
         let step = self.install_as((&resource, fingerprint), None);
@@ -155,27 +155,27 @@ impl PlanBuilder<'_> {
             for join in attempts {
                 self.draft.after_end(update, join);
             }
-            for join in needed {
+            for join in required {
                 self.draft.after(update, join);
             }
             rerouting.updates.push(update);
         }
-        let is_renewed = |forward: &ForwardedPort| self.has_only_new_backends(forward);
-        if forwards.iter().any(is_renewed) && !first.iter().any(is_renewed) {
+        let is_all_new = |forward: &ForwardedPort| self.has_only_new_backends(forward);
+        if forwards.iter().any(is_all_new) && !first.iter().any(is_all_new) {
             let lists = self.lists_of_predecessors(&machine, &resource.spec);
             rerouting.old_balancer_lists.extend(lists);
         }
         if first != last {
             rerouting.final_lists.push(FinalList {
-                resource: with(&last),
-                first: step,
+                resource: with_ports(&last),
+                first_step: step,
                 joins,
                 drops_api_servers,
             });
         }
     }
 
-    /// A new load balancer's backend list, addressed to the load balancers of its pool that it replaces.
+    /// Returns a new load balancer's backend list as a resource for each load balancer in its pool that it replaces.
     fn lists_of_predecessors(&self, new: &ResourceId, spec: &ResourceSpec) -> Vec<Arc<Resource>> {
         let replaced = self.successors.iter().filter(|(old, successor)| {
             *successor == new
@@ -190,8 +190,8 @@ impl PlanBuilder<'_> {
         replaced.map(|(old, _)| Arc::new(list(old))).collect()
     }
 
-    /// Gives the new backends to load balancers that are being removed. They stay until DNS caches have expired, which
-    /// is longer than their old backends stay.
+    /// Gives the new backends to load balancers that are being removed. Those load balancers stay until DNS caches have
+    /// expired, and so outlive their old backends.
     pub(super) fn update_old_balancers(&mut self, rerouting: &mut Rerouting) {
         if rerouting.old_balancer_lists.is_empty() {
             return;
@@ -216,7 +216,7 @@ impl PlanBuilder<'_> {
             let why = "the new backends are healthy, so the old ones are removed";
             let step = self.draft.step(Verb::Update, &list.resource, why);
             let api_servers = control_planes.iter().filter(|_| list.drops_api_servers);
-            for earlier in list.first.iter().chain(&list.joins).chain(api_servers) {
+            for earlier in list.first_step.iter().chain(&list.joins).chain(api_servers) {
                 self.draft.after(step, *earlier);
             }
             rerouting.updates.push(step);
@@ -261,8 +261,8 @@ impl PlanBuilder<'_> {
             }
             let backends = &forward.backends;
             let is_backend = backends.binary_search_by(|it| it.machine.cmp(successor));
-            let is_node = self.cluster().is_none() || self.index.is_healthy(machine);
-            if is_backend.is_err() || !is_node {
+            let is_healthy = self.cluster().is_none() || self.index.is_healthy(machine);
+            if is_backend.is_err() || !is_healthy {
                 continue;
             }
             match self.create_step(&successor.child("worker")) {
@@ -295,13 +295,13 @@ impl PlanBuilder<'_> {
 
     /// The steps by which the backends of a listener join.
     fn joins_of(&self, forward: &ForwardedPort) -> Vec<StepRef> {
-        let part = if forward.api {
+        let role = if forward.api {
             "control-plane"
         } else {
             "worker"
         };
         let backends = forward.backends.iter();
-        let joins = backends.filter_map(|backend| self.create_step(&backend.machine.child(part)));
+        let joins = backends.filter_map(|backend| self.create_step(&backend.machine.child(role)));
         joins.collect()
     }
 

@@ -51,9 +51,9 @@ impl PlanBuilder<'_> {
         let reports = nodes.iter();
         let reports = reports.filter_map(|node| Some((*node, self.ca_report(&node.id)?)));
         let reports: Vec<_> = reports.collect();
-        let of_control_planes = reports.iter().filter(|(node, _)| is_control_plane(node));
-        let of_control_planes = of_control_planes.map(|(_, report)| report);
-        let issued_s = of_control_planes.clone().map(|report| report.issued_s);
+        let control_planes = reports.iter().filter(|(node, _)| is_control_plane(node));
+        let control_planes = control_planes.map(|(_, report)| report);
+        let issued_s = control_planes.clone().map(|report| report.issued_s);
         let issued_s = issued_s.max()?;
         let stage = |report: CaReport| match report.issued_s.cmp(&issued_s) {
             Ordering::Less => None,
@@ -63,7 +63,7 @@ impl PlanBuilder<'_> {
         };
         Some(RotationState {
             issued_s,
-            age: of_control_planes.map(|report| report.age).max()?,
+            age: control_planes.map(|report| report.age).max()?,
             stages: reports
                 .iter()
                 .map(|(node, report)| (*node, stage(*report)))
@@ -108,9 +108,9 @@ impl PlanBuilder<'_> {
     /// Plans a step for all nodes that have not taken it: control plane nodes one at a time, then worker nodes. An etcd
     /// member reads its trusted CAs only when it starts.
     fn take_ca_rotation_step(&mut self, rotation: &RotationState<'_>, mut step: CaRotationStep) {
-        let behind = rotation.lagging_nodes(step);
+        let lagging = rotation.lagging_nodes(step);
         let (control_planes, workers): (Vec<_>, Vec<_>) =
-            behind.into_iter().partition(|node| is_control_plane(node));
+            lagging.into_iter().partition(|node| is_control_plane(node));
         let mut last = None;
         if let (CaRotationStep::Make, Some(first)) = (step, control_planes.first()) {
             let (target, why) = (
@@ -159,10 +159,9 @@ impl<'a> RotationState<'a> {
     /// The next step, or `None` if all nodes trust only the newest CAs.
     fn next_step(&self) -> Option<CaRotationStep> {
         let stages = self.stages.iter();
-        let mut of_control_planes = stages.clone().filter(|(node, _)| is_control_plane(node));
-        // If all control plane nodes are done, a worker that is not must have joined while they dropped the old CAs.
-        let is_last_step =
-            of_control_planes.all(|(_, stage)| *stage == Some(CaRotationStage::Alone));
+        let mut control_planes = stages.clone().filter(|(node, _)| is_control_plane(node));
+        // If all control plane nodes are done, a lagging worker must have joined while they dropped the old CAs.
+        let is_last_step = control_planes.all(|(_, stage)| *stage == Some(CaRotationStage::Alone));
         match stages.map(|(_, stage)| *stage).min()? {
             Some(CaRotationStage::Alone) => None,
             _ if is_last_step => Some(CaRotationStep::Forget),

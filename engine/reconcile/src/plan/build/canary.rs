@@ -1,4 +1,4 @@
-//! New keys, host firewalls, proxies and resolvers go to a canary machine first. The others wait until it confirms.
+//! New keys, host firewalls, proxies and resolvers go to a canary machine first. The others wait until that succeeds.
 
 use super::PlanBuilder;
 use crate::plan::Step;

@@ -105,8 +105,8 @@ impl PlanBuilder<'_> {
                 unmovable = unmovable.or_else(|| self.reason_not_to_move(&guard, &machine));
                 after.disrupt(&machine, Disruption::Retire);
             }
-            let mut steps = evacuation.into_iter().chain([Disruption::Destroy]);
-            let refusal = steps.find_map(|disruption| {
+            let mut disruptions = evacuation.into_iter().chain([Disruption::Destroy]);
+            let refusal = disruptions.find_map(|disruption| {
                 let refusal = after.allow(&machine, disruption, approval).err();
                 after.disrupt(&machine, disruption);
                 refusal.filter(|refusal| !refusal.is_transient())
@@ -137,9 +137,9 @@ impl PlanBuilder<'_> {
     ) {
         let guard = self.data.guard.as_ref();
         if guard.is_some_and(|guard| guard.must_serialize(machine, disruption))
-            && let Some(before) = self.data.last_disruption.replace(last)
+            && let Some(previous) = self.data.last_disruption.replace(last)
         {
-            self.draft.after(first, before);
+            self.draft.after(first, previous);
         }
     }
 
@@ -165,26 +165,26 @@ impl PlanBuilder<'_> {
         Some((start, wait))
     }
 
-    /// Makes the replicated storage forget a machine that no longer exists after the steps in `before`, so that a new
-    /// one of the same name can hold replicas. `None` if the storage does not know the machine, or cannot be read.
+    /// Makes the replicated storage forget a machine that no longer exists after the steps in `deps`, so that a new
+    /// machine of the same name can hold replicas. `None` if the storage does not know the machine, or cannot be read.
     pub(super) fn forget_storage_node(
         &mut self,
         machine: &ResourceId,
-        before: &[StepRef],
+        deps: &[StepRef],
     ) -> Option<StepRef> {
         let data = self.data.guard.as_ref()?.data();
         data.node(machine).filter(|_| data.unread.is_none())?;
         let target = (&machine.child("storage"), Kind::StorageNode, "");
         let why = "the storage still lists a machine that no longer exists";
         let forget = self.draft.step_without_spec(Verb::Delete, target, why);
-        for step in before {
+        for step in deps {
             self.draft.after(forget, *step);
         }
         Some(forget)
     }
 
-    /// Finishes what earlier plans have started in the storage: it cancels the evacuation of machines that are desired
-    /// again, and forgets those that are gone.
+    /// Finishes what earlier plans have started in the storage: cancels the evacuation of machines that are desired
+    /// again, and forgets machines that are gone.
     pub(super) fn reconcile_storage_nodes(&mut self) {
         self.finish_retirements();
         let Some(guard) = self.data.guard.clone() else {
@@ -230,12 +230,12 @@ impl PlanBuilder<'_> {
     fn is_orphaned(&self, machine: &ResourceId) -> bool {
         let history = &self.observed.history;
         let cluster = machine.as_str().split('/').next();
-        let is_host = history.prepared.contains(machine) && !history.created.contains(machine);
+        let is_static = history.prepared.contains(machine) && !history.created.contains(machine);
         machine.at_provider()
             && cluster == Some(self.desired.topology.name())
             && self.desired.get(machine).is_none()
             && self.observed.providers.values().all(Result::is_ok)
-            && !(is_host || self.index.is_listed(machine))
+            && !(is_static || self.index.is_listed(machine))
             && !(self.index.is_healthy(machine) || self.observed.responds(machine))
     }
 }

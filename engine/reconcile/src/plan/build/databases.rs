@@ -126,8 +126,8 @@ impl PlanBuilder<'_> {
         self.draft.step_without_spec(Verb::Update, target, why)
     }
 
-    /// Gives the retained volumes on a desired machine back to their replicas, or releases them if no database needs
-    /// them. Returns whether a volume is given back.
+    /// Gives the retained volumes (those of removed replicas) on a desired machine back to their replicas, or releases
+    /// them if no database needs them. Returns whether a volume is given back.
     fn settle_retained(&mut self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> bool {
         let replicas = || data_guard.replicas_on(machine);
         if replicas().all(|it| it.retained.is_none())
@@ -225,17 +225,17 @@ impl PlanBuilder<'_> {
             .steps()
             .filter(|(_, it)| it.verb == Verb::SwitchOver);
         let switched: BTreeSet<_> = switches.map(|(_, it)| it.resource.machine()).collect();
-        let mut first = BTreeMap::new();
+        let mut first_steps = BTreeMap::new();
         for (at, step) in self.draft.steps().filter(|(_, step)| interrupts(step)) {
             let machine = step.resource.machine();
             if self.desired.get(&machine).is_some()
                 && !switched.contains(&machine)
                 && data_guard.needs_switchover(&machine, approval)
             {
-                first.entry(machine).or_insert(at);
+                first_steps.entry(machine).or_insert(at);
             }
         }
-        for (machine, step) in first {
+        for (machine, step) in first_steps {
             let switch = self.switch_over(&machine);
             self.draft.insert_before(step, switch);
         }

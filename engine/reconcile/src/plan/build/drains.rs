@@ -67,7 +67,7 @@ impl PlanBuilder<'_> {
     pub(super) fn is_left_drained(&self, id: &ResourceId) -> bool {
         let machine = id.machine();
         let node = self.index.node(&machine).filter(|node| node.drained);
-        let part = node.map(|it| {
+        let role = node.map(|it| {
             if it.control_plane {
                 "control-plane"
             } else {
@@ -75,7 +75,7 @@ impl PlanBuilder<'_> {
             }
         });
         self.desired.topology.manifest.spec.maintenance.is_none()
-            && part.is_some_and(|part| machine.child(part) == *id)
+            && role.is_some_and(|role| machine.child(role) == *id)
     }
 
     /// Makes a drain depend on the join of a new worker, if no other worker could take the pods.
@@ -97,11 +97,11 @@ impl PlanBuilder<'_> {
         let max = max
             .min(self.drains.available.len().saturating_sub(1))
             .max(1);
-        if let Some(before) = self.drains.last_steps.len().checked_sub(max) {
-            let before = self.drains.last_steps[before];
+        if let Some(earlier) = self.drains.last_steps.len().checked_sub(max) {
+            let earlier = self.drains.last_steps[earlier];
             match edge {
-                StepEdge::After => self.draft.after(first, before),
-                StepEdge::Settled => self.draft.after_end(first, before),
+                StepEdge::After => self.draft.after(first, earlier),
+                StepEdge::Settled => self.draft.after_end(first, earlier),
             }
         }
         self.drains.last_steps.push(last);

@@ -25,9 +25,9 @@ impl PlanBuilder<'_> {
                     && self
                         .outdated_agents(&node.id)
                         .contains(&AgentKind::Failover)
-                    && let Some(before) = last_replaced.replace(step)
+                    && let Some(previous) = last_replaced.replace(step)
                 {
-                    self.draft.after_end(step, before);
+                    self.draft.after_end(step, previous);
                 }
             }
         }

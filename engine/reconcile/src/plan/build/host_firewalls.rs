@@ -30,7 +30,7 @@ impl PlanBuilder<'_> {
             HostFirewall::Only(ports) if unfiltered && !ports.is_empty() => {
                 let names = ports
                     .iter()
-                    .map(|one| format!("{} ({})", one.component, one.ports));
+                    .map(|it| format!("{} ({})", it.component, it.ports));
                 let mut names: Vec<_> = names.collect();
                 // A port is listed once for TCP and once for UDP.
                 names.dedup();

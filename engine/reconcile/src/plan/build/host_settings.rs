@@ -1,8 +1,8 @@
 //! Host settings: a new machine gets them before it joins the mesh, and existing machines get them one at a time.
 //!
-//! A sysctl or a file can break a machine although it was applied without an error. So a plan changes those on only one
-//! machine, and only while all others are healthy. Registries affect only later image pulls, so one plan changes them
-//! everywhere, even during an outage. The same is true for backups.
+//! A sysctl or a file can break a machine although it was applied without an error. So a plan changes such settings on
+//! only one machine, and only while all others are healthy. Registries affect only later image pulls, so one plan
+//! changes them everywhere, even during an outage. Backup settings are treated like registries.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -63,11 +63,11 @@ impl<'a> PlanBuilder<'a> {
             None => self.disruptions(),
             Some(_) => Vec::new(),
         };
-        let (mut last, mut watched) = (None, None::<&Node>);
+        let (mut last, mut at_risk) = (None, None::<&Node>);
         for machine in &outdated {
             let id = settings_id(machine.node);
             let needs_health = machine.may_break && !machine.is_broken;
-            if let Some(first) = watched {
+            if let Some(first) = at_risk {
                 let changes = &machine.changes;
                 let why = format!("will be updated after {} is healthy: {changes}", first.id);
                 self.draft.postpone(id, why);
@@ -82,14 +82,14 @@ impl<'a> PlanBuilder<'a> {
                 if let Some(host) = self.draft.creating_step(&machine.node.id.child("host")) {
                     self.draft.after_end(step, host);
                 }
-                if let Some(before) = last.replace(step) {
-                    self.draft.after(step, before);
+                if let Some(previous) = last.replace(step) {
+                    self.draft.after(step, previous);
                 }
-                watched = machine.may_break.then_some(machine.node);
+                at_risk = machine.may_break.then_some(machine.node);
             }
         }
         let Some(mut last) = last else { return };
-        if let Some(node) = watched
+        if let Some(node) = at_risk
             && (!disruptions.is_empty() || (outdated.len() > 1 && self.is_canary(node)))
         {
             let why = "until a failure of the machine would be visible";
@@ -120,7 +120,7 @@ impl<'a> PlanBuilder<'a> {
         });
         let mut outdated: Vec<_> = outdated.collect();
         let is_member = |it: &OutdatedMachine<'_>| it.node.has_role(Role::ControlPlane);
-        // A rollout stops at the control plane node with which the cluster fails. That change can be reverted.
+        // If the cluster is down and only one control plane node differs, its update may be the cause. Allow a revert.
         if self.cluster().is_none() && outdated.iter().filter(|it| is_member(it)).count() == 1 {
             for machine in &mut outdated {
                 machine.is_broken |= is_member(machine);

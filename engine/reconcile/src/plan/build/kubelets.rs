@@ -1,5 +1,5 @@
 //! The parts of a node outside its spec: the provider ID and instance type of its Node, and its kubelet's serving
-//! certificate. They are in no fingerprint, so the observation says what is missing.
+//! certificate. No fingerprint covers these parts, so the observation says which are missing.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -21,15 +21,15 @@ impl PlanBuilder<'_> {
         }
         let topology = Arc::clone(&self.desired.topology);
         let kubernetes = topology.manifest.spec.kubernetes.as_ref();
-        let approves = kubernetes.is_some_and(requests_serving_certificates);
+        let renews = kubernetes.is_some_and(requests_serving_certificates);
         let mut renewals = Vec::new();
         for node in &topology.nodes {
             let Some(view) = self.index.node(&node.id) else {
                 continue;
             };
             let identity = self.identity(node, view.missing);
-            let renewal = self.why_renew(node).filter(|_| approves && view.ready);
-            if (identity.is_none() && renewal.is_none()) || !self.is_settled(node) {
+            let renewal = self.why_renew(node).filter(|_| renews && view.ready);
+            if (identity.is_none() && renewal.is_none()) || !self.is_untouched(node) {
                 continue;
             }
             if let Some(identity) = identity {
@@ -42,7 +42,7 @@ impl PlanBuilder<'_> {
         self.renew_serving_certificates(renewals);
     }
 
-    /// A renewal may restart the kubelet. If kubelets fail to come back from that, at most one node may be lost.
+    /// A renewal may restart the kubelet. Renewals stop at the first failure, so that at most one node can be lost.
     fn renew_serving_certificates(&mut self, mut renewals: Vec<(ResourceId, &'static str)>) {
         let failed = &self.observed.history.failed_renewals;
         let mut machines = failed.keys().map(ResourceId::machine);
@@ -70,7 +70,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn is_settled(&self, node: &Node) -> bool {
+    fn is_untouched(&self, node: &Node) -> bool {
         *self.condition(&node.id) == MachineCondition::Reachable
             && self.observed.installed(&node.id, Kind::Host).is_some()
             && !self.draft.concerns(&node.id)

@@ -35,17 +35,17 @@ impl PlanBuilder<'_> {
             waiting.filter_map(|node| Some((&node.id, self.pending_maintenance(&node.id)?)));
         let (interrupted, due): (Vec<_>, Vec<_>) =
             waiting.partition(|(_, pending)| matches!(pending, Pending::Interrupted));
-        let mut first: Option<&ResourceId> = None;
+        let mut chosen: Option<&ResourceId> = None;
         for (machine, pending) in interrupted.into_iter().chain(due) {
-            let obstacle = match first {
-                Some(first) => Some(format!("waiting for the maintenance of {first}")),
+            let obstacle = match chosen {
+                Some(chosen) => Some(format!("waiting for the maintenance of {chosen}")),
                 None => self.maintenance_obstacle(machine, pending, &maintenance.window),
             };
             match obstacle {
                 Some(why) => self.draft.postpone(machine.system(), why),
                 None => {
                     self.maintain(machine, pending);
-                    first = Some(machine);
+                    chosen = Some(machine);
                 }
             }
         }
@@ -69,7 +69,6 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Why the maintenance of a machine cannot start now.
     fn maintenance_obstacle(
         &self,
         machine: &ResourceId,
@@ -98,8 +97,8 @@ impl PlanBuilder<'_> {
         if let Some(why) = self.reason_not_to_reboot(machine) {
             return Some(why.message);
         }
-        let waits = self.has_member(machine) && !self.may_restart(machine);
-        waits.then(|| "etcd cannot tolerate a restart of this member now".to_owned())
+        let must_wait = self.has_member(machine) && !self.may_restart(machine);
+        must_wait.then(|| "etcd cannot tolerate a restart of this member now".to_owned())
     }
 
     /// Finds another machine that is unhealthy. If a reboot has broken it, the next reboot could do the same.
@@ -184,12 +183,12 @@ impl PlanBuilder<'_> {
 
     /// Returns `None` for a machine that is not a Kubernetes node, such as a load balancer.
     fn drain_for_reboot(&mut self, machine: &ResourceId) -> Option<StepRef> {
-        let (kind, name) = if self.index.node(machine)?.control_plane {
+        let (kind, role) = if self.index.node(machine)?.control_plane {
             (Kind::ControlPlane, "control-plane")
         } else {
             (Kind::Worker, "worker")
         };
-        let target = (&machine.child(name), kind, "");
+        let target = (&machine.child(role), kind, "");
         let why = "its pods are evicted before the reboot";
         Some(self.draft.step_without_spec(Verb::Drain, target, why))
     }

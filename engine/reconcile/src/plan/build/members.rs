@@ -21,7 +21,7 @@ pub(super) const NO_QUORUM: &str = "etcd has no quorum to change its members";
 /// Why a surplus member is removed before the others.
 pub(super) const NOT_HEALTHY: &str = "not in the manifest, and not healthy";
 
-/// The steps of the rule for control plane nodes that later rules depend on.
+/// The steps of `plan_control_planes` that later rules depend on.
 #[derive(Default)]
 pub(super) struct ControlPlaneSteps {
     /// The steps by which control plane nodes join. Surplus members are removed after them.
@@ -120,7 +120,7 @@ impl<'a> PlanBuilder<'a> {
             why.push_str(&format!("; etcd gets {}", timing.reason()));
         }
         let init = self.draft.step(Verb::Init, self.desired(&id), &why);
-        self.after_needs(init, &id);
+        self.after_deps(init, &id);
         self.draft.serialise(init);
         self.install(&machine.child("control-plane"), Some(init));
         Some(init)
@@ -138,10 +138,10 @@ impl<'a> PlanBuilder<'a> {
             | MachineCondition::Unreachable
             | MachineCondition::Blocked(_) => None,
         };
-        let started = self.observed.history.first_control_plane.as_ref();
-        if let Some(started) = started.filter(|id| topology.node(id).is_some()) {
+        let attempted = self.observed.history.first_control_plane.as_ref();
+        if let Some(attempted) = attempted.filter(|id| topology.node(id).is_some()) {
             // While that machine is unreachable, it may still be initialising a cluster.
-            return rank(started).map(|_| started.clone());
+            return rank(attempted).map(|_| attempted.clone());
         }
         let ids = topology.with_role(Role::ControlPlane).map(|node| &node.id);
         let ranked = ids.filter_map(|id| Some((rank(id)?, id)));
@@ -239,7 +239,7 @@ impl<'a> PlanBuilder<'a> {
             let add = self
                 .draft
                 .correction(Verb::AddLearner, resource, Deviation::Absent(None));
-            self.after_needs(add, &id);
+            self.after_deps(add, &id);
             for earlier in [init, steps.last_update, removed].into_iter().flatten() {
                 self.draft.after(add, earlier);
             }

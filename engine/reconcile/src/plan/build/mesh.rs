@@ -10,11 +10,10 @@ use quorate_model::mesh::links_fingerprint;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
-/// The state of the mesh that links depend on.
 #[derive(Debug, Clone, Copy)]
 struct MeshState {
     /// Fingerprint of all known peers.
-    peers: u64,
+    fingerprint: u64,
     /// Whether this plan adds or removes peers.
     will_change: bool,
 }
@@ -26,7 +25,7 @@ impl PlanBuilder<'_> {
     pub(super) fn plan_links(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         let mesh = MeshState {
-            peers: self.observed.history.peers.fingerprint(),
+            fingerprint: self.observed.history.peers.fingerprint(),
             will_change: self.mesh_changes(),
         };
         for node in &topology.nodes {
@@ -69,12 +68,12 @@ impl PlanBuilder<'_> {
     fn plan_link(
         &mut self,
         resource: &Arc<Resource>,
-        spec: u64,
+        spec_hash: u64,
         installed: Option<u64>,
         mesh: MeshState,
     ) {
         let machine = resource.id.machine();
-        let expected = links_fingerprint(spec, mesh.peers, &machine);
+        let expected = links_fingerprint(spec_hash, mesh.fingerprint, &machine);
         let draft = &mut self.draft;
         let step = match installed {
             None => draft.correction(Verb::Create, resource, Deviation::Absent(None)),
@@ -90,7 +89,7 @@ impl PlanBuilder<'_> {
         if installed == Some(expected) {
             self.draft.wait_until(step, WaitCondition::MeshChanged);
         }
-        self.after_needs(step, &resource.id);
+        self.after_deps(step, &resource.id);
     }
 
     /// Whether this plan creates, updates or removes a peer. For any other change, link steps that wait for the mesh

@@ -47,10 +47,10 @@ impl PlanBuilder<'_> {
         let drift = drift(&resource.spec, listed);
         let fields: Vec<_> = drift.iter().map(ToString::to_string).collect();
         let fields = fields.join("; ");
-        let firewall = matches!(resource.spec, ResourceSpec::Firewall { .. });
+        let is_firewall = matches!(resource.spec, ResourceSpec::Firewall { .. });
         if listed.fingerprint != resource.spec.fingerprint() {
             // For a firewall, the reason says which ports open and which close.
-            let fields = (firewall && !drift.is_empty()).then_some(fields);
+            let fields = (is_firewall && !drift.is_empty()).then_some(fields);
             self.draft
                 .correction(Verb::Update, resource, Deviation::Differs(fields));
         } else if is_stricter_than_spec(&resource.spec, listed) {
@@ -100,7 +100,7 @@ impl PlanBuilder<'_> {
                 .step_reaching(&Milestone::Gone(id.clone()))
                 .is_some()
         };
-        undesired.find_map(|(at, id)| (at == provider && !is_deleted(&id)).then_some(id))
+        undesired.find_map(|(owner, id)| (owner == provider && !is_deleted(&id)).then_some(id))
     }
 
     /// Why a firewall is blocked if its update would close a port while its machines are unreachable: their SSH server
@@ -125,8 +125,8 @@ impl PlanBuilder<'_> {
             return None;
         };
         let range = listed.range().filter(|range| *range != cidr.trunc())?;
-        let whole = provider_network(&self.desired.topology.manifest, &resource.provider);
-        if !whole.contains(&range) {
+        let supernet = provider_network(&self.desired.topology.manifest, &resource.provider);
+        if !supernet.contains(&range) {
             return Some(format!(
                 "the network has the range {range}, which cannot be changed to {cidr}: give the \
                  provider its old `networkCidr`, or add a second provider with the new range and \

@@ -37,10 +37,10 @@ impl PlanBuilder<'_> {
                     Some(self.await_machine(&node.id, "the machine exists, but is not up yet"))
                 }
                 MachineCondition::Missing => {
-                    let forgotten = self.forget_storage_node(&node.id, &[]);
+                    let forget = self.forget_storage_node(&node.id, &[]);
                     let (machine, why) = (self.desired(&node.id), Deviation::Absent(None));
                     let create = self.draft.correction(Verb::Create, machine, why);
-                    Some(self.await_creation(node, create, forgotten.as_slice()))
+                    Some(self.await_creation(node, create, forget.as_slice()))
                 }
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };
@@ -71,10 +71,10 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Orders the creation of a machine after the steps in `before`, and waits until the machine is running.
-    fn await_creation(&mut self, node: &Node, create: StepRef, before: &[StepRef]) -> StepRef {
-        self.after_needs(create, &node.id);
-        for step in before {
+    /// Orders the creation of a machine after the steps in `deps`, and waits until the machine is running.
+    fn await_creation(&mut self, node: &Node, create: StepRef, deps: &[StepRef]) -> StepRef {
+        self.after_deps(create, &node.id);
+        for step in deps {
             self.draft.after(create, *step);
         }
         let wait = self.await_machine(&node.id, "the provider creates it in the background");
@@ -85,7 +85,7 @@ impl PlanBuilder<'_> {
     /// Removes what is left of a lost machine, and creates it again.
     fn replace_machine(&mut self, node: &Node, why: &str) -> StepRef {
         let removed = Milestone::MemberRemoved(node.id.clone());
-        let mut before: Vec<_> = self.draft.step_reaching(&removed).into_iter().collect();
+        let mut deps: Vec<_> = self.draft.step_reaching(&removed).into_iter().collect();
         let view = self.index.provider_view(&node.provider, &node.id);
         let is_listed = matches!(view, ProviderView::Listed(_));
         let deletes_node_last = is_listed && self.must_delete_node_last(&node.id);
@@ -93,30 +93,30 @@ impl PlanBuilder<'_> {
             .then(|| self.delete_node(&node.id, why))
             .flatten();
         // A control plane node that returns while it is still an etcd member does not join again.
-        if let Some((delete, removal)) = node_deleted.zip(before.first().copied()) {
+        if let Some((delete, removal)) = node_deleted.zip(deps.first().copied()) {
             self.draft.after(delete, removal);
         }
-        before.extend(node_deleted);
+        deps.extend(node_deleted);
         if is_listed {
             let target = (&node.id, Kind::Machine, node.provider.as_str());
             let delete = self.draft.step_without_spec(Verb::Delete, target, why);
-            for step in before.drain(..) {
+            for step in deps.drain(..) {
                 self.draft.after(delete, step);
             }
             let first = node_deleted.unwrap_or(delete);
             self.serialize_disruption(&node.id, Disruption::Destroy, first, delete);
             let gone = self.await_deletion(&node.id, &node.provider, delete);
-            before.push(if deletes_node_last {
+            deps.push(if deletes_node_last {
                 self.delete_node_last(&node.id, gone)
             } else {
                 gone
             });
         }
-        let forgotten = self.forget_storage_node(&node.id, &before);
-        before.extend(forgotten);
+        let forget = self.forget_storage_node(&node.id, &deps);
+        deps.extend(forget);
         let why = format!("replaces a lost machine: {why}");
         let create = self.draft.step(Verb::Create, self.desired(&node.id), &why);
-        self.await_creation(node, create, &before)
+        self.await_creation(node, create, &deps)
     }
 
     /// Waits until a deleted machine is gone, and its name and address are free again.
@@ -151,26 +151,26 @@ impl PlanBuilder<'_> {
         why: &str,
     ) -> Option<StepRef> {
         let view = self.index.node(machine)?;
-        let (kind, name) = if view.control_plane {
+        let (kind, role) = if view.control_plane {
             (Kind::ControlPlane, "control-plane")
         } else {
             (Kind::Worker, "worker")
         };
-        let target = (&machine.child(name), kind, "");
+        let target = (&machine.child(role), kind, "");
         Some(self.draft.step_without_spec(verb, target, why))
     }
 
-    /// Installs or updates a component on a machine, after `before`. Returns `None` if the component is up to date, or
-    /// must not be changed now.
-    pub(super) fn install(&mut self, id: &ResourceId, before: Option<StepRef>) -> Option<StepRef> {
-        self.install_as(self.with_fingerprint(id), before)
+    /// Installs or updates a component on a machine, once the step `after` has succeeded. Returns `None` if the
+    /// component is up to date, or must not be changed now.
+    pub(super) fn install(&mut self, id: &ResourceId, after: Option<StepRef>) -> Option<StepRef> {
+        self.install_as(self.with_fingerprint(id), after)
     }
 
     /// Like `install`, but takes the resource and the fingerprint of its spec.
     pub(super) fn install_as(
         &mut self,
         (resource, expected): (&Arc<Resource>, u64),
-        before: Option<StepRef>,
+        after: Option<StepRef>,
     ) -> Option<StepRef> {
         let id = &resource.id;
         let is_kubernetes = match &resource.spec {
@@ -211,10 +211,10 @@ impl PlanBuilder<'_> {
                 self.draft.correction(Verb::Create, resource, why)
             }
         };
-        if let Some(before) = before {
-            self.draft.after(step, before);
+        if let Some(after) = after {
+            self.draft.after(step, after);
         }
-        self.after_needs(step, id);
+        self.after_deps(step, id);
         // A new installation already depends on the host, through the mesh.
         if installed.is_some() {
             self.after_host(step, id);

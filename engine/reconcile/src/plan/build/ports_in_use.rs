@@ -33,9 +33,9 @@ impl PlanBuilder<'_> {
         }
         let mut open_ports = observed_ports(listed, Role::ControlPlane).into_iter();
         let is_open = open_ports.any(|it| it.port == API_PORT);
-        let direct = self.with_open_api(desired, listed.fingerprint, is_open);
-        let api = direct.is_some();
-        let mut spec = direct.unwrap_or_else(|| desired.spec.clone());
+        let api_spec = self.with_open_api(desired, listed.fingerprint, is_open);
+        let api = api_spec.is_some();
+        let mut spec = api_spec.unwrap_or_else(|| desired.spec.clone());
         let mut old_machines = Vec::new();
         let machines = self.machines_to_delete();
         for (role, kind) in [
@@ -58,7 +58,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Installs or updates the peer of a machine, which includes its host firewall.
-    pub(super) fn install_peer(&mut self, machine: &ResourceId, before: Option<StepRef>) {
+    pub(super) fn install_peer(&mut self, machine: &ResourceId, after: Option<StepRef>) {
         let id = machine.child("peer");
         let (desired, fingerprint) = self.with_fingerprint(&id);
         let is_server = self
@@ -66,30 +66,30 @@ impl PlanBuilder<'_> {
             .installed(machine, Kind::ControlPlane)
             .is_some();
         let installed = self.installed(self.condition(machine), machine, Kind::Peer);
-        // A machine reports only a fingerprint, so the rules of other firewalls also count as evidence.
+        // A machine reports only its firewall's fingerprint, so an open API port in another firewall also counts.
         let is_open = self.ports_in_use.values().any(|it| it.api);
-        let direct = installed
+        let api_spec = installed
             .filter(|it| is_server && *it != fingerprint)
             .and_then(|it| self.with_open_api(desired, it, is_open));
-        let Some(spec) = direct else {
-            self.install(&id, before);
+        let Some(spec) = api_spec else {
+            self.install(&id, after);
             return;
         };
         let (api, old_machines) = (true, Vec::new());
         let interim = self.interim(desired, spec, PortsInUse { api, old_machines });
-        self.install_as((&interim, interim.spec.fingerprint()), before);
+        self.install_as((&interim, interim.spec.fingerprint()), after);
     }
 
     /// The spec that keeps the port of the API servers open, if it is open now and the manifest closes it.
     fn with_open_api(
         &self,
         desired: &Resource,
-        observed: u64,
+        fingerprint: u64,
         is_open: bool,
     ) -> Option<ResourceSpec> {
         let manifest = &self.desired.topology.manifest;
         let spec = with_api_port(manifest, &desired.provider, &desired.spec);
-        let is_open = is_open || spec.fingerprint() == observed;
+        let is_open = is_open || spec.fingerprint() == fingerprint;
         (is_open && spec != desired.spec).then_some(spec)
     }
 
@@ -97,10 +97,10 @@ impl PlanBuilder<'_> {
         &mut self,
         desired: &Resource,
         spec: ResourceSpec,
-        why: PortsInUse,
+        ports: PortsInUse,
     ) -> Arc<Resource> {
         if spec != desired.spec {
-            self.ports_in_use.insert(desired.id.clone(), why);
+            self.ports_in_use.insert(desired.id.clone(), ports);
         }
         Arc::new(Resource {
             spec,
@@ -114,14 +114,14 @@ impl PlanBuilder<'_> {
             if self.draft.blocked.iter().any(|it| it.resource == id) {
                 continue;
             }
-            let mut before = match self.steps_that_free(&ports) {
+            let mut deps = match self.steps_that_free(&ports) {
                 Ok(steps) => steps,
                 Err(why) => {
                     self.draft.block(&id, why);
                     continue;
                 }
             };
-            before.extend(self.draft.creating_step(&id));
+            deps.extend(self.draft.creating_step(&id));
             let why = if ports.api {
                 format!(
                     "closes port {API_PORT} of the control plane nodes; replace kubeconfigs that \
@@ -131,7 +131,7 @@ impl PlanBuilder<'_> {
                 "closes the ports of the removed machines".to_owned()
             };
             let close = self.draft.step(Verb::Update, self.desired(&id), &why);
-            for step in before {
+            for step in deps {
                 self.draft.after(close, step);
             }
         }

@@ -112,14 +112,16 @@ impl PlanBuilder<'_> {
         let records: Vec<_> = desired
             .filter(|resource| resource.spec.kind() == Kind::RecordSet)
             .collect();
-        let uncertain = records.iter().any(|name| {
-            let view = self.index.provider_view(&name.provider, &name.id);
+        let is_uncertain = records.iter().any(|record| {
+            let view = self.index.provider_view(&record.provider, &record.id);
             matches!(view, ProviderView::Unreachable(_))
         });
-        let created = records.iter().filter_map(|name| self.create_step(&name.id));
+        let created = records
+            .iter()
+            .filter_map(|record| self.create_step(&record.id));
         let created: Vec<StepRef> = created.collect();
         for (provider, old) in self.old_records() {
-            if uncertain {
+            if is_uncertain {
                 let why = "is kept until all DNS providers are reachable";
                 self.draft.block(&old.id, why);
                 continue;
@@ -128,7 +130,7 @@ impl PlanBuilder<'_> {
                 self.draft.block(&old.id, why);
                 continue;
             }
-            let mut before = None;
+            let mut expiry = None;
             if !records.is_empty() {
                 let why = "clients use the old hostname or name servers for one more TTL";
                 let ttl = self.ttl_of(&old);
@@ -136,12 +138,12 @@ impl PlanBuilder<'_> {
                 for step in &created {
                     self.draft.after(wait, *step);
                 }
-                before = Some(wait);
+                expiry = Some(wait);
             }
             let target = (&old.id, old.kind, provider.as_str());
             let why = "not in the manifest";
             let delete = self.draft.step_without_spec(Verb::Delete, target, why);
-            if let Some(wait) = before {
+            if let Some(wait) = expiry {
                 self.draft.after(delete, wait);
             }
             self.draft.register(Milestone::Gone(old.id.clone()), delete);

@@ -15,7 +15,6 @@ const NOT_IN_MANIFEST: &str = "not in the manifest";
 /// and waits 15 s for the response. Leader elections of controllers take less.
 const CLIENTS_RECONNECT: Span = Span::from_secs(45);
 
-/// How a machine is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum RemovalMethod {
     /// The named provider deletes the machine.
@@ -73,7 +72,7 @@ impl PlanBuilder<'_> {
         machines
     }
 
-    /// The undesired machines that nothing keeps, except perhaps their data.
+    /// The undesired machines that can be removed now, without regard to their data.
     pub(super) fn removable_machines(&self) -> Vec<ResourceId> {
         let mut machines = self.undesired_machines();
         machines.retain(|(method, machine)| self.reason_to_keep(method, machine).is_none());
@@ -112,7 +111,6 @@ impl PlanBuilder<'_> {
         hosts.filter(move |id| self.desired.get(id).is_none() && !self.index.is_listed(id))
     }
 
-    /// Whether this plan removes a machine.
     pub(super) fn removes_a_machine(&self) -> bool {
         let mut removable = self.removable_machines().into_iter();
         removable.any(|machine| self.data.reason_to_keep(&machine).is_none())
@@ -120,23 +118,23 @@ impl PlanBuilder<'_> {
 
     /// Why a machine that is not desired cannot be removed yet.
     fn reason_to_keep(&self, method: &RemovalMethod, machine: &ResourceId) -> Option<&'static str> {
-        let reset = *method == RemovalMethod::Reset;
-        if reset && self.renumbered.contains(machine) {
+        let is_reset = *method == RemovalMethod::Reset;
+        if is_reset && self.renumbered.contains(machine) {
             Some("cannot be reset, because another host in the manifest has its address")
-        } else if reset && !self.observed.responds(machine) {
+        } else if is_reset && !self.observed.responds(machine) {
             Some(
                 "will be reset once it is reachable; if the host is permanently lost, run \
                  `quorate forget`",
             )
         } else {
             let needed = self.needed_members.get(machine).copied();
-            let kept = self.kept_for_cluster(machine).or(needed);
-            let kept = kept.or_else(|| self.kept_for_dns(machine));
-            let kept = kept.or_else(|| {
+            let why = self.kept_for_cluster(machine).or(needed);
+            let why = why.or_else(|| self.kept_for_dns(machine));
+            let why = why.or_else(|| {
                 let waits = "is kept until its replacement machine can be prepared";
                 self.is_successor_blocked(machine).then_some(waits)
             });
-            kept.or_else(|| self.reason_to_await_capacity(machine))
+            why.or_else(|| self.reason_to_await_capacity(machine))
         }
     }
 
@@ -165,28 +163,27 @@ impl PlanBuilder<'_> {
         self.draft
             .gather(&mut earlier.rerouted, StepEdge::Settled, why);
         let removed = Milestone::MemberRemoved(machine.clone());
-        let mut before = self.successor_steps(machine);
+        let mut deps = self.successor_steps(machine);
         let member_removed = self.draft.step_reaching(&removed);
-        before.extend(member_removed);
-        before.extend(self.last_volume_move(machine));
+        deps.extend(member_removed);
+        deps.extend(self.last_volume_move(machine));
         let mut first = None;
         for move_data in [Self::move_volumes, Self::move_replicas, Self::evacuate] {
             if let Some((start, moved)) = move_data(self, machine) {
-                self.after_new_nodes(start, &before, earlier);
+                self.after_new_nodes(start, &deps, earlier);
                 if self.draft.get(start).verb == Verb::SwitchOver {
                     self.after_api_removals(start, earlier);
                 }
                 first = first.or(Some(start));
-                before.push(moved);
+                deps.push(moved);
             }
         }
-        if let Some((start, node_deleted)) = self.remove_from_kubernetes(machine, &before, earlier)
-        {
+        if let Some((start, node_deleted)) = self.remove_from_kubernetes(machine, &deps, earlier) {
             first = first.or(Some(start));
-            before.push(node_deleted);
+            deps.push(node_deleted);
         }
-        before.extend(self.remove_from_dns(machine));
-        let closed = self.close_connections(method, machine, &before, &earlier.rerouted);
+        deps.extend(self.remove_from_dns(machine));
+        let stop = self.close_connections(method, machine, &deps, &earlier.rerouted);
         let host = machine.child("host");
         let target = match method {
             RemovalMethod::Delete(provider) => (machine, Kind::Machine, provider.as_str()),
@@ -195,10 +192,10 @@ impl PlanBuilder<'_> {
         let mut last = self
             .draft
             .step_without_spec(Verb::Delete, target, NOT_IN_MANIFEST);
-        for step in before {
+        for step in deps {
             self.draft.after(last, step);
         }
-        for step in earlier.rerouted.iter().chain(&closed) {
+        for step in earlier.rerouted.iter().chain(&stop) {
             self.draft.after_end(last, *step);
         }
         let first = first.unwrap_or(last);
@@ -236,7 +233,7 @@ impl PlanBuilder<'_> {
         &mut self,
         method: &RemovalMethod,
         machine: &ResourceId,
-        before: &[StepRef],
+        deps: &[StepRef],
         rerouted: &[StepRef],
     ) -> Option<StepRef> {
         let installed = self.observed.installed(machine, Kind::LoadBalancer);
@@ -244,7 +241,7 @@ impl PlanBuilder<'_> {
         let target = (&machine.child("balancer"), Kind::LoadBalancer, "");
         let why = "its remaining clients need time to notice the removal";
         let stop = self.draft.step_without_spec(Verb::Delete, target, why);
-        for step in before {
+        for step in deps {
             self.draft.after(stop, *step);
         }
         for step in rerouted {
@@ -266,20 +263,20 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Drains a machine and deletes its Node object, unless that is deleted last, after the steps in `before`. Returns
-    /// the first and the last step. Any running node is drained, because control plane nodes have pods too, such as a
-    /// network plugin's controllers. A drain needs only the API, so it works without SSH.
+    /// Drains a machine and deletes its Node object, after the steps in `deps`. The Node is left if it must be deleted
+    /// last. Returns the first and the last step. Any running node is drained, because control plane nodes have pods
+    /// too, such as a network plugin's controllers. A drain needs only the API, so it works without SSH.
     fn remove_from_kubernetes(
         &mut self,
         machine: &ResourceId,
-        before: &[StepRef],
+        deps: &[StepRef],
         earlier: &mut EarlierSteps,
     ) -> Option<(StepRef, StepRef)> {
         let delete = (!self.must_delete_node_last(machine))
             .then(|| self.delete_node(machine, NOT_IN_MANIFEST))
             .flatten();
         if let Some(delete) = delete {
-            for step in before {
+            for step in deps {
                 self.draft.after(delete, *step);
             }
         }
@@ -289,7 +286,7 @@ impl PlanBuilder<'_> {
             return delete.zip(delete);
         }
         let drain = self.node_step(Verb::Drain, machine, "its pods are evicted first")?;
-        self.after_new_nodes(drain, before, earlier);
+        self.after_new_nodes(drain, deps, earlier);
         if self.index.node(machine).is_some_and(|node| node.pods > 0) {
             self.after_new_capacity(drain);
             // A pod that its PodDisruptionBudget keeps on one node must not block the drains of all other nodes.

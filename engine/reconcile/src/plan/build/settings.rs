@@ -21,14 +21,14 @@ impl PlanBuilder<'_> {
     }
 
     fn changed_settings(&self, machine: &ResourceId, spec: &ResourceSpec) -> Option<String> {
-        let target = spec.settings()?;
+        let desired = spec.settings()?;
         // The worker role on a control plane node has no settings of its own.
         let control_plane = machine.child("control-plane");
         if spec.kind() == Kind::Worker && self.desired.get(&control_plane).is_some() {
             return None;
         }
         let report = self.observed.machines.get(machine)?.as_ref().ok()?;
-        target.changes_since(&report.settings)
+        desired.changes_since(&report.settings)
     }
 
     /// Whether the update of a worker changes its kubelet's settings. That restarts the kubelet, but no pod.
@@ -41,9 +41,9 @@ impl PlanBuilder<'_> {
     /// Why a control plane node must not get its new settings: its API server could no longer read the Secrets that it
     /// has encrypted.
     pub(super) fn refused_settings(&self, id: &ResourceId) -> Option<&'static str> {
-        let target = self.desired(id).spec.settings()?;
+        let desired = self.desired(id).spec.settings()?;
         let report = self.observed.machines.get(&id.machine())?.as_ref().ok()?;
         let encrypts = report.settings.get(ENCRYPTION) == Some("secretbox");
-        (encrypts && target.get(ENCRYPTION).is_none()).then_some(STILL_ENCRYPTED)
+        (encrypts && desired.get(ENCRYPTION).is_none()).then_some(STILL_ENCRYPTED)
     }
 }

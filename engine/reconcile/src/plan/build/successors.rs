@@ -1,5 +1,5 @@
 //! Pairs each old machine with its successor, the new machine that replaces it. An old machine is removed only when its
-//! successor is ready, so nothing is lost if that fails, or if the provider has no capacity for both.
+//! successor is ready, so nothing is lost if the successor fails, or if the provider has no capacity for both.
 //!
 //! etcd members have stricter rules; see `members`.
 
@@ -86,7 +86,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// The role of an old machine. `None` for control plane nodes, and if nothing is known.
+    /// The role of an old machine, with `Links` for a mere mesh peer. `None` for control plane nodes, and if unknown.
     fn role_of(&self, machine: &ResourceId) -> Option<Kind> {
         let node = self.index.node(machine);
         let installed = |kind: &Kind| self.observed.installed(machine, *kind).is_some();
@@ -103,8 +103,8 @@ impl PlanBuilder<'_> {
     /// Whether this plan cannot prepare the successor of an old machine.
     pub(super) fn is_successor_blocked(&self, machine: &ResourceId) -> bool {
         self.successors.get(machine).is_some_and(|new| {
-            let worker = self.desired.get(&new.child("worker")).is_some();
-            self.is_blocked(new) || (worker && self.version_refusal.is_some())
+            let is_worker = self.desired.get(&new.child("worker")).is_some();
+            self.is_blocked(new) || (is_worker && self.version_refusal.is_some())
         })
     }
 

@@ -45,9 +45,9 @@ impl<'a> PlanBuilder<'a> {
             .count()
     }
 
-    /// Finds the surplus members that have to stay: one for each new member that cannot join now, and those without
-    /// which too few would be healthy. New members do not count as healthy here, because etcd may accept none while a
-    /// voter is down.
+    /// Finds the surplus members that have to stay: one for each new member that cannot join now, and those that are
+    /// needed for a healthy quorum. New members do not count as healthy here, because etcd may accept no new member
+    /// while a voter is down.
     pub(super) fn find_needed_members(&mut self) {
         let voters: Vec<_> = self
             .remaining_members()
@@ -55,27 +55,27 @@ impl<'a> PlanBuilder<'a> {
             .collect();
         let mut surplus = self.surplus_members();
         surplus.retain(|member| !member.learner);
-        let mut left = voters.len() as u32;
+        let mut count = voters.len() as u32;
         let mut unhealthy = voters.iter().filter(|member| !member.healthy).count() as u32;
-        let replaced = surplus.len().saturating_sub(self.missing_members(&voters));
+        let removable = surplus.len().saturating_sub(self.missing_members(&voters));
         let last = surplus.len().saturating_sub(1);
         for (at, member) in surplus.into_iter().enumerate() {
-            let why = if !member.healthy && replaced > 0 {
+            let why = if !member.healthy && removable > 0 {
                 unhealthy -= 1;
                 None
-            } else if at >= replaced {
+            } else if at >= removable {
                 Some("will be removed once its replacement can join etcd")
             } else if let Some(why) = self.needs_old_api_server().filter(|_| at == last) {
                 Some(why)
             } else {
-                let breaks_quorum = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
+                let breaks_quorum = unhealthy > 0 && count - 1 - unhealthy < quorum(count - 1);
                 breaks_quorum.then_some(
                     "will be removed once the other etcd members have a quorum without it",
                 )
             };
             match why {
                 Some(why) => self.needed_members.extend([(&member.machine, why)]),
-                None => left -= 1,
+                None => count -= 1,
             }
         }
     }
@@ -87,7 +87,7 @@ impl<'a> PlanBuilder<'a> {
             let is_needed = self.needed_members.contains_key(&member.machine);
             if !member.healthy && !member.leader && !is_needed {
                 let remove = self.remove_member(&member.machine, NOT_HEALTHY);
-                self.after_needs(remove, new_member);
+                self.after_deps(remove, new_member);
             }
         }
     }
@@ -116,7 +116,6 @@ impl<'a> PlanBuilder<'a> {
             .then_some(why)
     }
 
-    /// Whether a machine has a working API server.
     pub(super) fn serves_api(&self, machine: &ResourceId) -> bool {
         let mut servers = self
             .cluster()

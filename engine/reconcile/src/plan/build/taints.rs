@@ -1,5 +1,5 @@
-//! A new `NoExecute` taint is treated as a drain. Kubernetes would delete all pods that do not tolerate it at once, so
-//! they are evicted first, node by node and within their PodDisruptionBudgets.
+//! A new `NoExecute` taint is treated as a drain. Kubernetes would immediately delete all pods that do not tolerate the
+//! taint, so they are evicted first, node by node and within their PodDisruptionBudgets.
 //!
 //! If one node cannot get its taint, none does, so that an error in the manifest leaves the cluster as it is.
 
@@ -46,7 +46,7 @@ impl PlanBuilder<'_> {
             return;
         };
         let topology = &self.desired.topology;
-        // Workers join after the updates of control plane nodes, so they cannot take the pods of those.
+        // Workers join after the updates of control plane nodes, so they cannot take the pods that those updates evict.
         let mut control_planes = topology.with_role(Role::ControlPlane);
         let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
         let joining = self.joining_workers().iter().filter(|_| joins_first);
@@ -77,7 +77,7 @@ impl PlanBuilder<'_> {
         self.taints.due.contains_key(machine)
     }
 
-    /// Why the update of a machine's node is blocked, if it would set such a taint.
+    /// Why the update of a machine's node is blocked, if it would set a new NoExecute taint.
     pub(super) fn reason_not_to_taint(&self, machine: &ResourceId) -> Option<BlockReason> {
         let taints = list_taints(self.taints.due.get(machine)?);
         let (first, _) = self.taints.blocked.first_key_value()?;
@@ -91,8 +91,8 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Adds the drain before such an update. The drain carries the node's spec, so it evicts only the pods that do not
-    /// tolerate the taints in that spec.
+    /// Adds the drain before an update that sets a new NoExecute taint. The drain carries the node's spec, so it evicts
+    /// only the pods that do not tolerate the taints in that spec.
     pub(super) fn drain_for_taint(&mut self, id: &ResourceId) -> Option<StepRef> {
         let taints = list_taints(self.taints.due.get(&id.machine())?);
         let why = format!("pods that do not tolerate {taints} are evicted");
@@ -125,8 +125,8 @@ impl TaintedPods<'_> {
         let is_tied = |pod: &PodTemplate| {
             StoragePod::of(pod).is_some_and(|it| it.is_tied_to_node() || pod.is_daemon)
         };
-        let mut own = self.groups().filter(|(_, pod)| is_tied(pod)).peekable();
-        if own.peek().is_some() && own.all(|(_, pod)| !pod.is_evicted_by(self.taints)) {
+        let mut tied = self.groups().filter(|(_, pod)| is_tied(pod)).peekable();
+        if tied.peek().is_some() && tied.all(|(_, pod)| !pod.is_evicted_by(self.taints)) {
             return None;
         }
         let volumes = data_guard.volumes_on(machine);

@@ -176,8 +176,8 @@ impl PlanBuilder<'_> {
     /// node may be newer than an API server.
     pub(super) fn undrainable_control_plane(&self) -> Option<BlockReason> {
         let nodes = self.desired.topology.with_role(Role::ControlPlane);
-        let mut drained = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
-        drained.find_map(|node| {
+        let mut to_drain = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
+        to_drain.find_map(|node| {
             let why = self.reason_not_to_drain(&node.id)?;
             Some(why.map_message(|why| {
                 format!(
@@ -227,11 +227,11 @@ impl PlanBuilder<'_> {
         let topology = &self.desired.topology;
         let desired = major_minor(&topology.manifest.spec.kubernetes.as_ref()?.version);
         let is_older = |id: &ResourceId| {
-            let runs = self
+            let version = self
                 .index
                 .node(id)
                 .and_then(|node| major_minor(&node.version));
-            runs.is_some() && runs < desired
+            version.is_some() && version < desired
         };
         let is_not_updated = |id: &ResourceId| {
             self.draft
@@ -321,7 +321,7 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let id = self.draft.get(*step).resource.clone();
-            // A worker that is also a control plane node has already been drained and tainted by that update.
+            // A worker that is also a control plane node was drained and tainted by its control plane update.
             let control_plane = self
                 .draft
                 .creating_step(&id.machine().child("control-plane"));
@@ -370,24 +370,24 @@ impl PlanBuilder<'_> {
     fn order_drain(
         &mut self,
         drain: StepRef,
-        step: StepRef,
+        update: StepRef,
         joins: &mut Vec<StepRef>,
         last_control_plane_update: Option<StepRef>,
     ) {
-        let id = self.draft.get(step).resource.clone();
+        let id = self.draft.get(update).resource.clone();
         if let Some(last) = last_control_plane_update {
             self.draft.after(drain, last);
         }
         self.after_host(drain, &id);
-        self.draft.after(step, drain);
+        self.draft.after(update, drain);
         let why = "all new workers of the pool have joined";
         self.draft.gather(joins, StepEdge::After, why);
         for join in joins {
             self.draft.after(drain, *join);
         }
         self.after_new_capacity(drain);
-        self.limit_unavailable((drain, step), StepEdge::After);
-        self.serialize_disruption(&id.machine(), Disruption::Interrupt, drain, step);
+        self.limit_unavailable((drain, update), StepEdge::After);
+        self.serialize_disruption(&id.machine(), Disruption::Interrupt, drain, update);
     }
 }
 

@@ -13,7 +13,6 @@ use quorate_manifest::manifest::Role;
 use quorate_model::call::{BudgetCause, Verb, VolumeGroupView};
 use quorate_model::resource::{Kind, ResourceId};
 
-/// The volume moves planned so far.
 #[derive(Default)]
 pub(super) struct MovePlan {
     pub(super) moves: Vec<PlannedMove>,
@@ -54,7 +53,7 @@ impl<'a> PlanBuilder<'a> {
         Some(message.into())
     }
 
-    /// Returns why a group cannot move. The manifest's permission to lose or interrupt its volumes lifts the block.
+    /// Returns why a group cannot move. Listing its volumes in `mayLose` or `mayInterrupt` lifts the block.
     fn reason_not_to_move_group(&self, group: &VolumeGroupView) -> Option<String> {
         let why = match &group.placement {
             Err(why) => why,
@@ -96,7 +95,7 @@ impl<'a> PlanBuilder<'a> {
             .cloned()
     }
 
-    /// Returns the workers that may receive volumes. Those in `mayLose` may not: the data guard does not protect them.
+    /// The workers that may receive volumes. Workers in `mayLose` may not: the data guard does not protect them.
     fn volume_candidates(&self) -> Vec<ResourceId> {
         let workers = self.desired.topology.with_role(Role::Worker);
         let machines = workers.map(|node| node.id.clone());

@@ -39,6 +39,7 @@ impl PlanBuilder<'_> {
             .is_some_and(|it| it.data.writers.contains_key(machine))
     }
 
+    /// The provider of an unreachable machine, if that provider reports the machine as powered off or gone.
     fn provider_with_proof(&self, machine: &ResourceId) -> Option<String> {
         if self.observed.responds(machine) {
             return None;
@@ -62,19 +63,18 @@ impl PlanBuilder<'_> {
         )
     }
 
-    fn detach(&mut self, machine: &ResourceId, before: StepRef) {
+    fn detach(&mut self, machine: &ResourceId, fence: StepRef) {
         let target = (&machine.child("volumes"), Kind::StorageNode, "");
         let detach = self.draft.step_without_spec(
             Verb::Detach,
             target,
             "the node is fenced and no longer writes to its volumes",
         );
-        self.draft.after(detach, before);
+        self.draft.after(detach, fence);
         self.draft
             .register(Milestone::Detached(machine.clone()), detach);
     }
 
-    /// Returns the step that detaches the machine's volumes, if this plan has one.
     pub(super) fn detaching_step(&self, machine: &ResourceId) -> Option<StepRef> {
         self.draft
             .step_reaching(&Milestone::Detached(machine.clone()))

@@ -26,6 +26,7 @@ struct MachineCounts {
 /// Outages: so many machines have failed that the cause must be shared, and replacing them would not help.
 pub(super) struct Outages<'a> {
     at_providers: BTreeMap<&'a str, String>,
+    /// The description of an outage across the remaining providers together.
     elsewhere: Option<String>,
 }
 
@@ -47,11 +48,11 @@ impl<'a> Outages<'a> {
                 count.unreachable += 1;
             }
         }
-        let too_many = |count: MachineCounts, place: &str| {
+        let too_many = |count: MachineCounts, scope: &str| {
             let (unreachable, machines) = (count.unreachable, count.machines);
             limits.is_outage(unreachable, machines).then(|| {
                 format!(
-                    "{unreachable} of the {machines} machines {place} are unreachable: this counts as \
+                    "{unreachable} of the {machines} machines {scope} are unreachable: this counts as \
                      an outage, so none is restarted or replaced; spec.repair.maxUnhealthy sets \
                      the limit"
                 )
@@ -76,13 +77,13 @@ impl<'a> Outages<'a> {
                 others.unreachable += count.unreachable;
             }
         }
-        let place = if at_providers.is_empty() {
+        let scope = if at_providers.is_empty() {
             "of the cluster"
         } else {
             "at the other providers"
         };
         Self {
-            elsewhere: too_many(others, place),
+            elsewhere: too_many(others, scope),
             at_providers,
         }
     }
@@ -148,13 +149,13 @@ pub(super) fn reason_to_keep_replicas(
             None
         }
         Err(refusal) => {
-            let what = if exists {
+            let prefix = if exists {
                 "cannot be replaced"
             } else {
                 "the machine is gone, and cannot be recreated"
             };
             let reason = BlockReason::from_refusal(&refusal, &node.id);
-            Some(reason.map_message(|why| format!("{what}: {why}")))
+            Some(reason.map_message(|why| format!("{prefix}: {why}")))
         }
     }
 }
@@ -181,13 +182,13 @@ pub(super) fn limit_repairs(
     broken.sort_by_key(|(rank, is_other, _)| (*is_other, *rank));
     let revivals = observed.history.revivals.values();
     let mut repairs = revivals.filter(|it| **it == Revival::Booting).count();
-    let mut with_data: Option<&ResourceId> = None;
+    let mut data_repair: Option<&ResourceId> = None;
     for (rank, _, node) in broken {
         let has_data = rank == 0
             && data_guard
                 .is_some_and(|data_guard| data_guard.must_serialize(&node.id, Disruption::Destroy));
         let is_limited = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
-        let why = match with_data {
+        let why = match data_repair {
             Some(first) if has_data => {
                 format!("the node has volume replicas, so it will be replaced after {first}")
             }
@@ -197,7 +198,7 @@ pub(super) fn limit_repairs(
             ),
             _ => {
                 repairs += usize::from(is_limited);
-                with_data = with_data.or(has_data.then_some(&node.id));
+                data_repair = data_repair.or(has_data.then_some(&node.id));
                 continue;
             }
         };

@@ -19,12 +19,12 @@ pub struct NoticedRatios {
 }
 
 impl NoticedRatios {
-    /// Returns `None` unless a quarter to three quarters of the predicted values are zero, and a measured value is not.
+    /// Returns `None` unless 25% to 75% of the predicted values are zero, and at least one measured value is not zero.
     pub(super) fn of(predicted: &[u64], measured: &[u64]) -> Option<Self> {
-        let noticed = |all: &[u64]| {
-            let n = all.iter().filter(|it| **it > 0).count();
-            let sum: u64 = all.iter().sum();
-            (n > 0).then(|| (n, n as f64 / all.len() as f64, sum as f64 / n as f64))
+        let noticed = |values: &[u64]| {
+            let n = values.iter().filter(|it| **it > 0).count();
+            let sum: u64 = values.iter().sum();
+            (n > 0).then(|| (n, n as f64 / values.len() as f64, sum as f64 / n as f64))
         };
         let ((_, share, mean), (n, seen_share, seen_mean)) =
             (noticed(predicted)?, noticed(measured)?);

@@ -21,22 +21,26 @@ pub(super) fn lines(campaign: &ChaosCampaign) -> Vec<String> {
 }
 
 fn survived(campaign: &ChaosCampaign) -> Vec<String> {
-    let all = campaign.suites.iter();
-    let all = all.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
-    let mut all: Vec<(&ScenarioRuns, FailureImpact)> = all.collect();
-    let failures = count_text(all.len(), "simulated failure");
-    all.retain(|(_, impact)| impact.survives);
-    let Some((slowest, impact)) = all.iter().min_by_key(|(_, impact)| impact.rank()) else {
+    let suites = campaign.suites.iter();
+    let suites = suites.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
+    let mut suites: Vec<(&ScenarioRuns, FailureImpact)> = suites.collect();
+    let failures = count_text(suites.len(), "simulated failure");
+    suites.retain(|(_, impact)| impact.survives);
+    let Some((slowest, impact)) = suites.iter().min_by_key(|(_, impact)| impact.rank()) else {
         return Vec::new();
     };
-    let condition = match all.iter().filter(|(_, it)| it.needs_orchestrator).count() {
+    let condition = match suites
+        .iter()
+        .filter(|(_, it)| it.needs_orchestrator)
+        .count()
+    {
         0 => String::new(),
         count => format!(", {count} of them only with `quorate run`"),
     };
-    let line = format!("✓ Survived: {} of {failures}{condition}.", all.len());
+    let line = format!("✓ Survived: {} of {failures}{condition}.", suites.len());
     let hit = impact.hardest_hit.as_ref();
-    let time =
-        hit.and_then(|it| recovery(slowest, it.recovery?.p99, &it.population, slowest.heading()));
+    let time = hit
+        .and_then(|it| recovery_text(slowest, it.recovery?.p99, &it.population, slowest.heading()));
     let time = time.map(|text| format!("In these, client requests {text}"));
     [line].into_iter().chain(time).collect()
 }
@@ -55,7 +59,8 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
         .recoveries
         .iter()
         .max_by_key(|it| it.recovery.p99);
-    let time = slowest.and_then(|it| recovery(suite, it.recovery.p99, &it.population, &it.fault));
+    let time =
+        slowest.and_then(|it| recovery_text(suite, it.recovery.p99, &it.population, &it.fault));
     let time = time.map(|text| format!("Client requests {text}"));
     (passed > 0)
         .then_some(line)
@@ -65,7 +70,7 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
 }
 
 /// Describes a recovery time. Returns `None` if no request failed.
-fn recovery(suite: &ScenarioRuns, p99: u64, clients: &str, fault: &str) -> Option<String> {
+fn recovery_text(suite: &ScenarioRuns, p99: u64, clients: &str, fault: &str) -> Option<String> {
     let runs = count_text(suite.runs.len(), "run");
     let time = value_text(p99, MeasureUnit::Ms);
     (p99 > 0).then(|| format!("fail for up to {time} (p99 of {runs}; {clients}, {fault})."))

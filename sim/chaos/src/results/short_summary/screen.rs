@@ -22,7 +22,7 @@ impl ListEntry {
 /// A list that may be truncated to its first entries.
 pub(super) struct SummaryList {
     heading: &'static str,
-    sign: char,
+    bullet: char,
     entries: Vec<ListEntry>,
     visible: usize,
 }
@@ -30,13 +30,13 @@ pub(super) struct SummaryList {
 impl SummaryList {
     pub(super) fn new(
         heading: &'static str,
-        sign: char,
+        bullet: char,
         entries: impl Iterator<Item = ListEntry>,
     ) -> Self {
         let entries: Vec<ListEntry> = entries.collect();
         Self {
             heading,
-            sign,
+            bullet,
             visible: entries.len().min(SCREEN_LINES),
             entries,
         }
@@ -48,8 +48,8 @@ impl SummaryList {
             let texts = entry.texts.iter();
             let texts = texts.flat_map(|text| wrapped(&plain(text), columns.saturating_sub(2)));
             for (at, line) in texts.enumerate() {
-                let sign = if at == 0 { self.sign } else { ' ' };
-                lines.push(format!("{sign} {line}"));
+                let bullet = if at == 0 { self.bullet } else { ' ' };
+                lines.push(format!("{bullet} {line}"));
             }
             lines.extend(entry.command.iter().map(|it| format!("    {it}")));
         }
@@ -75,9 +75,9 @@ impl SummaryScreen {
     /// Shortens the last lists first. Each list keeps one entry as long as possible, and the first list always does.
     pub(super) fn fitted(mut self) -> Self {
         self.lists.retain(|list| !list.entries.is_empty());
-        for (first, least) in [(0, 1), (1, 0)] {
+        for (first, minimum) in [(0, 1), (1, 0)] {
             for at in (first..self.lists.len()).rev() {
-                while self.lists[at].visible > least && !fits_screen(&self.text(SCREEN)) {
+                while self.lists[at].visible > minimum && !fits_screen(&self.text(SCREEN)) {
                     self.lists[at].visible -= 1;
                 }
             }

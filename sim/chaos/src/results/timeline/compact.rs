@@ -1,4 +1,4 @@
-//! Compacts the notes of a run to a limited number of lines.
+//! Compacts the notes of a run to a limited number of lines. A note's *track* is its source, such as the engine.
 //!
 //! If there are too many notes, similar ones are merged in the following steps until they fit. A merged line shows the
 //! first note, the number of notes, and the time of the last one.
@@ -27,8 +27,8 @@ pub(in crate::results) fn lines(notes: &[TimelineNote], limit: usize) -> Vec<Str
 struct TimelineLine<'a> {
     first: &'a TimelineNote,
     count: usize,
-    last: Time,
-    /// The line represents notes that are not shown.
+    last_at: Time,
+    /// The line only counts notes that are not shown.
     is_remainder: bool,
 }
 
@@ -47,13 +47,13 @@ impl TimelineLine<'_> {
         let Self {
             first,
             count,
-            last,
+            last_at,
             is_remainder,
         } = self;
         match (is_remainder, count) {
-            (true, _) => format!("… {count} more of {} until {last}", first.track),
+            (true, _) => format!("… {count} more of {} until {last_at}", first.track),
             (false, 1) => plain(&first.text),
-            (false, _) => format!("{} (×{count}, until {last})", plain(&first.text)),
+            (false, _) => format!("{} (×{count}, until {last_at})", plain(&first.text)),
         }
     }
 }
@@ -85,42 +85,42 @@ fn compact(notes: &[TimelineNote], limit: usize) -> Vec<TimelineLine<'_>> {
             return folded;
         }
     }
-    let mut kinds = 8;
-    while kinds > 0 {
-        let short = shorten(&folded, kinds);
+    let mut per_track = 8;
+    while per_track > 0 {
+        let short = shorten(&folded, per_track);
         if short.len() <= limit {
             return short;
         }
-        kinds -= 1;
+        per_track -= 1;
     }
     shorten(&folded, 0)
 }
 
 fn fold(notes: &[TimelineNote], similarity: Similarity) -> Vec<TimelineLine<'_>> {
     let mut lines: Vec<TimelineLine<'_>> = Vec::with_capacity(notes.len());
-    // For each track and shape: the line that the next similar note belongs to.
-    let mut open: BTreeMap<(TimelineTrack, String), usize> = BTreeMap::new();
+    // For each track and `merge_key`: the index of the line that the next similar note is merged into.
+    let mut merge_into: BTreeMap<(TimelineTrack, String), usize> = BTreeMap::new();
     for note in notes {
         if note.track == TimelineTrack::Phase
             || (note.track == TimelineTrack::Fault && !folds_faults(similarity))
         {
-            open.clear();
+            merge_into.clear();
             lines.push(single(note));
             continue;
         }
-        let key = (note.track, shape(&note.text, similarity));
-        match (similarity, open.get(&key)) {
+        let key = (note.track, merge_key(&note.text, similarity));
+        match (similarity, merge_into.get(&key)) {
             (Similarity::None, _) | (_, None) => {
                 if similarity == Similarity::Equal {
-                    open.retain(|(track, _), _| *track != note.track);
+                    merge_into.retain(|(track, _), _| *track != note.track);
                 }
-                open.insert(key, lines.len());
+                merge_into.insert(key, lines.len());
                 lines.push(single(note));
             }
             (_, Some(at)) => {
                 let line = &mut lines[*at];
                 line.count += 1;
-                line.last = note.at;
+                line.last_at = note.at;
             }
         }
     }
@@ -138,13 +138,13 @@ fn single(note: &TimelineNote) -> TimelineLine<'_> {
     TimelineLine {
         first: note,
         count: 1,
-        last: note.at,
+        last_at: note.at,
         is_remainder: false,
     }
 }
 
 /// The part of a text that must be equal for notes to be merged.
-fn shape(text: &str, similarity: Similarity) -> String {
+fn merge_key(text: &str, similarity: Similarity) -> String {
     let words = text.split(' ');
     let shaped: Vec<String> = words
         .map(|word| match similarity {
@@ -167,8 +167,8 @@ fn without_numbers(word: &str) -> String {
     shaped
 }
 
-/// Keeps the first `kinds` lines of each track in each phase, and replaces the others with one line.
-fn shorten<'a>(lines: &[TimelineLine<'a>], kinds: usize) -> Vec<TimelineLine<'a>> {
+/// Keeps the first `per_track` lines of each track in each phase, and replaces the others with one line.
+fn shorten<'a>(lines: &[TimelineLine<'a>], per_track: usize) -> Vec<TimelineLine<'a>> {
     let mut short: Vec<TimelineLine<'a>> = Vec::new();
     let mut seen: BTreeMap<TimelineTrack, (usize, Option<usize>)> = BTreeMap::new();
     for line in lines {
@@ -177,23 +177,23 @@ fn shorten<'a>(lines: &[TimelineLine<'a>], kinds: usize) -> Vec<TimelineLine<'a>
             short.push(line.clone());
             continue;
         }
-        let (shown, rest) = seen.entry(line.first.track).or_default();
-        match rest {
-            _ if *shown < kinds => {
+        let (shown, remainder) = seen.entry(line.first.track).or_default();
+        match remainder {
+            _ if *shown < per_track => {
                 *shown += 1;
                 short.push(line.clone());
             }
-            None if kinds == 0 => {}
+            None if per_track == 0 => {}
             None => {
                 // A single line is shown rather than counted.
-                *rest = Some(short.len());
+                *remainder = Some(short.len());
                 short.push(line.clone());
             }
             Some(at) => {
-                let rest = &mut short[*at];
-                rest.is_remainder = true;
-                rest.count += line.count;
-                rest.last = rest.last.max(line.last);
+                let remainder = &mut short[*at];
+                remainder.is_remainder = true;
+                remainder.count += line.count;
+                remainder.last_at = remainder.last_at.max(line.last_at);
             }
         }
     }

@@ -1,5 +1,5 @@
-//! All workloads and budgets that made a run fail, beyond its one cause. A baseline uses them to distinguish a new
-//! problem from an accepted one.
+//! All workloads and PodDisruptionBudgets that made a run fail, in addition to its main cause. A baseline (a file of
+//! accepted failures) uses them to distinguish a new problem from an accepted one.
 
 use super::FinishedRun;
 use crate::outcome::{AffectedWorkload, RunOutcome};
@@ -23,22 +23,22 @@ impl FinishedRun<'_> {
             let (from, to) = interval(self.evidence, expected);
             let outages = self.evidence.workload_outages(from, to).into_iter();
             for outage in
-                outages.filter(|it| self.misses(expected, it.workload, it.length().as_ms()))
+                outages.filter(|it| self.outage_misses(expected, it.workload, it.length().as_ms()))
             {
-                let known = worst.entry(outage.workload).or_insert(AffectedWorkload {
+                let affected = worst.entry(outage.workload).or_insert(AffectedWorkload {
                     name: outage.workload.to_owned(),
                     down_ms: 0,
                     recovers: true,
                 });
-                known.down_ms = known.down_ms.max(outage.length().as_ms());
-                known.recovers &= outage.is_over;
+                affected.down_ms = affected.down_ms.max(outage.length().as_ms());
+                affected.recovers &= outage.is_over;
             }
         }
         worst.into_values().collect()
     }
 
-    fn misses(&self, expected: &Expectation, workload: &str, down_ms: u64) -> bool {
-        let all = &self.cluster.workloads;
+    fn outage_misses(&self, expected: &Expectation, workload: &str, down_ms: u64) -> bool {
+        let workloads = &self.cluster.workloads;
         match expected.measure {
             ScenarioMeasure::WorkloadDown => {
                 let limit = expected.at_most.as_ref();
@@ -46,8 +46,9 @@ impl FinishedRun<'_> {
                 expected.of.iter().all(|of| of == workload) && limit.is_some_and(|it| down_ms > it)
             }
             ScenarioMeasure::Availability => {
-                let mut used = all.iter().filter(|it| it.traffic.is_some());
-                used.any(|it| it.reaches(all, |other: &Workload| other.name == workload))
+                let mut with_users = workloads.iter().filter(|it| it.traffic.is_some());
+                with_users
+                    .any(|it| it.reaches(workloads, |other: &Workload| other.name == workload))
             }
             _ => false,
         }
@@ -69,11 +70,11 @@ impl FinishedRun<'_> {
         let budgets = design_budgets(&self.cluster.workloads);
         let mut names = BTreeSet::new();
         for (at, workload) in self.cluster.workloads.iter().enumerate() {
-            let own = || budgets.iter().filter(|it| it.workloads.contains(&at));
-            let healthy: Vec<_> = own().map(|it| it.status(it.expected)).collect();
+            let own_budgets = || budgets.iter().filter(|it| it.workloads.contains(&at));
+            let healthy: Vec<_> = own_budgets().map(|it| it.status(it.expected)).collect();
             let is_refused = eviction_refusal(PodHealth::Ready, &healthy).is_some();
             if blocked.contains(&workload.name) || (is_refused && !workload.is_daemon_set()) {
-                names.extend(own().map(|it| it.budget.name.clone()));
+                names.extend(own_budgets().map(|it| it.budget.name.clone()));
             }
         }
         names.into_iter().collect()

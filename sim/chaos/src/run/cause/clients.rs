@@ -9,7 +9,7 @@ use quorate_manifest::time::Time;
 use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind};
 
 impl FinishedRun<'_> {
-    /// The cause for the selected population that had the most failed requests in this interval.
+    /// The cause for the selected population (group of clients) with the most failed requests in this interval.
     pub(super) fn cause_for_clients(
         &self,
         is_selected: impl Fn(&str) -> bool,
@@ -28,7 +28,7 @@ impl FinishedRun<'_> {
                 )
             });
         let (clients, failed) = failed.max_by_key(|(_, failed)| failed.len())?;
-        let last = failed.last()?;
+        let last_failure = failed.last()?;
         let coincides = |episode: &ObstacleEpisode| {
             failed
                 .iter()
@@ -40,8 +40,8 @@ impl FinishedRun<'_> {
             return Some(self.sentence(episode, self.workload_of(clients)));
         }
         let mut faults = self.evidence.injected.iter().rev();
-        let fault = faults.find(|fault| fault.from <= last.end);
-        let after = fault.map_or(String::new(), |fault| {
+        let fault = faults.find(|fault| fault.from <= last_failure.end);
+        let timing = fault.map_or(String::new(), |fault| {
             let start = if faults.any(|it| it.from == fault.from) {
                 "the faults began".to_owned()
             } else {
@@ -49,12 +49,15 @@ impl FinishedRun<'_> {
             };
             format!(
                 ", the last one {} after {start}",
-                last.end.since(fault.from)
+                last_failure.end.since(fault.from)
             )
         });
-        let (requests, how) = (count_text(failed.len(), "request"), last.cause.name());
+        let (requests, how) = (
+            count_text(failed.len(), "request"),
+            last_failure.cause.name(),
+        );
         Some(RunCause {
-            text: format!("{requests} of {} failed ({how}){after}", clients.name),
+            text: format!("{requests} of {} failed ({how}){timing}", clients.name),
             path: None,
         })
     }
@@ -72,17 +75,17 @@ impl FinishedRun<'_> {
 
     fn uses_api(&self, clients: &Clients) -> bool {
         self.cluster.load_balancers.iter().any(|balancer| {
-            let mut roles = balancer
+            let mut listeners = balancer
                 .listeners
                 .iter()
                 .filter(|role| role.kind == LbKind::Api);
-            roles.any(|role| clients.through == format!("{}/{}", balancer.name, role.name))
+            listeners.any(|role| clients.through == format!("{}/{}", balancer.name, role.name))
         })
     }
 
     fn affects_clients(&self, clients: &Clients, episode: &ObstacleEpisode) -> bool {
-        let (all, workload) = (&self.cluster.workloads, self.workload_of(clients));
-        let reads = |it: &Workload| {
+        let (workloads, workload) = (&self.cluster.workloads, self.workload_of(clients));
+        let needs_api = |it: &Workload| {
             it.needs()
                 .any(|need| !matches!(need, WorkloadNeed::Workload(_)))
         };
@@ -94,10 +97,10 @@ impl FinishedRun<'_> {
             ObstacleKind::Leader => {
                 episode.obstacle.is_persistent
                     || self.uses_api(clients)
-                    || workload.is_some_and(|it| it.reaches(all, reads))
+                    || workload.is_some_and(|it| it.reaches(workloads, needs_api))
             }
             ObstacleKind::Pods(name) | ObstacleKind::LostPods(name) => {
-                workload.is_some_and(|it| it.reaches(all, |one| one.name == *name))
+                workload.is_some_and(|it| it.reaches(workloads, |one| one.name == *name))
             }
             ObstacleKind::Network => workload.is_some(),
             ObstacleKind::Drain(_) => false,

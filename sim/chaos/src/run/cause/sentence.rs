@@ -8,38 +8,42 @@ use quorate_world::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
 use std::collections::{BTreeSet, VecDeque};
 
 impl FinishedRun<'_> {
-    /// `used` is the workload whose clients were affected. The default is the first dependent workload with traffic.
-    pub(super) fn sentence(&self, episode: &ObstacleEpisode, used: Option<&Workload>) -> RunCause {
+    /// `frontend` is the workload whose clients were affected. By default, the first dependent workload with traffic.
+    pub(super) fn sentence(
+        &self,
+        episode: &ObstacleEpisode,
+        frontend: Option<&Workload>,
+    ) -> RunCause {
         let Obstacle {
             kind,
             text,
-            wait,
+            waiting_for,
             path,
             is_persistent,
         } = &episode.obstacle;
         let length = episode.length();
         let text = match kind {
             ObstacleKind::Pods(name) => {
-                let who = self
-                    .dependency_chain(name, used)
+                let prefix = self
+                    .dependency_chain(name, frontend)
                     .unwrap_or(format!("{name} is down:"));
                 match (episode.is_over, is_persistent) {
-                    (true, _) => format!("{who} {text}, and it works again after {length}"),
+                    (true, _) => format!("{prefix} {text}, and it works again after {length}"),
                     _ if length == Span::ZERO => {
-                        format!("before any fault, {who} {text}, and {wait}")
+                        format!("before any fault, {prefix} {text}, and {waiting_for}")
                     }
-                    (false, true) => format!("{who} {text}, and {wait}"),
-                    (false, false) => format!("{who} {text}, and after {length} {wait}"),
+                    (false, true) => format!("{prefix} {text}, and {waiting_for}"),
+                    (false, false) => format!("{prefix} {text}, and after {length} {waiting_for}"),
                 }
             }
             ObstacleKind::LostPods(name) => {
-                let who = self
-                    .dependency_chain(name, used)
+                let prefix = self
+                    .dependency_chain(name, frontend)
                     .unwrap_or(format!("{name} is degraded:"));
                 if episode.is_over {
-                    format!("{who} {text}, after {length}")
+                    format!("{prefix} {text}, after {length}")
                 } else {
-                    format!("{who} {text}")
+                    format!("{prefix} {text}")
                 }
             }
             ObstacleKind::Entry(_) | ObstacleKind::Leader if episode.is_over => {
@@ -54,13 +58,13 @@ impl FinishedRun<'_> {
     }
 
     /// Returns `web needs backend, which needs redis;`, or `None` if no other workload with users depends on `name`.
-    fn dependency_chain(&self, name: &str, used: Option<&Workload>) -> Option<String> {
-        let all = &self.cluster.workloads;
-        let with_users = all
+    fn dependency_chain(&self, name: &str, frontend: Option<&Workload>) -> Option<String> {
+        let workloads = &self.cluster.workloads;
+        let with_users = workloads
             .iter()
-            .filter(|it| used.is_none() && it.traffic.is_some());
+            .filter(|it| frontend.is_none() && it.traffic.is_some());
         let mut chains: VecDeque<Vec<&Workload>> =
-            with_users.chain(used).map(|it| vec![it]).collect();
+            with_users.chain(frontend).map(|it| vec![it]).collect();
         let mut seen = BTreeSet::new();
         while let Some(chain) = chains.pop_front() {
             let last = chain[chain.len() - 1];
@@ -69,7 +73,7 @@ impl FinishedRun<'_> {
                 let text = format!("{} needs {};", chain[0].name, needed.join(", which needs "));
                 return (!needed.is_empty()).then_some(text);
             }
-            let needed = all
+            let needed = workloads
                 .iter()
                 .filter(|other| last.needs().any(|need| other.satisfies(need)));
             let new = needed.filter(|other| seen.insert(&other.name));

@@ -12,8 +12,8 @@ use quorate_world::traffic::RequestStats;
 
 /// The outcome of each such phase.
 ///
-/// A phase passes if no write succeeds during an uninterrupted period of more than half its length. The rest allows for
-/// faults that start later, and for an orchestrator that repairs their effects.
+/// A phase passes if no write succeeds during an uninterrupted period of more than half its length. The other half
+/// allows for faults that start later, and for an orchestrator that repairs their effects.
 pub(super) fn unavailable_by_design(
     scenario: &Scenario,
     evidence: &RunEvidence,
@@ -41,9 +41,9 @@ fn outcome(
             };
         }
     };
-    let whole = phase_run.to.since(phase_run.from);
-    let measured = format!("impossible for {longest} of {whole}");
-    let (verdict, detail) = match (longest.0 * 2 > whole.0, skipped) {
+    let length = phase_run.to.since(phase_run.from);
+    let measured = format!("impossible for {longest} of {length}");
+    let (verdict, detail) = match (longest.0 * 2 > length.0, skipped) {
         (true, _) => (Verdict::UnavailableByDesign, measured),
         (false, Some(skipped)) => (Verdict::Skipped, skipped),
         (false, None) => (Verdict::FailSlo, measured),
@@ -79,8 +79,8 @@ fn longest_without_writes(
     Ok(longest.unwrap_or_default())
 }
 
-/// The requests of the scenario's writing clients. Clients that a drill or its prediction adds for a single load
-/// balancer do not count, because they use its address whatever happens to DNS.
+/// The requests of the scenario's writing clients. Clients that a drill or its simulated prediction adds for a single
+/// load balancer do not count, because they bypass DNS.
 fn writers<'a>(scenario: &Scenario, evidence: &'a RunEvidence) -> Vec<&'a RequestStats> {
     let is_own = |clients: &&ClientEvidence| {
         let mut own = scenario.clients.iter();
@@ -97,19 +97,19 @@ fn writers<'a>(scenario: &Scenario, evidence: &'a RunEvidence) -> Vec<&'a Reques
 /// `None` if there was no write.
 fn longest_failure(writers: &[&RequestStats], from: Time, to: Time) -> Option<Span> {
     let second = |time: Time| time.since(Time::ZERO).as_secs() as usize;
-    let (mut longest, mut since, mut any) = (0, None, false);
-    for now in second(from)..second(to) {
-        let counts = writers.iter().filter_map(|writes| writes.seconds.get(now));
+    let (mut longest, mut failing_since, mut has_writes) = (0, None, false);
+    for at in second(from)..second(to) {
+        let counts = writers.iter().filter_map(|writes| writes.seconds.get(at));
         let (ok, failed) = counts.fold((0, 0), |(ok, failed), counts| {
             (ok + counts.ok, failed + counts.failed)
         });
-        any |= ok + failed > 0;
+        has_writes |= ok + failed > 0;
         if ok > 0 {
-            since = None;
+            failing_since = None;
         } else if failed > 0 {
-            let start = *since.get_or_insert(now);
-            longest = longest.max(now + 1 - start);
+            let start = *failing_since.get_or_insert(at);
+            longest = longest.max(at + 1 - start);
         }
     }
-    any.then(|| Span::from_secs(longest as u64))
+    has_writes.then(|| Span::from_secs(longest as u64))
 }

@@ -14,7 +14,7 @@ const ELECTION_MARGIN: Span = Span::from_secs(2);
 /// wait for its whole timeout.
 const FIRST_FAILURE_LIMIT: Span = Span::from_secs(120);
 
-/// The requests of a population, if it sent any in this interval.
+/// The requests of a population (a named group of clients), if it sent any in this interval.
 pub(super) fn requests<'a>(
     evidence: &'a RunEvidence,
     name: &str,
@@ -99,14 +99,14 @@ pub(super) fn outside_elections(
     let mut gaps = evidence.leaderless(evidence.zero, to);
     // A leadership transfer leaves no gap, but drops the writes that the old leader was proposing.
     gaps.extend(evidence.elections.iter().map(|at| (*at, *at)));
-    let excused = |start: Time, end: Time| {
+    let is_excused = |start: Time, end: Time| {
         gaps.iter()
             .any(|(begin, stop)| start <= *stop + ELECTION_MARGIN && end >= *begin)
     };
     let outside: Vec<Time> = requests
         .failures
         .iter()
-        .filter(|f| f.start >= from && f.start < to && !excused(f.start, f.end))
+        .filter(|f| f.start >= from && f.start < to && !is_excused(f.start, f.end))
         .map(|f| f.start)
         .collect();
     let first = outside.first().map(|at| Time(at.since(evidence.zero).0));
@@ -114,9 +114,9 @@ pub(super) fn outside_elections(
     Ok(MeasuredValue::count(outside.len() as u64, detail))
 }
 
-/// How long requests failed from `from` on, and how many failed. Counts requests that were in flight then or started
-/// later, up to the first interval without failures, and before `until`. Later failures have another cause, such as the
-/// return of a machine.
+/// For how long after `from` requests failed, and how many. Counts requests that were in flight then or started later,
+/// up to the first interval without failures, and before `until`. Later failures have another cause, such as the return
+/// of a machine.
 pub(in crate::run) fn failures_after(
     evidence: &RunEvidence,
     requests: &RequestStats,

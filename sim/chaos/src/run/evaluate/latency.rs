@@ -17,29 +17,29 @@ pub(super) fn latency(
     let requests = requests(evidence, population, from, to)?;
     let (ok, ended) = requests.between(from, to);
     let latencies = requests.latencies(from, to);
-    let all = latencies.len();
-    if all == 0 {
+    let count = latencies.len();
+    if count == 0 {
         return Err(format!("none of {ended} requests succeeded"));
     }
     // The histogram rounds a quantile up to the next rank, so subtract half a rank to get exactly this rank.
     let at_rank = |rank: u64| {
-        let value = latencies.value_at_quantile((rank as f64 - 0.5) / all as f64);
+        let value = latencies.value_at_quantile((rank as f64 - 0.5) / count as f64);
         Span::from_us(latencies.median_equivalent(value))
     };
     let percentile = expected.percentile_or_default();
-    let rank = (all * percentile.0).div_ceil(1_000_000).max(1);
+    let rank = (count * percentile.0).div_ceil(1_000_000).max(1);
     let took = at_rank(rank);
-    let needed = requests_needed(1_000_000 - percentile.0).filter(|_| rank == all);
-    let others = || {
-        if all > 1 {
-            at_rank(all - 1)
+    let needed = requests_needed(1_000_000 - percentile.0).filter(|_| rank == count);
+    let second_slowest = || {
+        if count > 1 {
+            at_rank(count - 1)
         } else {
             Span::ZERO
         }
     };
     let failed = ended - ok;
     Ok(MeasuredValue {
-        outlier: needed.map(|needed| (others().as_ms(), needed)),
+        outlier: needed.map(|needed| (second_slowest().as_ms(), needed)),
         ..MeasuredValue::ms(
             took,
             format!("{took}, and {failed} of {ended} requests failed"),

@@ -12,8 +12,8 @@ pub(super) struct MeasuredValue {
     pub(super) detail: String,
     /// The numbers of successful and of finished requests, if the value is their ratio.
     pub(super) requests: Option<(u64, u64)>,
-    /// If a single request decides the value: the value without that request, and the number of requests that are
-    /// needed to prevent this.
+    /// If the slowest request alone decides a percentile: the value without that request, and the number of requests
+    /// from which a single one no longer decides.
     pub(super) outlier: Option<(u64, u64)>,
 }
 

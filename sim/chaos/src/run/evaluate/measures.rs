@@ -1,4 +1,4 @@
-//! Calculates each measure of an expectation from the evidence.
+//! Calculates each measure from the evidence. A *subject* is what an expectation names in `of`, such as a workload.
 
 use super::client_measures::{availability, outside_elections, recovery};
 use super::latency::latency;
@@ -32,15 +32,18 @@ pub(super) fn measure(
             repair::lost_writes(evidence, subject, from, to)?
         }
         ScenarioMeasure::Machines => {
-            at_end(evidence, expected, |phase| phase.machines.get(subject))
+            count_at_end(evidence, expected, |phase| phase.machines.get(subject))
         }
-        ScenarioMeasure::Voters => at_end(evidence, expected, |phase| phase.voters.get(subject)),
+        ScenarioMeasure::Voters => {
+            count_at_end(evidence, expected, |phase| phase.voters.get(subject))
+        }
         ScenarioMeasure::FailedCalls => {
             let before = evidence.phases.iter().rev().find(|phase| phase.to <= from);
             let before = before
                 .and_then(|phase| phase.failed_calls.get(subject))
                 .copied();
-            let after = at_end(evidence, expected, |phase| phase.failed_calls.get(subject)).value;
+            let after =
+                count_at_end(evidence, expected, |phase| phase.failed_calls.get(subject)).value;
             MeasuredValue::count(after.unwrap_or(0) - before.unwrap_or(0), "")
         }
         ScenarioMeasure::Elections => {
@@ -61,7 +64,7 @@ pub(super) fn measure(
 
 /// Whether a duration or a share was measured in a phase without a fault or a change. Such a value shows at most the
 /// effects of earlier phases.
-pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
+pub(super) fn is_undisturbed(evidence: &RunEvidence, expected: &Expectation) -> bool {
     let shows_faults = match expected.measure {
         ScenarioMeasure::Leaderless
         | ScenarioMeasure::Converged
@@ -94,27 +97,27 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
 
 /// The interval of the expectation's phase, or of all phases if it names none.
 pub(in crate::run) fn interval(evidence: &RunEvidence, expected: &Expectation) -> (Time, Time) {
-    let named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
-    let phase = evidence.phases.iter().find(named);
+    let is_named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
+    let phase = evidence.phases.iter().find(is_named);
     phase.map_or((evidence.zero, evidence.end()), |phase| {
         (phase.from, phase.to)
     })
 }
 
-fn at_end(
+fn count_at_end(
     evidence: &RunEvidence,
     expected: &Expectation,
     get: impl Fn(&PhaseRun) -> Option<&u64>,
 ) -> MeasuredValue {
-    let named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
+    let is_named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
     let phases = &evidence.phases;
-    let phase = phases.iter().find(named).or(phases.last());
+    let phase = phases.iter().find(is_named).or(phases.last());
     MeasuredValue::count(phase.and_then(get).copied().unwrap_or(0), "")
 }
 
 /// The number of entries within an interval, with their names.
-fn named_within(all: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
-    let within = all.iter().filter(|(at, _)| (from..=to).contains(at));
+fn named_within(entries: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
+    let within = entries.iter().filter(|(at, _)| (from..=to).contains(at));
     let names: Vec<&str> = within.map(|(_, name)| name.as_str()).collect();
     MeasuredValue::count(names.len() as u64, names.join(", "))
 }
@@ -186,18 +189,18 @@ fn pods_missing(
     let states = evidence.pods_missing.get(subject);
     let states = states.ok_or_else(|| format!("{subject} was never deployed"))?;
     let mut longest = Span::ZERO;
-    let mut since: Option<Time> = None;
+    let mut short_since: Option<Time> = None;
     for (at, missing) in states.iter().filter(|(at, _)| *at <= to) {
-        match (*missing > 0, since) {
-            (true, None) => since = Some(*at),
+        match (*missing > 0, short_since) {
+            (true, None) => short_since = Some(*at),
             (false, Some(start)) => {
                 longest = longest.max(at.max(&from).since(start.max(from)));
-                since = None;
+                short_since = None;
             }
             (true, Some(_)) | (false, None) => {}
         }
     }
-    if let Some(start) = since {
+    if let Some(start) = short_since {
         longest = longest.max(to.since(start.max(from)));
     }
     Ok(MeasuredValue::ms(longest, ""))

@@ -24,13 +24,13 @@ pub(in crate::run) fn phase_of(outcome: &ExpectationOutcome, scenario: &Scenario
 }
 
 fn name(phase: &ScenarioPhase, goal: PhaseGoal) -> String {
-    let what = match goal {
+    let goal_text = match goal {
         PhaseGoal::Served => "clients served",
         PhaseGoal::Available => "clients served and data available",
         PhaseGoal::Working => "clients served and everything working",
         PhaseGoal::Converged => "as desired",
     };
-    format!("{what} in \"{}\" <= {}", phase.name, phase.duration)
+    format!("{goal_text} in \"{}\" <= {}", phase.name, phase.duration)
 }
 
 fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, phase_run: &PhaseRun) -> ExpectationOutcome {

@@ -26,7 +26,7 @@ pub(super) fn lost_writes(
     Ok(MeasuredValue::count(lost.iter().sum(), failovers))
 }
 
-/// The longest time during which a replica was incomplete. A repair that starts in this interval counts until its end,
+/// The longest time during which a replica was out of sync. A repair that starts in this interval counts until its end,
 /// even if that is after the run.
 pub(super) fn repair(
     evidence: &RunEvidence,
@@ -39,16 +39,19 @@ pub(super) fn repair(
         return Err(format!("{workload} never ran"));
     }
     let mut longest = MeasuredValue::ms(Span::ZERO, "");
-    for (index, (since, whole)) in history.in_sync.iter().enumerate() {
+    for (index, (since, is_in_sync)) in history.in_sync.iter().enumerate() {
         let next = history.in_sync.get(index + 1).map(|(at, _)| *at);
-        if *whole || *since >= to || next.is_some_and(|next| next <= from) {
+        if *is_in_sync || *since >= to || next.is_some_and(|next| next <= from) {
             continue;
         }
         let Some(end) = next.or(history.in_sync_by) else {
             return Ok(MeasuredValue::never("a replica was still lost at the end"));
         };
         let span = end.since(from.max(*since));
-        if longest.value.is_some_and(|known| known < span.as_ms()) {
+        if longest
+            .value
+            .is_some_and(|longest_ms| longest_ms < span.as_ms())
+        {
             let detail = match next {
                 Some(_) => "",
                 None => "the repair ends after the run",

@@ -15,8 +15,8 @@ use std::sync::Arc;
 /// The minimum time limit for building a cluster.
 const BUILD_LIMIT: Span = Span::from_secs(4 * 3_600);
 
-/// The time limit per machine, if that gives a higher limit. Provider calls and work on machines are throttled, so the
-/// build time of a cluster with thousands of machines grows with its size.
+/// The time limit per machine, if the total exceeds `BUILD_LIMIT`. Provider calls and work on machines are throttled,
+/// so the build time of a cluster with thousands of machines grows with its size.
 const BUILD_LIMIT_PER_MACHINE: Span = Span::from_secs(15);
 
 /// The longest time that workloads wait for every node to be Ready.
@@ -44,15 +44,18 @@ impl StartedWorld {
         let end = self.world.now() + limit;
         self.world
             .run_until(end, |world| world.converged_at().is_some());
-        let Some(built) = self.world.converged_at() else {
+        let Some(built_at) = self.world.converged_at() else {
             self.invalid
                 .push(format!("the cluster was not built within {limit}"));
             return false;
         };
-        let calls = self.world.journal().len();
+        let entries = self.world.journal().len();
         self.parameters.push((
             "built before the first phase".to_owned(),
-            format!("in {}, {calls} journal entries", built.since(Time::ZERO)),
+            format!(
+                "in {}, {entries} journal entries",
+                built_at.since(Time::ZERO)
+            ),
         ));
         let must_grow = !settled_inputs(&settings.manifest).sizes.is_empty();
         if !settings.orchestrator.heals && !must_grow {
@@ -64,7 +67,7 @@ impl StartedWorld {
         let machines = self.world.endpoint_count();
         self.world.deploy();
         self.start_pods();
-        // A seed can place pods less tightly than the forecast does.
+        // With some seeds, pods are packed less tightly than predicted, and the autoscaler adds nodes.
         if (must_grow || self.world.endpoint_count() > machines) && !self.await_autoscaler() {
             return false;
         }
@@ -84,11 +87,11 @@ impl StartedWorld {
 
     fn start_pods(&mut self) {
         let workloads = self.settings.manifest.spec.workloads.iter();
-        let probes = workloads
+        let probe_delay = workloads
             .map(Workload::ready_delay)
             .max()
             .unwrap_or_default();
-        self.world.run(self.world.now() + POD_START + probes);
+        self.world.run(self.world.now() + POD_START + probe_delay);
     }
 
     /// Runs until pools have stopped growing and pods have started on the new nodes. Returns false on a timeout.
@@ -99,12 +102,12 @@ impl StartedWorld {
         while self.world.now() < end {
             let machines = self.world.endpoint_count();
             let since = self.world.now() + OBSERVATION_LIMIT;
-            let is_calm = |world: &SimWorld| {
+            let is_settled = |world: &SimWorld| {
                 world.monitor().converged().last() >= Some(&since) && world.nodes_ready()
             };
-            self.world.run_until(end, is_calm);
+            self.world.run_until(end, is_settled);
             self.start_pods();
-            if is_calm(&self.world) && self.world.endpoint_count() == machines {
+            if is_settled(&self.world) && self.world.endpoint_count() == machines {
                 return true;
             }
         }
@@ -115,9 +118,9 @@ impl StartedWorld {
 
     fn check_steady(&mut self, from: Time, to: Time) {
         let populations = self.world.monitor().populations().len() as u16;
-        for number in 0..populations {
-            let (ok, ended) = self.world.traffic().stats(number).between(from, to);
-            let name = self.world.monitor().population(number);
+        for population in 0..populations {
+            let (ok, ended) = self.world.traffic().stats(population).between(from, to);
+            let name = self.world.monitor().population(population);
             self.invalid.extend(unsteady(name, ok, ended));
         }
     }
@@ -155,10 +158,10 @@ fn kind_of(clients: &Clients, manifest: &Manifest) -> RequestKind {
         .iter()
         .filter(|lb| lb.name == balancer)
         .flat_map(|lb| &lb.listeners);
-    let api = listeners
+    let is_api = listeners
         .clone()
         .any(|r| r.name == listener && r.kind == LbKind::Api);
-    match (api, clients.asks) {
+    match (is_api, clients.asks) {
         (false, _) => RequestKind::Ingress,
         (true, ClientRequest::Read) => RequestKind::ApiRead,
         (true, ClientRequest::Write) => RequestKind::ApiWrite,

@@ -46,8 +46,8 @@ impl ModelRun<'_> {
         }
     }
 
-    fn apply(&mut self, text: String, manifest: Arc<Manifest>) {
-        self.world.note(TimelineTrack::Fault, text);
+    fn apply(&mut self, note: String, manifest: Arc<Manifest>) {
+        self.world.note(TimelineTrack::Fault, note);
         self.world.set_manifest(&manifest);
         self.manifest = manifest;
     }

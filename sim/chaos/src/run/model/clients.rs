@@ -1,4 +1,4 @@
-//! Converts a scenario's clients to the traffic model's population settings.
+//! Converts a scenario's clients to the traffic model's settings for a population (a group of clients).
 
 use crate::run::clients::{client_retries, client_systems};
 use crate::scenario::Clients;

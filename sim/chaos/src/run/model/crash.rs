@@ -25,8 +25,8 @@ pub(super) fn is_planned_crash(scenario: &Scenario, fault: &Fault) -> bool {
 }
 
 impl ModelRun<'_> {
-    /// If the scenario names no entry, each seed picks a different entry, or its other side of durability, so twice as
-    /// many seeds as entries cover all crashes.
+    /// Schedules the crash. If the scenario names no journal entry, the seed picks the entry and whether the crash
+    /// comes before or after it is durable, so twice as many seeds as entries cover all crashes.
     pub(super) fn plan_crash(&mut self) {
         let prepared = self.prepared;
         let Some(crash) = planned_crash(&prepared.scenario) else {
@@ -47,20 +47,20 @@ impl ModelRun<'_> {
 
     /// The length of the journal without a crash, under the faults that start with the run.
     fn entries_without_crash(&self) -> u32 {
-        let mut calm = self.prepared.start.new_world(self.seed);
+        let mut dry_run = self.prepared.start.new_world(self.seed);
         let faults = &self.prepared.scenario.phases[0].faults;
         for (number, fault) in faults.iter().enumerate() {
-            let crash = fault.verb == FaultVerb::OrchestratorCrash;
-            if !crash && fault.at.0 == Span::ZERO && fault.when.is_none() {
+            let is_crash = fault.verb == FaultVerb::OrchestratorCrash;
+            if !is_crash && fault.at.0 == Span::ZERO && fault.when.is_none() {
                 let mut rng = target_rng(Seed(self.seed), &fault.draw_position(0, number), 0);
                 // A fault without targets is reported by the run itself.
-                let _ = calm.start_fault(fault, &mut rng);
+                let _ = dry_run.start_fault(fault, &mut rng);
             }
         }
-        calm.start_orchestrator();
-        let limit = calm.now() + build_limit(&self.prepared.manifest);
-        calm.run_until(limit, |world| world.converged_at().is_some());
-        calm.journal().len() as u32
+        dry_run.start_orchestrator();
+        let limit = dry_run.now() + build_limit(&self.prepared.manifest);
+        dry_run.run_until(limit, |world| world.converged_at().is_some());
+        dry_run.journal().len() as u32
     }
 }
 

@@ -12,7 +12,7 @@ pub(super) const CHECK_INTERVAL: Span = Span::from_secs(1);
 /// The effects of a fault may start this long after it: a resolver caches a record for one TTL, normally a minute.
 const EFFECT_LIMIT: Span = Span::from_secs(120);
 
-/// This long after a fault, the orchestrator may still finish an observation that started before it.
+/// For this long after a fault, the orchestrator may still be finishing an observation from before the fault.
 pub(super) const OBSERVATION_LIMIT: Span = Span::from_secs(10);
 
 impl ModelRun<'_> {
@@ -37,19 +37,19 @@ impl ModelRun<'_> {
         let Some(since) = timeline.undisturbed_since(now) else {
             return false;
         };
-        let effects_are_visible = now >= since + EFFECT_LIMIT + self.caching_left();
+        let effects_are_visible = now >= since + EFFECT_LIMIT + self.extra_cache_time();
         let is_reached = match goal {
             PhaseGoal::Served => effects_are_visible,
             PhaseGoal::Available => effects_are_visible && self.watch.are_data_available(),
             PhaseGoal::Working => {
                 let phase = timeline.current_phase();
-                let is_calm = phase.faults.is_empty() && phase.changes.is_empty();
-                (effects_are_visible || (is_calm && self.active.is_empty()))
+                let is_undisturbed = phase.faults.is_empty() && phase.changes.is_empty();
+                (effects_are_visible || (is_undisturbed && self.active.is_empty()))
                     && self.watch.is_working()
             }
             PhaseGoal::Converged => {
-                let is_over = !self.active.values().any(|(_, fault)| fault.is_persistent());
-                is_over
+                let faults_ended = !self.active.values().any(|(_, fault)| fault.is_persistent());
+                faults_ended
                     && now >= since + RECOVERY_PERIOD
                     && self.has_converged(since + OBSERVATION_LIMIT)
             }
@@ -57,8 +57,8 @@ impl ModelRun<'_> {
         is_reached && self.are_clients_served()
     }
 
-    /// How much longer than normal caches can hide the current loss of DNS records.
-    pub(super) fn caching_left(&self) -> Span {
+    /// How much longer than the normal TTL resolvers' caches can hide the current loss of DNS records.
+    pub(super) fn extra_cache_time(&self) -> Span {
         let clients = &self.prepared.scenario.clients;
         if clients.iter().any(|clients| clients.caches) {
             longer_caching(&self.manifest.spec, &self.world.lost_dns_providers())
@@ -73,11 +73,11 @@ impl ModelRun<'_> {
         self.world.converged_at().is_some() && last.is_some_and(|at| *at >= from)
     }
 
-    /// Whether requests of every population succeed, and none has failed for a while.
+    /// Whether requests of every group of clients succeed, and none has failed within `RECOVERY_PERIOD`.
     pub(super) fn are_clients_served(&self) -> bool {
         let now = self.world.now();
         let from = Time(now.since(Time::ZERO + RECOVERY_PERIOD).0);
-        (0..self.populations()).all(|number| {
+        (0..self.population_count()).all(|number| {
             let requests = self.world.traffic().stats(number);
             let failed = requests.failures.last();
             failed.is_none_or(|failed| failed.end <= from) && requests.between(from, now).0 > 0

@@ -51,20 +51,21 @@ impl ModelRun<'_> {
         self.invalid.extend(self.world.missed_interruptions());
         let mut checks: Vec<ExpectationOutcome> = Vec::new();
         checks.extend(validity("the run is valid", &self.invalid));
-        checks.extend(INVARIANTS.map(|(invariant, name)| self.safety(invariant, name)));
-        let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
-        let is_promised = self.prepared.manifest.spec.moves_volumes_with_fencing();
-        checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
-        let deletions = self.safety(Invariant::Deletion, "Quorate deleted no machine on a guess");
+        checks.extend(INVARIANTS.map(|(invariant, name)| self.safety_check(invariant, name)));
+        let writers = self.safety_check(Invariant::OneWriter, "no volume ever has two writers");
+        let has_fencing = self.prepared.manifest.spec.moves_volumes_with_fencing();
+        checks.extend(Some(writers).filter(|row| has_fencing || row.verdict != Verdict::Pass));
+        let deletions =
+            self.safety_check(Invariant::Deletion, "Quorate deleted no machine on a guess");
         let has_operator = scenario.orchestrator.safeguards.is_some();
         checks.extend(Some(deletions).filter(|row| has_operator || row.verdict != Verdict::Pass));
-        let avoidance = self.safety(
+        let avoidance = self.safety_check(
             Invariant::Avoidance,
             "automatic avoidance stays within its limits",
         );
         checks.extend(Some(avoidance).filter(|row| row.verdict != Verdict::Pass));
         // Only a broken engine gets this row, so that the reports of all other runs do not change.
-        let progress = self.safety(Invariant::Progress, "the engine makes progress");
+        let progress = self.safety_check(Invariant::Progress, "the engine makes progress");
         checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));
         checks.extend(aborted);
         let mut notes = self.world.take_notes();
@@ -105,7 +106,7 @@ impl ModelRun<'_> {
         run
     }
 
-    fn safety(&self, invariant: Invariant, name: &str) -> ExpectationOutcome {
+    fn safety_check(&self, invariant: Invariant, name: &str) -> ExpectationOutcome {
         let violations = self.world.monitor().violations().iter();
         let broken = violations.filter(|violation| violation.invariant == invariant);
         let text = |violation: &InvariantViolation| {
@@ -124,7 +125,7 @@ impl ModelRun<'_> {
     fn collect_evidence(&mut self) {
         let world = &self.world;
         let monitor = world.monitor();
-        let lost = |v: &&InvariantViolation| v.invariant == Invariant::Raft;
+        let is_lost_write = |v: &&InvariantViolation| v.invariant == Invariant::Raft;
         let discarded_writes = world.writes_lost_by_restores();
         let clients = monitor.populations().iter().enumerate();
         let evidence = std::mem::take(&mut self.evidence);
@@ -140,7 +141,8 @@ impl ModelRun<'_> {
             quorum: monitor.quorum().to_vec(),
             elections: monitor.elections().to_vec(),
             readiness: readiness(world.notes()),
-            lost_writes: monitor.violations().iter().filter(lost).count() as u64 + discarded_writes,
+            lost_writes: monitor.violations().iter().filter(is_lost_write).count() as u64
+                + discarded_writes,
             discarded_writes,
             replaced: monitor
                 .replaced()

@@ -1,4 +1,4 @@
-//! Phases whose idle time is skipped: whether the world is idle, and how far one skip may go.
+//! Phases whose idle ("quiet") time is skipped: whether the world is idle, and how far one skip may go.
 //!
 //! The world's own view of idleness, and the effects of a skip, are in `world::shared::calendar`.
 
@@ -24,9 +24,9 @@ const SHORTEST_SKIP: Span = Span::from_secs(60);
 /// The state that a run keeps to detect idle time.
 #[derive(Debug, Default)]
 pub(super) struct QuietTime {
-    /// The number of timeline lines and journal entries. Each change increases it.
-    lines: usize,
-    /// When `lines` last changed.
+    /// The number of timeline notes and journal entries. Each change increases it.
+    change_count: usize,
+    /// When `change_count` last increased.
     changed_at: Time,
     skipped_at: Time,
     /// When the world was last idle, or was kept busy by an active fault.
@@ -106,8 +106,8 @@ impl ModelRun<'_> {
     /// Why time cannot be skipped now.
     fn why_not_idle(&mut self) -> Option<&'static str> {
         let now = self.world.now();
-        let lines = self.world.notes().len() + self.world.journal().len();
-        if std::mem::replace(&mut self.quiet.lines, lines) != lines {
+        let change_count = self.world.notes().len() + self.world.journal().len();
+        if std::mem::replace(&mut self.quiet.change_count, change_count) != change_count {
             self.quiet.changed_at = now;
         }
         let (changed_at, skipped_at) = (self.quiet.changed_at, self.quiet.skipped_at);

@@ -1,4 +1,4 @@
-//! Makes the recording of a run: for each fact, the seconds in which it was true.
+//! Makes the recording of a run: for each fact about the cluster, the seconds in which it was true.
 //!
 //! Must not influence the world.
 
@@ -13,12 +13,12 @@ use std::collections::BTreeMap;
 
 /// A recording in progress.
 pub(super) struct SimRunRecorder {
-    zero: Time,
+    started_at: Time,
     last_old_pod: Option<PodId>,
     /// The facts of the last observation, in the world's order.
     last_facts: Vec<ClusterFact>,
     /// The same facts, each with the second in which it became true.
-    open: BTreeMap<ClusterFact, u32>,
+    true_since: BTreeMap<ClusterFact, u32>,
     recording: RunRecording,
 }
 
@@ -26,10 +26,10 @@ impl SimRunRecorder {
     /// Starts a recording with the current state of the world.
     pub(super) fn of(world: &SimWorld, manifest: &Manifest) -> Self {
         let mut recorder = Self {
-            zero: world.now(),
+            started_at: world.now(),
             last_old_pod: world.last_pod(),
             last_facts: Vec::new(),
-            open: BTreeMap::new(),
+            true_since: BTreeMap::new(),
             recording: RunRecording::default(),
         };
         recorder.observe(world, &ClusterWatch::of(world, manifest));
@@ -39,24 +39,24 @@ impl SimRunRecorder {
     /// Call this just after `watch` has observed the world. Of several observations in one second, the last counts.
     pub(super) fn observe(&mut self, world: &SimWorld, watch: &ClusterWatch) {
         let now = world.now();
-        let second = now.since(self.zero).0.div_ceil(Span::from_secs(1).0) as u32;
-        self.recording.length = second;
+        let second = now.since(self.started_at).0.div_ceil(Span::from_secs(1).0) as u32;
+        self.recording.duration_s = second;
         let facts = world.facts(&watch.obstacles_at(now), self.last_old_pod);
         if facts == self.last_facts {
             return;
         }
         let mut open = BTreeMap::new();
         for fact in &facts {
-            let from = self.open.remove(fact).unwrap_or(second);
+            let from = self.true_since.remove(fact).unwrap_or(second);
             open.entry(fact.clone()).or_insert(from);
         }
         self.close(second);
-        (self.open, self.last_facts) = (open, facts);
+        (self.true_since, self.last_facts) = (open, facts);
     }
 
-    /// Ends the open facts before the second `end`.
+    /// Ends the facts in `true_since` before the second `end`.
     fn close(&mut self, end: u32) {
-        let open = std::mem::take(&mut self.open).into_iter();
+        let open = std::mem::take(&mut self.true_since).into_iter();
         let lasted = open.filter(|(_, from)| *from < end);
         let facts = lasted.map(|(fact, from)| (fact, from..end));
         self.recording.facts.extend(facts);
@@ -64,9 +64,9 @@ impl SimRunRecorder {
 
     /// Returns the recording. Call this when all requests have finished.
     pub(super) fn finish(mut self, world: &SimWorld) -> RunRecording {
-        let length = self.recording.length;
+        let length = self.recording.duration_s;
         self.close(length + 1);
-        let first = self.zero.since(Time::ZERO).as_secs() as usize;
+        let first = self.started_at.since(Time::ZERO).as_secs() as usize;
         let populations = (0..).zip(world.monitor().populations());
         let success = populations.map(|(number, name)| {
             let counts = &world.traffic().stats(number).seconds;

@@ -23,7 +23,7 @@ pub(in crate::run) struct StartSettings {
     pod_work: Option<Duration>,
     start: ScenarioStart,
     /// Whether etcd snapshots are taken, which is needed if a phase restores etcd.
-    snapshots: bool,
+    takes_snapshots: bool,
 }
 
 impl StartSettings {
@@ -36,7 +36,7 @@ impl StartSettings {
             round_trips: scenario.round_trips.clone(),
             pod_work: scenario.pod_work,
             start: scenario.start,
-            snapshots: changes.any(|change| change.restore.is_some()),
+            takes_snapshots: changes.any(|change| change.restore.is_some()),
         }
     }
 
@@ -49,14 +49,14 @@ impl StartSettings {
                 interval: self.orchestrator.interval.0,
             },
             repair_timeout: self.orchestrator.repair_timeout.0,
-            restart: self.orchestrator.restart.0,
+            restart_delay: self.orchestrator.restart.0,
         });
         if let Some(safeguards) = &self.orchestrator.safeguards {
             world.add_operator(safeguards.notice.0);
         }
-        for known in &self.round_trips {
-            let [a, b] = &known.between;
-            world.set_measured_rtt((a, b), known.rtt.0);
+        for round_trip in &self.round_trips {
+            let [a, b] = &round_trip.between;
+            world.set_measured_rtt((a, b), round_trip.rtt.0);
         }
         if let Some(work) = self.pod_work {
             world.set_pod_work(work.0);
@@ -90,7 +90,7 @@ impl StartedWorld {
             is_ready: true,
             invalid: Vec::new(),
         };
-        if settings.snapshots {
+        if settings.takes_snapshots {
             started.world.schedule_snapshots();
         }
         if settings.start == ScenarioStart::Built {

@@ -19,8 +19,8 @@ const NORMAL_TTL: Span = Span::from_secs(60);
 
 /// How much longer than `NORMAL_TTL` resolvers cache the DNS records at these providers.
 pub(crate) fn longer_caching(cluster: &Cluster, providers: &[&str]) -> Span {
-    let names = cluster.dns.iter();
-    let lost = names.filter(|dns| providers.contains(&&*dns.provider));
+    let records = cluster.dns.iter();
+    let lost = records.filter(|dns| providers.contains(&&*dns.provider));
     lost.map(|dns| dns.ttl.0).fold(NORMAL_TTL, Span::max) - NORMAL_TTL
 }
 
@@ -30,37 +30,37 @@ pub(super) struct ClusterWatch {
     pub(super) episodes: Vec<ObstacleEpisode>,
     pub(super) notes: Vec<TimelineNote>,
     pub(super) aftermath: Option<LossAftermath>,
-    /// The indices of the episodes that have not ended.
-    open: BTreeMap<ObstacleKind, usize>,
+    /// The indices of the episodes (periods with one obstacle) that have not ended.
+    ongoing: BTreeMap<ObstacleKind, usize>,
     workloads: Vec<PodWatch>,
-    lost: BTreeSet<EndpointId>,
-    /// The obstacles for requests, and the length of the world's timeline when they were found.
+    lost_machines: BTreeSet<EndpointId>,
+    /// The obstacles for requests, cached together with the number of timeline notes at that time.
     request_obstacles: (Vec<Obstacle>, usize),
-    /// The number of endpoints at the start, and the machines of the first loss.
+    /// The number of network endpoints (machines) at the start of the run, and the machines that were lost first.
     first_loss: (usize, BTreeSet<EndpointId>),
     has_ended_a_phase: bool,
 }
 
 impl ClusterWatch {
     pub(super) fn of(world: &SimWorld, manifest: &Manifest) -> Self {
-        let all = &manifest.spec.workloads;
+        let specs = &manifest.spec.workloads;
         let mut watch = Self {
-            workloads: (0..all.len())
-                .filter_map(|at| PodWatch::of(world, all, at))
+            workloads: (0..specs.len())
+                .filter_map(|at| PodWatch::of(world, specs, at))
                 .collect(),
             first_loss: (world.endpoint_count(), BTreeSet::new()),
             ..Self::default()
         };
         // Anything that is down before the first phase gets an episode of zero length.
         watch.observe(world, world.now());
-        watch.open.clear();
+        watch.ongoing.clear();
         watch
     }
 
     /// New obstacles count as having started at `since`, the time of the previous observation.
     pub(super) fn observe(&mut self, world: &SimWorld, since: Time) {
         let (now, lost) = (world.now(), world.lost_machines());
-        let has_loss_changed = lost != self.lost;
+        let has_loss_changed = lost != self.lost_machines;
         // Relays can end a partition without a timeline entry.
         if has_loss_changed
             || self.is_partitioned()
@@ -80,16 +80,16 @@ impl ClusterWatch {
             }));
             workload.find_obstacles(world);
         }
-        self.lost = lost;
+        self.lost_machines = lost;
         self.record(&found, since, now);
         if !self.has_ended_a_phase {
             self.follow_first_loss(world);
         }
     }
 
-    /// Only the first obstacle of each kind counts.
+    /// Starts, extends and ends episodes. Only the first obstacle of each kind counts.
     fn record(&mut self, of_cluster: &[Obstacle], since: Time, now: Time) {
-        for at in self.open.values() {
+        for at in self.ongoing.values() {
             self.episodes[*at].is_over = true;
         }
         let of_pods = self.workloads.iter().flat_map(PodWatch::obstacles);
@@ -100,9 +100,11 @@ impl ClusterWatch {
             .chain(of_cluster)
             .chain(of_pods)
         {
-            let Some(episode) = (self.open.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
+            let Some(episode) =
+                (self.ongoing.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
             else {
-                self.open.insert(obstacle.kind.clone(), self.episodes.len());
+                self.ongoing
+                    .insert(obstacle.kind.clone(), self.episodes.len());
                 self.episodes.push(ObstacleEpisode {
                     obstacle: obstacle.clone(),
                     from: since,
@@ -118,32 +120,32 @@ impl ClusterWatch {
                 }
             }
         }
-        self.open.retain(|_, at| !self.episodes[*at].is_over);
+        self.ongoing.retain(|_, at| !self.episodes[*at].is_over);
     }
 
     fn follow_first_loss(&mut self, world: &SimWorld) {
-        let (endpoints, first) = &mut self.first_loss;
+        let (endpoints, first_lost) = &mut self.first_loss;
         if let Some(aftermath) = &mut self.aftermath {
             aftermath.is_repaired |=
-                world.endpoint_count() > *endpoints || !first.is_subset(&self.lost);
+                world.endpoint_count() > *endpoints || !first_lost.is_subset(&self.lost_machines);
             return;
         }
-        let names = world.lost_dns_providers();
-        if !self.lost.is_empty() || !names.is_empty() {
-            first.clone_from(&self.lost);
+        let providers = world.lost_dns_providers();
+        if !self.lost_machines.is_empty() || !providers.is_empty() {
+            first_lost.clone_from(&self.lost_machines);
             self.aftermath = Some(LossAftermath {
-                machines: first
+                machines: first_lost
                     .iter()
                     .map(|it| world.machine_label(*it).to_owned())
                     .collect(),
-                dns_providers: names.into_iter().map(str::to_owned).collect(),
+                dns_providers: providers.into_iter().map(str::to_owned).collect(),
                 ..LossAftermath::default()
             });
         }
     }
 
     pub(super) fn end_phase(&mut self) {
-        let open = std::mem::take(&mut self.open);
+        let open = std::mem::take(&mut self.ongoing);
         let is_first = !std::mem::replace(&mut self.has_ended_a_phase, true);
         if let Some(aftermath) = self.aftermath.as_mut().filter(|_| is_first) {
             for (kind, at) in open.into_iter().filter(|(kind, _)| kind.is_outage()) {
@@ -166,16 +168,16 @@ impl ClusterWatch {
 
     /// Whether no part of the cluster is down.
     pub(super) fn is_working(&self) -> bool {
-        !self.open.keys().any(ObstacleKind::is_outage) && !self.is_partitioned()
+        !self.ongoing.keys().any(ObstacleKind::is_outage) && !self.is_partitioned()
     }
 
     /// Whether calls between pods fail. Load balancers hide most such failures from clients by retrying.
     fn is_partitioned(&self) -> bool {
-        !self.workloads.is_empty() && self.open.contains_key(&ObstacleKind::Network)
+        !self.workloads.is_empty() && self.ongoing.contains_key(&ObstacleKind::Network)
     }
 
     /// Whether each workload with data has the pods that it needs.
     pub(super) fn are_data_available(&self) -> bool {
-        !self.workloads.iter().any(PodWatch::lacks_pods_with_data)
+        !self.workloads.iter().any(PodWatch::is_data_unavailable)
     }
 }

@@ -10,15 +10,15 @@ impl ModelRun<'_> {
     pub(super) fn needs_samples(&self) -> bool {
         let mut phases = self.prepared.scenario.phases.iter();
         phases.any(|phase| phase.unavailable_by_design)
-            && !(0..self.populations()).any(|number| self.writes(number))
+            && !(0..self.population_count()).any(|number| self.writes(number))
     }
 
-    /// Whether a population writes through the API.
+    /// Whether a population (a group of clients) writes through the API.
     pub(super) fn writes(&self, population: u16) -> bool {
         self.world.traffic().population(population).kind == RequestKind::ApiWrite
     }
 
-    pub(super) fn sample(&mut self) {
+    pub(super) fn sample_writable(&mut self) {
         let faults: Vec<&Fault> = self.active.values().map(|(_, fault)| *fault).collect();
         let is_dns_down = |provider: &str| {
             faults
@@ -26,9 +26,9 @@ impl ModelRun<'_> {
                 .any(|fault| stops_all_name_servers(fault, provider))
         };
         let writable = self.world.is_writable_from_outside(is_dns_down);
-        let known = &mut self.evidence.writable;
-        if known.last().map(|(_, writable)| *writable) != Some(writable) {
-            known.push((self.world.now(), writable));
+        let samples = &mut self.evidence.writable;
+        if samples.last().map(|(_, writable)| *writable) != Some(writable) {
+            samples.push((self.world.now(), writable));
         }
     }
 }

@@ -66,7 +66,7 @@ mod tests {
                 TimelineStep::RunUntil(time) => now = time,
                 TimelineStep::StartFault(due) => {
                     assert_eq!(timeline.undisturbed_since(now), Some(at(100)));
-                    timeline.injected(InjectedFault {
+                    timeline.record_injected(InjectedFault {
                         phase: due.phase,
                         fault: due.number,
                         label: "crash".to_owned(),

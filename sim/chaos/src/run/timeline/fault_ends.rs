@@ -20,7 +20,7 @@ impl ScenarioTimeline<'_> {
     pub(super) fn end_faults_of_phase(&mut self) {
         let (scenario, phase, to) = (self.scenario, self.phase, self.to);
         let injected = &mut self.injected;
-        let over = self.active.extract_if(.., |(number, _)| {
+        let ended = self.active.extract_if(.., |(number, _)| {
             let fault = &mut injected[*number];
             let planned = &scenario.phases[fault.phase].faults[fault.fault];
             let is_over = last_phase(scenario, fault.phase, planned) <= phase;
@@ -29,7 +29,7 @@ impl ScenarioTimeline<'_> {
             }
             is_over
         });
-        let steps = over.map(|(number, _)| TimelineStep::EndFault(number));
+        let steps = ended.map(|(number, _)| TimelineStep::EndFault(number));
         self.steps.extend(steps);
     }
 }
@@ -78,7 +78,7 @@ mod tests {
                 }
                 TimelineStep::RunUntil(time) => now = time,
                 TimelineStep::StartFault(due) => {
-                    timeline.injected(InjectedFault {
+                    timeline.record_injected(InjectedFault {
                         phase: due.phase,
                         fault: due.number,
                         label: "crash".to_owned(),

@@ -6,15 +6,15 @@ use quorate_manifest::time::{Span, Time};
 impl ScenarioTimeline<'_> {
     /// Records that `span` of the current phase was skipped. Nothing may be planned within it.
     pub(in crate::run) fn skip_time(&mut self, span: Span) {
-        let earlier = |at: &mut Time| *at = Time(at.0 - span.0);
+        let move_earlier = |at: &mut Time| *at = Time(at.0 - span.0);
         self.skipped += span;
-        earlier(&mut self.to);
+        move_earlier(&mut self.to);
         self.planned
             .iter_mut()
-            .for_each(|start| earlier(&mut start.at));
+            .for_each(|start| move_earlier(&mut start.at));
         for (number, end) in &mut self.active {
-            earlier(end);
-            earlier(&mut self.injected[*number].to);
+            move_earlier(end);
+            move_earlier(&mut self.injected[*number].to);
         }
     }
 }
@@ -57,7 +57,7 @@ mod tests {
                 }
                 TimelineStep::StartFault(due) => {
                     dates.push(("crash", date));
-                    timeline.injected(InjectedFault {
+                    timeline.record_injected(InjectedFault {
                         phase: due.phase,
                         fault: due.number,
                         label: "crash".to_owned(),

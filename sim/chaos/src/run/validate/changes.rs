@@ -6,7 +6,7 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::major_minor;
 
 impl ScenarioValidator<'_> {
-    pub(super) fn change(&mut self, change: &ScenarioChange, path: &Path) {
+    pub(super) fn check_change(&mut self, change: &ScenarioChange, path: &Path) {
         if change.specified_fields().count() != 1 {
             let message = "a change does one thing: it applies a manifest, scales a workload, upgrades \
                            Kubernetes, resizes or replaces pools, leaves a provider, or restores etcd or volumes";
@@ -21,7 +21,7 @@ impl ScenarioValidator<'_> {
             self.require_known_name(&path, "workload", &scale.workload, &names);
         }
         if let Some(version) = &change.upgrade {
-            self.upgrade(version, &path.field("upgrade"));
+            self.check_upgrade(version, &path.field("upgrade"));
         }
         if let Some(size) = &change.resize {
             let path = path.field("resize").field("pool");
@@ -55,7 +55,7 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    fn upgrade(&mut self, version: &str, path: &Path) {
+    fn check_upgrade(&mut self, version: &str, path: &Path) {
         if self.manifest.spec.kubernetes.is_none() {
             let message = "the manifest has no Kubernetes that could be upgraded";
             let fix = "remove the change, or use another manifest";
@@ -67,13 +67,13 @@ impl ScenarioValidator<'_> {
     }
 
     /// Requires a pool whose machines the orchestrator creates.
-    fn require_managed_pool(&mut self, name: &str, path: &Path, otherwise: &str) {
+    fn require_managed_pool(&mut self, name: &str, path: &Path, consequence: &str) {
         let pools = &self.manifest.spec.node_pools;
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         self.require_known_name(path, "pool", name, &names);
         let mut pools = pools.iter().filter(|pool| pool.name == name);
         if pools.any(|pool| !pool.hosts.is_empty()) {
-            let message = format!("this node pool consists of existing hosts, so {otherwise}");
+            let message = format!("this node pool consists of existing hosts, so {consequence}");
             let fix = "name a pool with `count` or `autoscale`";
             self.error("bad-change", path, message, fix);
         }

@@ -7,8 +7,8 @@ use quorate_manifest::manifest::{Place, ProviderKind};
 use quorate_model::catalog::{self, normalize_name};
 
 impl ScenarioValidator<'_> {
-    pub(super) fn distance(&mut self, clients: &Clients, path: &Path) {
-        let Some(place) = &clients.near else {
+    pub(super) fn check_distance(&mut self, clients: &Clients, path: &Path) {
+        let Some(location) = &clients.near else {
             return;
         };
         if clients.rtt.is_some() {
@@ -16,8 +16,8 @@ impl ScenarioValidator<'_> {
             let fix = "remove one of them: with `near`, the region determines the round-trip time";
             self.error("two-distances", &path.field("rtt"), message, fix);
         }
-        let regions = self.regions(place.kind);
-        let name = normalize_name(&place.region);
+        let regions = self.regions(location.kind);
+        let name = normalize_name(&location.region);
         if !regions.contains(&name) {
             let fix = match nearest(&name, regions.iter().map(String::as_str)) {
                 Some(near) => format!("did you mean `{near}`?"),
@@ -25,7 +25,7 @@ impl ScenarioValidator<'_> {
                     .to_owned(),
             };
             let path = path.field("near").field("region");
-            let message = format!("no region `{}` of this type is known", place.region);
+            let message = format!("no region `{}` of this type is known", location.region);
             self.error("unknown-name", &path, message, fix);
         }
     }

@@ -10,7 +10,7 @@ use quorate_manifest::units::Percent;
 use quorate_world::traffic::stats::RECOVERY_PERIOD;
 
 impl ScenarioValidator<'_> {
-    pub(super) fn percentile(&mut self, expected: &Expectation, path: &Path) {
+    pub(super) fn check_percentile(&mut self, expected: &Expectation, path: &Path) {
         let path = path.field("percentile");
         match expected.percentile {
             Some(_) if expected.measure != ScenarioMeasure::Latency => {
@@ -31,14 +31,14 @@ impl ScenarioValidator<'_> {
             name.is_none_or(|name| *name == phase.name)
         };
         let phases: Vec<&ScenarioPhase> = self.scenario.phases.iter().filter(is_selected).collect();
-        let found = match expected.measure {
+        let warning = match expected.measure {
             ScenarioMeasure::Availability | ScenarioMeasure::Latency => {
                 self.too_few_requests(expected, &phases, path)
             }
             ScenarioMeasure::Recovery => nothing_to_recover_from(&phases, path),
             _ => None,
         };
-        self.found.extend(found);
+        self.findings.extend(warning);
     }
 
     fn too_few_requests(
@@ -57,7 +57,7 @@ impl ScenarioValidator<'_> {
         let seconds = seconds.fold(0, u64::saturating_add);
         // Rates are in thousandths.
         let requests = rate.saturating_mul(seconds) / 1_000;
-        let (what, allowed) = match expected.measure {
+        let (statistic, allowed) = match expected.measure {
             ScenarioMeasure::Latency => {
                 let slower = 1_000_000 - expected.percentile_or_default().0;
                 ("percentile", [Some(slower), None])
@@ -72,7 +72,7 @@ impl ScenarioValidator<'_> {
         };
         let allowed = allowed.into_iter().flatten();
         let needed = allowed.filter_map(requests_needed).max()?;
-        let message = format!("{requests} requests are too few to evaluate this {what}");
+        let message = format!("{requests} requests are too few to evaluate this {statistic}");
         (1..needed).contains(&requests).then(|| {
             Finding::warning("too-few-requests", path, message)
                 .why(format!(

@@ -12,8 +12,8 @@ use quorate_world::net::{FULL_PACKET, SMALL_PACKET};
 const FACTOR_RANGE: (u32, u32) = (2, 10_000);
 
 impl ScenarioValidator<'_> {
-    pub(super) fn fault(&mut self, fault: &Fault, phase: Span, path: &Path) {
-        if fault.at.0 >= phase {
+    pub(super) fn fault(&mut self, fault: &Fault, phase_length: Span, path: &Path) {
+        if fault.at.0 >= phase_length {
             let message = "the fault begins after the end of its phase";
             self.error(
                 "fault-too-late",
@@ -40,18 +40,18 @@ impl ScenarioValidator<'_> {
         self.check_packet_size(fault, path);
         let sides = fault.between.iter().enumerate();
         for (index, target) in sides {
-            self.target(target, &path.field("between").index(index));
+            self.check_target(target, &path.field("between").index(index));
             self.check_target_workload(fault, target, &path.field("between").index(index));
         }
         if let Some(target) = &fault.target {
-            self.target(target, &path.field("where"));
+            self.check_target(target, &path.field("where"));
             self.check_target_workload(fault, target, &path.field("where"));
         }
         self.check_has_target(fault, path);
     }
 
     /// Requires `lastsUntil` to name a later phase, at whose start the fault ends.
-    pub(super) fn later_phase(&mut self, fault: &Fault, phase: usize, path: &Path) {
+    pub(super) fn check_lasts_until(&mut self, fault: &Fault, phase: usize, path: &Path) {
         let Some(until) = &fault.lasts_until else {
             return;
         };
@@ -66,7 +66,7 @@ impl ScenarioValidator<'_> {
     fn check_required_fields(&mut self, fault: &Fault, path: &Path) {
         use FaultVerb::{CertificateExpire, ProcessKill, ProcessPause};
         if matches!(fault.verb, ProcessKill | ProcessPause | CertificateExpire) {
-            return self.process(fault, path);
+            return self.check_process(fault, path);
         }
         let (ok, message) = required_fields(fault);
         if !ok {
@@ -75,11 +75,11 @@ impl ScenarioValidator<'_> {
     }
 
     fn check_factor(&mut self, fault: &Fault, path: &Path) {
-        let (least, most) = FACTOR_RANGE;
-        let Some(factor) = fault.factor.filter(|it| !(least..=most).contains(it)) else {
+        let (min, max) = FACTOR_RANGE;
+        let Some(factor) = fault.factor.filter(|it| !(min..=max).contains(it)) else {
             return;
         };
-        let message = format!("a factor of {factor} is not between {least} and {most}");
+        let message = format!("a factor of {factor} is not between {min} and {max}");
         let fix = "set the slowdown as a factor, such as `20`";
         self.error("bad-factor", &path.field("factor"), message, fix);
     }
@@ -88,7 +88,7 @@ impl ScenarioValidator<'_> {
         let Some(bytes) = fault.larger_than else {
             return;
         };
-        let (path, most) = (path.field("largerThan"), FULL_PACKET - 1);
+        let (path, max) = (path.field("largerThan"), FULL_PACKET - 1);
         if fault.verb != FaultVerb::Loss {
             let message = "only `net.loss` can be limited to large packets";
             self.error(
@@ -97,15 +97,15 @@ impl ScenarioValidator<'_> {
                 message,
                 "remove the field, or use `do: net.loss`",
             );
-        } else if !(SMALL_PACKET..=most).contains(&bytes) {
-            let message = format!("{bytes} bytes is not between {SMALL_PACKET} and {most}");
+        } else if !(SMALL_PACKET..=max).contains(&bytes) {
+            let message = format!("{bytes} bytes is not between {SMALL_PACKET} and {max}");
             let fix = "set the size of the largest packet that passes, such as `1300`";
             self.error("bad-packet-size", &path, message, fix);
         }
     }
 
     /// A process fault needs a process name and a target. A fault that kills a process must have no duration.
-    fn process(&mut self, fault: &Fault, path: &Path) {
+    fn check_process(&mut self, fault: &Fault, path: &Path) {
         let Some(process) = fault.process else {
             let message = "this fault needs a `process`";
             let fix = match fault.verb {
@@ -156,7 +156,7 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    fn target(&mut self, target: &FaultTarget, path: &Path) {
+    fn check_target(&mut self, target: &FaultTarget, path: &Path) {
         let manifest = self.manifest;
         if let Some(provider) = &target.provider {
             let names: Vec<&str> = manifest
@@ -181,30 +181,30 @@ impl ScenarioValidator<'_> {
 
 /// Whether a fault has its required fields, and the error message if not. Process faults have their own rule.
 fn required_fields(fault: &Fault) -> (bool, &'static str) {
-    let provider = fault.target.iter().any(|it| it.provider.is_some());
+    let has_provider = fault.target.iter().any(|it| it.provider.is_some());
     match fault.verb {
         FaultVerb::ProviderOutage
         | FaultVerb::StockOut
         | FaultVerb::DnsOutage
         | FaultVerb::ApiLoginRefused
         | FaultVerb::WrongAccount => (
-            provider,
+            has_provider,
             "this fault needs a provider: `where: { provider: NAME }`",
         ),
         FaultVerb::ApiThrottle => (
-            provider && fault.rate.is_some(),
+            has_provider && fault.rate.is_some(),
             "this fault needs a provider in `where`, and a `rate`",
         ),
         FaultVerb::ApiError | FaultVerb::LostReply => (
-            provider && fault.share.is_some(),
+            has_provider && fault.share.is_some(),
             "this fault needs a provider in `where`, and a `share`",
         ),
         FaultVerb::ApiSlow => (
-            provider && fault.add.is_some(),
+            has_provider && fault.add.is_some(),
             "this fault needs a provider in `where`, and `add`",
         ),
         FaultVerb::Quota => (
-            provider && fault.limit.is_some(),
+            has_provider && fault.limit.is_some(),
             "this fault needs a provider in `where`, and a `limit`",
         ),
         FaultVerb::DiskSlow | FaultVerb::CpuSlow => (

@@ -21,18 +21,18 @@ const RATE_MAX: Rate = Rate(100_000 * 1_000);
 const REPETITIONS_MAX: u64 = 10_000;
 const INTERVAL_MIN: Duration = Duration(Span::from_ms(100));
 
-pub(super) fn validate(scenario: &Scenario, found: &mut Vec<Finding>) {
-    let (mut check, root) = (LimitCheck(found), Path::root());
+pub(super) fn validate(scenario: &Scenario, findings: &mut Vec<Finding>) {
+    let (mut check, root) = (LimitCheck(findings), Path::root());
     check.at_most((&root, "seeds"), scenario.seeds, SEEDS_MAX);
     // `--seeds` can request more seeds than the scenario does.
     let first_seed_max = u64::MAX - u64::from(SEEDS_MAX);
     check.at_most((&root, "firstSeed"), scenario.first_seed, first_seed_max);
     let interval = scenario.orchestrator.interval;
-    check.interval(&root.field("orchestrator"), interval, INTERVAL_MIN);
+    check.check_interval(&root.field("orchestrator"), interval, INTERVAL_MIN);
     check.at_most((&root, "podWork"), scenario.pod_work, WAIT_MAX);
-    for (at, known) in scenario.round_trips.iter().enumerate() {
+    for (at, round_trip) in scenario.round_trips.iter().enumerate() {
         let path = root.field("roundTrips").index(at);
-        check.at_most((&path, "rtt"), known.rtt, RTT_MAX);
+        check.at_most((&path, "rtt"), round_trip.rtt, RTT_MAX);
     }
     for (at, one) in scenario.clients.iter().enumerate() {
         check_clients(&mut check, one, &root.field("clients").index(at));
@@ -47,34 +47,28 @@ fn attempts(clients: &Clients) -> u64 {
     1 + clients.retries.map_or(0, |retries| retries.times.into())
 }
 
-fn check_clients(check: &mut LimitCheck<'_>, check_clients: &Clients, path: &Path) {
-    check.at_most((path, "rate"), check_clients.rate, RATE_MAX);
-    check.at_most((path, "rtt"), check_clients.rtt, RTT_MAX);
-    check.at_most((path, "work"), check_clients.work, WAIT_MAX);
-    check.at_most(
-        (path, "connectTimeout"),
-        check_clients.connect_timeout,
-        WAIT_MAX,
-    );
+fn check_clients(check: &mut LimitCheck<'_>, clients: &Clients, path: &Path) {
+    check.at_most((path, "rate"), clients.rate, RATE_MAX);
+    check.at_most((path, "rtt"), clients.rtt, RTT_MAX);
+    check.at_most((path, "work"), clients.work, WAIT_MAX);
+    check.at_most((path, "connectTimeout"), clients.connect_timeout, WAIT_MAX);
     // A run finishes only after all attempts of its last request.
-    let attempt_max = Duration(Span::from_secs(
-        WAIT_MAX.0.as_secs() / attempts(check_clients),
-    ));
-    check.at_most((path, "timeout"), check_clients.timeout, attempt_max);
-    let backoff = check_clients.retries.map(|retries| retries.backoff);
+    let attempt_max = Duration(Span::from_secs(WAIT_MAX.0.as_secs() / attempts(clients)));
+    check.at_most((path, "timeout"), clients.timeout, attempt_max);
+    let backoff = clients.retries.map(|retries| retries.backoff);
     check.at_most((&path.field("retries"), "backoff"), backoff, attempt_max);
 }
 
-fn check_phase(check: &mut LimitCheck<'_>, check_phase: &ScenarioPhase, path: &Path) {
-    for (at, one) in check_phase.faults.iter().enumerate() {
+fn check_phase(check: &mut LimitCheck<'_>, phase: &ScenarioPhase, path: &Path) {
+    for (at, one) in phase.faults.iter().enumerate() {
         fault(
             check,
             one,
-            check_phase.duration.0,
+            phase.duration.0,
             &path.field("faults").index(at),
         );
     }
-    for (at, change) in check_phase.changes.iter().enumerate() {
+    for (at, change) in phase.changes.iter().enumerate() {
         let path = path.field("changes").index(at);
         let pods = change.scale.as_ref().map(|to| u64::from(to.replicas));
         check.at_most((&path.field("scale"), "replicas"), pods, PODS_MAX);
@@ -83,21 +77,21 @@ fn check_phase(check: &mut LimitCheck<'_>, check_phase: &ScenarioPhase, path: &P
     }
 }
 
-fn fault(check: &mut LimitCheck<'_>, fault: &Fault, phase: Span, path: &Path) {
+fn fault(check: &mut LimitCheck<'_>, fault: &Fault, phase_length: Span, path: &Path) {
     check.at_most((path, "for"), fault.duration, DURATION_MAX);
     check.at_most((path, "add"), fault.add, WAIT_MAX);
     check.at_most((path, "jitter"), fault.jitter, WAIT_MAX);
     let times = fault
         .every
-        .and_then(|every| (phase - fault.at.0).0.checked_div(every.0.0));
+        .and_then(|every| (phase_length - fault.at.0).0.checked_div(every.0.0));
     let times = (times.unwrap_or(1), "repetitions of a fault");
-    check.total(&path.field("every"), times, REPETITIONS_MAX);
+    check.check_total(&path.field("every"), times, REPETITIONS_MAX);
 }
 
 fn check_whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
-    let (mut whole, mut simulated) = (Span::ZERO, Span::ZERO);
+    let (mut total, mut simulated) = (Span::ZERO, Span::ZERO);
     for phase in &scenario.phases {
-        whole += phase.duration.0;
+        total += phase.duration.0;
         simulated += if phase.skip_quiet_time {
             phase.duration.0.min(BUSY_TIME_MIN)
         } else {
@@ -111,12 +105,12 @@ fn check_whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
         let finding = Finding::error(TOO_LARGE, &root.field("phases"), message);
         return check.0.push(finding.fix(fix));
     }
-    check.at_most((&root, "phases"), Duration(whole), DURATION_MAX);
+    check.at_most((&root, "phases"), Duration(total), DURATION_MAX);
     // A rate above `RATE_MAX` is already reported as a separate error.
     let clients = scenario.clients.iter().filter(|one| one.rate <= RATE_MAX);
     let requests = clients.map(|one| one.rate.0 * simulated.as_secs() / 1_000 * attempts(one));
     let requests = (requests.sum(), "requests in a run, with their retries,");
-    check.total(&root.field("clients"), requests, REQUESTS_MAX);
+    check.check_total(&root.field("clients"), requests, REQUESTS_MAX);
 }
 
 #[cfg(test)]

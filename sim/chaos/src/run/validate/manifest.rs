@@ -5,10 +5,10 @@ use quorate_manifest::manifest::{Manifest, Resilience};
 
 /// Whether the manifest has no errors with these resilience objectives.
 pub(crate) fn is_valid_with(manifest: &Manifest, resilience: Resilience) -> bool {
-    let mut tried = manifest.clone();
-    tried.spec.resilience = resilience;
-    let found = quorate_validate::validate(&tried);
-    found.iter().all(|one| one.severity != Severity::Error)
+    let mut candidate = manifest.clone();
+    candidate.spec.resilience = resilience;
+    let findings = quorate_validate::validate(&candidate);
+    findings.iter().all(|one| one.severity != Severity::Error)
 }
 
 /// Whether the manifest is valid apart from its resilience objectives, which a simulated cluster may miss.

@@ -1,4 +1,4 @@
-//! Validates `skipQuietTime`: the phase must have quiet time, so no fault may last until its end.
+//! Validates `skipQuietTime`: the phase must have idle time to skip, so no fault may last until its end.
 
 use super::ScenarioValidator;
 use crate::scenario::ScenarioPhase;
@@ -12,9 +12,9 @@ impl ScenarioValidator<'_> {
             let fix = "remove `until` or `skipQuietTime`";
             self.error("no-quiet-time", &path.field("until"), message, fix);
         }
-        let endless = |fault: &Fault| fault.is_persistent() && fault.duration.is_none();
+        let is_endless = |fault: &Fault| fault.is_persistent() && fault.duration.is_none();
         let faults = phase.faults.iter().enumerate();
-        for (number, _) in faults.filter(|(_, fault)| endless(fault)) {
+        for (number, _) in faults.filter(|(_, fault)| is_endless(fault)) {
             let message =
                 "this fault lasts until the end of its phase, so there is no quiet time after it";
             let fix = "set its duration in `for`";

@@ -87,8 +87,8 @@ impl ScenarioValidator<'_> {
     }
 
     fn serves_dns(&self, provider: &str) -> bool {
-        let mut names = self.manifest.spec.dns.iter();
-        names.any(|dns| dns.provider == provider)
+        let mut records = self.manifest.spec.dns.iter();
+        records.any(|dns| dns.provider == provider)
     }
 
     fn check_provider_is_used(&mut self, fault: &Fault, path: &Path) {
@@ -97,8 +97,8 @@ impl ScenarioValidator<'_> {
             return;
         };
         let (name, kind) = (provider.name.clone(), provider.kind);
-        let (_, data) = fault.planes_down();
-        let only_api = fault.verb != FaultVerb::ProviderOutage || !data;
+        let (_, data_plane) = fault.planes_down();
+        let only_api = fault.verb != FaultVerb::ProviderOutage || !data_plane;
         let affects_creation = matches!(fault.verb, FaultVerb::Quota | FaultVerb::StockOut);
         let has_machines = !self.machines(&target).is_empty();
         let is_whole_provider = target.region.is_none() && target.zone.is_none();
@@ -123,7 +123,7 @@ impl ScenarioValidator<'_> {
 
     fn check_provider_serves_dns(&mut self, fault: &Fault, path: &Path) {
         let target = fault.target.clone().unwrap_or_default();
-        let Some(name) = self.provider_of(&target).map(|known| known.name.clone()) else {
+        let Some(name) = self.provider_of(&target).map(|it| it.name.clone()) else {
             return;
         };
         if !self.serves_dns(&name) {
@@ -139,11 +139,11 @@ impl ScenarioValidator<'_> {
     fn check_targets_match(&mut self, fault: &Fault, path: &Path) {
         let sides = fault.between.iter().enumerate();
         let sides = sides.map(|(index, side)| (side, path.field("between").index(index)));
-        let one = fault
+        let single = fault
             .target
             .iter()
             .map(|target| (target, path.field("where")));
-        for (target, path) in sides.chain(one) {
+        for (target, path) in sides.chain(single) {
             let hits = !self.machines(target).is_empty() || self.hits_clients(fault, target);
             if hits || !self.is_known(target) {
                 continue;
@@ -158,7 +158,7 @@ impl ScenarioValidator<'_> {
             self.error(CODE, &path, message, fix);
         }
         if let [first, second] = fault.between.as_slice()
-            && self.selects_all(first, second)
+            && self.covers_second(first, second)
         {
             let message = "every machine of the second side is on the first side, too";
             let fix = "name other machines, or let the first side `pick` some of them: `minority`";
@@ -175,8 +175,7 @@ impl ScenarioValidator<'_> {
             .iter()
             .filter_map(|clients| clients.near.as_ref());
         network.contains(&fault.verb)
-            && locations
-                .any(|place| target.covers_region((place.kind, &place.region), self.manifest))
+            && locations.any(|it| target.covers_region((it.kind, &it.region), self.manifest))
     }
 
     /// Reports a target that matches no machine that runs `process`.
@@ -203,12 +202,12 @@ impl ScenarioValidator<'_> {
 
     /// Whether the first side selects every machine that the second side matches. A machine that matches both sides
     /// belongs to the first.
-    fn selects_all(&self, first: &FaultTarget, second: &FaultTarget) -> bool {
-        let (taken, all) = (self.machines(first), self.machines(second));
+    fn covers_second(&self, first: &FaultTarget, second: &FaultTarget) -> bool {
+        let (firsts, seconds) = (self.machines(first), self.machines(second));
         let picks_all = match first.pick {
             TargetPick::All => true,
             TargetPick::One | TargetPick::Majority | TargetPick::Leader | TargetPick::Primary => {
-                taken.len() == 1
+                firsts.len() == 1
             }
             TargetPick::Minority => false,
         };
@@ -216,8 +215,8 @@ impl ScenarioValidator<'_> {
         first.workload.is_none()
             && zones_known
             && picks_all
-            && !all.is_empty()
-            && all.is_subset(&taken)
+            && !seconds.is_empty()
+            && seconds.is_subset(&firsts)
     }
 
     /// Whether the target's provider and pool exist. Unknown names have already been reported.

@@ -7,16 +7,16 @@ use quorate_manifest::manifest::Workload;
 use quorate_world::fault::{Fault, FaultProcess, FaultTarget, FaultVerb, TargetPick};
 
 impl<'a> ScenarioValidator<'a> {
-    fn known_workload(&mut self, name: &str, path: &Path) -> Option<&'a Workload> {
-        let all = &self.manifest.spec.workloads;
-        let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
+    fn require_workload(&mut self, name: &str, path: &Path) -> Option<&'a Workload> {
+        let workloads = &self.manifest.spec.workloads;
+        let names: Vec<&str> = workloads.iter().map(|it| it.name.as_str()).collect();
         self.require_known_name(&path.field("workload"), "workload", name, &names);
-        all.iter().find(|it| it.name == name)
+        workloads.iter().find(|it| it.name == name)
     }
 
     pub(super) fn check_client_workload(&mut self, clients: &Clients, path: &Path) {
         let named = clients.workload.as_ref();
-        let Some(workload) = named.and_then(|name| self.known_workload(name, path)) else {
+        let Some(workload) = named.and_then(|name| self.require_workload(name, path)) else {
             return;
         };
         if !workload
@@ -48,7 +48,7 @@ impl<'a> ScenarioValidator<'a> {
             }
             return;
         };
-        let Some(workload) = self.known_workload(name, path) else {
+        let Some(workload) = self.require_workload(name, path) else {
             return;
         };
         let hits_provider = matches!(

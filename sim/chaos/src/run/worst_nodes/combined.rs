@@ -1,5 +1,5 @@
 //! Combines the runs for several lost nodes into one outcome: the worst run, with the problems of all runs. Otherwise a
-//! problem that a baseline accepts would hide problems on other nodes.
+//! problem that the user has accepted in a baseline file would hide problems on other nodes.
 
 use crate::outcome::{AffectedWorkload, ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
 use crate::run::evaluate::expectation_of;
@@ -45,22 +45,26 @@ fn severity(outcome: &ExpectationOutcome) -> (Verdict, u64) {
     (outcome.verdict, value.unwrap_or(u64::MAX))
 }
 
-fn add_expectation(all: &mut Vec<ExpectationOutcome>, mut outcome: ExpectationOutcome, node: &str) {
+fn add_expectation(
+    merged: &mut Vec<ExpectationOutcome>,
+    mut outcome: ExpectationOutcome,
+    node: &str,
+) {
     let detail = format!("{} (with the loss of {node})", outcome.detail);
     detail.trim_start().clone_into(&mut outcome.detail);
-    match all.iter_mut().find(|it| it.name == outcome.name) {
-        Some(known) if severity(&outcome) > severity(known) => *known = outcome,
+    match merged.iter_mut().find(|it| it.name == outcome.name) {
+        Some(old) if severity(&outcome) > severity(old) => *old = outcome,
         Some(_) => {}
-        None => all.push(outcome),
+        None => merged.push(outcome),
     }
 }
 
-fn add_workload(all: &mut Vec<AffectedWorkload>, workload: AffectedWorkload) {
-    match all.binary_search_by(|it| it.name.cmp(&workload.name)) {
+fn add_workload(merged: &mut Vec<AffectedWorkload>, workload: AffectedWorkload) {
+    match merged.binary_search_by(|it| it.name.cmp(&workload.name)) {
         Ok(at) => {
-            all[at].down_ms = all[at].down_ms.max(workload.down_ms);
-            all[at].recovers &= workload.recovers;
+            merged[at].down_ms = merged[at].down_ms.max(workload.down_ms);
+            merged[at].recovers &= workload.recovers;
         }
-        Err(at) => all.insert(at, workload),
+        Err(at) => merged.insert(at, workload),
     }
 }

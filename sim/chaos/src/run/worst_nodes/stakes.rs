@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Something that the loss of a node can interrupt. The evaluator knows only `Workload`.
+/// Something that the loss of a node can interrupt. [`LossForecast`] predicts impacts only for `Workload`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Stake {
     /// The volumes of one workload or of Ceph, if they have no spare replica.
@@ -32,25 +32,25 @@ pub(super) fn worst_nodes(
     candidates: &BTreeSet<String>,
     forecast: &mut LossForecast<'_>,
 ) -> Vec<(String, WorkloadImpact)> {
-    let all = &manifest.spec.workloads;
-    let is_used = |workload: &Workload| {
-        let mut entries = all.iter().filter(|it| it.traffic.is_some());
-        entries.any(|entry| entry.reaches(all, |it| it.name == workload.name))
+    let workloads = &manifest.spec.workloads;
+    let serves_users = |workload: &Workload| {
+        let mut entries = workloads.iter().filter(|it| it.traffic.is_some());
+        entries.any(|entry| entry.reaches(workloads, |it| it.name == workload.name))
     };
-    let used: Vec<bool> = all.iter().map(is_used).collect();
+    let used: Vec<bool> = workloads.iter().map(serves_users).collect();
     let mut impacts = BTreeMap::<Stake, BTreeMap<&str, WorkloadImpact>>::new();
     for node in candidates {
         for (at, impact) in forecast.impacts(node) {
             if impact.outage.is_some() || used[at] {
-                let known = impacts.entry(Stake::Workload(at)).or_default();
-                known.insert(node, impact);
+                let by_node = impacts.entry(Stake::Workload(at)).or_default();
+                by_node.insert(node, impact);
             }
         }
     }
     for (stake, node) in critical_machines(world).into_iter().chain(relays(manifest)) {
         if let Some(node) = candidates.get(&node) {
-            let known = impacts.entry(stake).or_default();
-            known.insert(node, WorkloadImpact::default());
+            let by_node = impacts.entry(stake).or_default();
+            by_node.insert(node, WorkloadImpact::default());
         }
     }
     cover(impacts.into_values())
@@ -67,19 +67,19 @@ fn critical_machines(world: &SimWorld) -> Vec<(Stake, String)> {
         _ => None,
     });
     let leaders = leaders.map(|(stake, machine)| (stake, world.machine_label(machine).to_owned()));
-    let mut duties: Vec<(Stake, String)> = leaders.collect();
+    let mut stakes: Vec<(Stake, String)> = leaders.collect();
     for volume in world.data_view().volumes {
         if volume.replicas.len() <= volume.needed.max(1) as usize {
             // The claims of a workload differ only in their last number.
             let owner = volume.claims.first().and_then(|it| it.rsplit_once('-'));
             let owner = owner.map_or(volume.name.as_str(), |(owner, _)| owner);
-            duties.extend(volume.replicas.iter().map(|copy| {
-                let machine = machine_name(copy.machine.as_str());
+            stakes.extend(volume.replicas.iter().map(|replica| {
+                let machine = machine_name(replica.machine.as_str());
                 (Stake::Volumes(owner.to_owned()), machine.to_owned())
             }));
         }
     }
-    duties
+    stakes
 }
 
 fn relays(manifest: &Arc<Manifest>) -> Vec<(Stake, String)> {

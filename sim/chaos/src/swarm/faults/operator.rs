@@ -1,4 +1,4 @@
-//! Random operator mistakes and login failures.
+//! Random mistakes of a human operator, and login failures.
 
 use super::FaultDraws;
 use quorate_manifest::manifest::Role;
@@ -26,7 +26,7 @@ pub(super) fn command(draws: &mut FaultDraws<'_>) -> Option<Value> {
 /// Credentials expire, or belong to another account.
 pub(super) fn credentials(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["provider.login-refused", "operator.wrong-account"])?;
-    Some(json!({"do": verb, "where": draws.cloud()?}))
+    Some(json!({"do": verb, "where": draws.cloud_target()?}))
 }
 
 /// Machines keep running, but Quorate cannot log in to them.

@@ -1,4 +1,5 @@
-//! Builds the dependency graph. The vertex of a Service is added when something first depends on it.
+//! Builds the dependency graph. The vertex of a Service is added when something first depends on it. A *group* is one
+//! or more workloads that are evaluated together, and its vertex has the group's index.
 
 use super::graph::{Edge, Graph, Vertex, VertexKind};
 use crate::dependency::Relation;
@@ -17,7 +18,7 @@ pub(super) struct Builder<'m, 'a> {
     pub(super) options: &'m LossOptions,
     pub(super) resolver: ServiceResolver<'m>,
     pub(super) graph: Graph,
-    /// The subjects that already have a need.
+    /// The subjects (workloads, Services and budgets) that already have a [`Need`], a required number of pods.
     evaluated: BTreeSet<&'m str>,
     pub(super) needs: Vec<Need>,
     services: BTreeMap<Name, Option<usize>>,
@@ -90,8 +91,8 @@ impl<'m, 'a> Builder<'m, 'a> {
 
     /// Returns the vertex of a Service, or `None` if the Service leads out of the cluster or has no ready pod.
     pub(super) fn service(&mut self, name: &Name) -> Option<usize> {
-        if let Some(known) = self.services.get(name) {
-            return *known;
+        if let Some(cached) = self.services.get(name) {
+            return *cached;
         }
         let vertex = self.add_service(name);
         self.services.insert(name.clone(), vertex);
@@ -126,13 +127,13 @@ impl<'m, 'a> Builder<'m, 'a> {
         }
     }
 
-    /// Adds the `found` edges and the declared dependencies to a vertex, except those that `independent-of` excludes.
+    /// Adds the `detected` edges and the declared dependencies to a vertex, unless `independent-of` excludes them.
     pub(super) fn connect(
         &mut self,
         from: usize,
         namespace: &str,
         declared: &Declared,
-        found: Vec<Edge>,
+        detected: Vec<Edge>,
     ) {
         let qualified = |text: &str| {
             if text.contains('/') {
@@ -165,18 +166,18 @@ impl<'m, 'a> Builder<'m, 'a> {
                 .iter()
                 .map(|it| Pattern::new(&qualified(it))),
         );
-        for edge in edges.into_iter().chain(found) {
+        for edge in edges.into_iter().chain(detected) {
             let subject = &self.graph.vertices[edge.to].subject;
             let name = subject.rsplit(' ').next().and_then(parse_name);
             let is_excluded =
                 name.is_some_and(|name| excluded.iter().any(|it| it.matches("Service", &name)));
             let is_own = self.groups_of(edge.to).contains(&from);
-            let known = &mut self.graph.vertices[from].edges;
-            let is_known = known
+            let existing = &mut self.graph.vertices[from].edges;
+            let is_known = existing
                 .iter()
                 .any(|it| it.to == edge.to && it.certainty >= edge.certainty);
             if !(is_excluded || is_own || is_known) {
-                known.push(edge);
+                existing.push(edge);
             }
         }
     }

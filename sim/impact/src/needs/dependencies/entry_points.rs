@@ -102,7 +102,7 @@ impl<'a> Builder<'_, 'a> {
 
     /// Groups the rules by host. A rule without a host gets the hosts of its Gateways, or else the name of its object.
     fn rules_by_host(&self) -> BTreeMap<String, Vec<HostRule<'a>>> {
-        let (objects, mut all) = (self.model.objects, BTreeMap::<_, Vec<_>>::new());
+        let (objects, mut by_host) = (self.model.objects, BTreeMap::<_, Vec<_>>::new());
         // A route whose parent is a Service configures a service mesh.
         for ((kind, name), route) in objects.routes.iter().filter(|it| !it.1.parents.is_empty()) {
             let listeners = route.parents.iter().filter_map(|parent| match parent {
@@ -119,7 +119,7 @@ impl<'a> Builder<'_, 'a> {
                     .clone()
                     .map_or(inherited.clone(), |it| [it].into())
                 {
-                    all.entry(host).or_default().push(HostRule {
+                    by_host.entry(host).or_default().push(HostRule {
                         kind: *kind,
                         name,
                         route,
@@ -128,7 +128,7 @@ impl<'a> Builder<'_, 'a> {
                 }
             }
         }
-        all
+        by_host
     }
 
     /// Adds the entry point of a host. Returns whether each backend in the cluster has a ready pod.
@@ -155,7 +155,7 @@ impl<'a> Builder<'_, 'a> {
                 all_ready &= service.is_some_and(|it| it.selector.is_none());
                 continue;
             };
-            let Some(backend_rto) = self.objective_of(backend) else {
+            let Some(backend_rto) = self.rto_of(backend) else {
                 continue;
             };
             let annotated = Declared::of(&route.annotations);
@@ -190,7 +190,7 @@ impl<'a> Builder<'_, 'a> {
     }
 
     /// Returns the recovery time objective of a Service's workloads, or `None` if all of them are ignored.
-    fn objective_of(&self, service: usize) -> Option<Span> {
+    fn rto_of(&self, service: usize) -> Option<Span> {
         let groups = self
             .groups_of(service)
             .into_iter()
@@ -232,7 +232,7 @@ impl<'a> Builder<'_, 'a> {
             it.1.kind == ServiceType::LoadBalancer && !ignored.matches("Service", it.0)
         }) {
             if let Some(backend) = self.service(name).filter(|it| !proxies.contains(it))
-                && let Some(rto) = self.objective_of(backend)
+                && let Some(rto) = self.rto_of(backend)
             {
                 let from = self.add_entry_point(format!("LoadBalancer {name}"), service.line, rto);
                 let edge = Edge::certain(backend, Relation::Routes, String::new());

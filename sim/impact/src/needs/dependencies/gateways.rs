@@ -33,7 +33,7 @@ const GATEWAY_NAME: [&str; 2] = [
 ];
 const GATEWAY_NAMESPACE: &str = "gateway.envoyproxy.io/owning-gateway-namespace";
 
-/// The groups that receive traffic from outside the cluster, each with one pod and the Service that exposes it.
+/// The workload groups that receive external traffic, by index, each with one pod and the Service that exposes it.
 pub(super) type Exposed<'a> = BTreeMap<usize, (usize, Option<&'a Name>)>;
 
 impl<'a> Builder<'_, 'a> {
@@ -72,7 +72,7 @@ impl<'a> Builder<'_, 'a> {
     pub(super) fn gateways(&mut self, parent: &RouteParent, exposed: &Exposed<'_>) -> Vec<Edge> {
         let (model, objects) = (self.model, self.model.objects);
         let label = |pod: usize, key: &str| model.spec(pod).template.labels.get(key);
-        let mut found = Vec::from_iter(exposed.iter().map(|(group, it)| (*group, it.0, it.1)));
+        let mut candidates = Vec::from_iter(exposed.iter().map(|(group, it)| (*group, it.0, it.1)));
         let evidence = title(parent);
         match parent {
             RouteParent::Gateway(name) => {
@@ -84,11 +84,11 @@ impl<'a> Builder<'_, 'a> {
                             .iter()
                             .any(|it| label(pod, it) == Some(&name.name))
                 };
-                if found.iter().any(|it| is_labeled(it.1)) {
-                    found.retain(|it| is_labeled(it.1));
+                if candidates.iter().any(|it| is_labeled(it.1)) {
+                    candidates.retain(|it| is_labeled(it.1));
                 } else {
                     let class = objects.gateways.get(name).map_or("", |it| &it.class);
-                    found.retain(|it| self.is_proxy_of(class, it.1));
+                    candidates.retain(|it| self.is_proxy_of(class, it.1));
                 }
             }
             RouteParent::Class(name) => {
@@ -97,19 +97,20 @@ impl<'a> Builder<'_, 'a> {
                     classes.find(|it| name.as_ref().map_or(it.1.is_default, |name| it.0 == name));
                 let implementation = class.map(|it| &it.1.controller).or(name.as_ref());
                 // Many controllers also serve the Ingresses that have no class.
-                let any = PROXIES.map(|it| it.0).join(" ");
-                found.retain(|it| self.is_proxy_of(implementation.unwrap_or(&any), it.1));
+                let any_class = PROXIES.map(|it| it.0).join(" ");
+                candidates
+                    .retain(|it| self.is_proxy_of(implementation.unwrap_or(&any_class), it.1));
                 let instance = class.and_then(|it| it.1.instance.as_ref());
-                let is_same = |pod| {
+                let is_instance = |pod| {
                     instance.is_some() && label(pod, "app.kubernetes.io/instance") == instance
                 };
-                if found.iter().any(|it| is_same(it.1)) {
-                    found.retain(|it| is_same(it.1));
+                if candidates.iter().any(|it| is_instance(it.1)) {
+                    candidates.retain(|it| is_instance(it.1));
                 }
             }
         }
         let mut targets = Vec::new();
-        for (group, _, service) in found {
+        for (group, _, service) in candidates {
             let service = service.and_then(|it| self.service(it));
             targets.push(service.unwrap_or_else(|| self.target(group)));
         }

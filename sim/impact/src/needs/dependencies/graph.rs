@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Graph {
-    /// The vertices of the groups come first, in the order of the groups.
+    /// The vertices of the workload groups come first, so a group's index is also that of its vertex.
     pub(super) vertices: Vec<Vertex>,
     /// For each vertex, the vertices that depend on it, each with the index of its edge.
     pub(super) dependents: Vec<Vec<(usize, usize)>>,
-    /// The vertices of each subject. The roles of one software cluster share a subject.
+    /// The vertices by their `subject`. The roles of one replicated system, such as a database, share a subject.
     pub(super) by_subject: BTreeMap<String, Vec<usize>>,
     pub(super) of_workload: Vec<usize>,
     /// For the host of each in-cluster registry, its Service followed by its gateways.
@@ -22,7 +22,7 @@ pub(crate) struct Graph {
 }
 
 pub(super) struct Vertex {
-    /// `Deployment shop/web`, or `shop.example.com`.
+    /// What the vertex stands for: `Deployment shop/web`, or `shop.example.com`.
     pub(super) subject: String,
     pub(super) line: usize,
     pub(super) kind: VertexKind,

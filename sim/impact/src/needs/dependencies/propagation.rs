@@ -1,4 +1,4 @@
-//! Propagates the outages of one loss up the graph, to the workloads and entry points that they take down.
+//! Propagates the outages (*hits*) of one loss up the graph, to the workloads and entry points that they take down.
 
 use super::graph::{Graph, Vertex, VertexKind};
 use crate::dependency::{Certainty, ChainStep, Dependents, Relation, chain_clause};
@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// Why a vertex is down.
 #[derive(Clone, Copy)]
 struct Reason {
-    /// The index of the hit at the end of the vertex's chain.
+    /// The index in `origins` of the root cause: the hit at the end of the vertex's dependency chain.
     origin: usize,
     /// The index of the vertex's edge toward that hit, or `None` if the hit is its own.
     via: Option<usize>,
@@ -25,7 +25,7 @@ struct DownVertices<'g> {
     down: BTreeMap<usize, Reason>,
 }
 
-/// Returns the verdict for a dependent with this `rto` that is down as long as the subject of `origin`.
+/// Returns the verdict for a dependent with this `rto` that is down for as long as `origin` lasts.
 fn verdict(origin: &Hit, rto: Span) -> LossVerdict {
     match (origin.back_after_seconds, origin.cause_kind) {
         (Some(seconds), _) if seconds > rto.as_secs() => LossVerdict::DoesNotSurvive,
@@ -36,7 +36,7 @@ fn verdict(origin: &Hit, rto: Span) -> LossVerdict {
 }
 
 impl Graph {
-    /// Adds the dependents and hosts that the hits of a loss take down, and removes the hidden hits.
+    /// Adds the dependents and hosts that the hits of a loss take down. Removes hits that matter only as their causes.
     ///
     /// A dependent gets a hit only if its verdict is worse than the cause's, so that one outage stays one finding.
     pub(crate) fn propagate(&self, result: &mut LossResult, rto: Span) {
@@ -54,12 +54,12 @@ impl Graph {
         let mut hits = Vec::new();
         for (id, reason) in certain.consequences() {
             let (vertex, origin) = (&self.vertices[id], &origins[reason.origin]);
-            let own = verdict(origin, vertex.rto);
+            let impact = verdict(origin, vertex.rto);
             let is_covered = |step: &ChainStep| {
-                let mut known = result.hits.iter().chain(&hits);
-                known.any(|it: &Hit| it.subject == step.subject && it.verdict >= own)
+                let mut earlier = result.hits.iter().chain(&hits);
+                earlier.any(|it: &Hit| it.subject == step.subject && it.verdict >= impact)
             };
-            if own != LossVerdict::Survives && (origin.is_hidden || origin.verdict < own) {
+            if impact != LossVerdict::Survives && (origin.is_hidden || origin.verdict < impact) {
                 let chain = certain.chain(id);
                 if vertex.kind == VertexKind::Workload || !chain.iter().any(is_covered) {
                     hits.push(dependent_hit(vertex, origin, &chain));
@@ -126,8 +126,8 @@ impl<'g> DownVertices<'g> {
     ) -> Self {
         let mut down = BTreeMap::new();
         for (origin, hit) in origins.iter().enumerate() {
-            let mut open = VecDeque::from_iter(graph.vertices_of(hit).map(|it| (it, None)));
-            while let Some((id, via)) = open.pop_front() {
+            let mut queue = VecDeque::from_iter(graph.vertices_of(hit).map(|it| (it, None)));
+            while let Some((id, via)) = queue.pop_front() {
                 if down.contains_key(&id) {
                     continue;
                 }
@@ -138,7 +138,7 @@ impl<'g> DownVertices<'g> {
                         && edges.len() > 1
                         && !(is_simultaneous && edges.iter().all(|it| down.contains_key(&it.to)));
                     if edges[*at].certainty >= min_certainty && !has_alternative {
-                        open.push_back((*from, Some(*at)));
+                        queue.push_back((*from, Some(*at)));
                     }
                 }
             }

@@ -15,22 +15,22 @@ impl Graph {
         pods: &[Pod],
         needs_dns: bool,
     ) -> Vec<Support> {
-        let own = BTreeSet::from_iter(
+        let owners = BTreeSet::from_iter(
             pods.iter()
                 .map(|it| self.of_workload[model.pods[it.id].workload]),
         );
-        let edges = own.iter().flat_map(|it| &self.vertices[*it].edges);
+        let edges = owners.iter().flat_map(|it| &self.vertices[*it].edges);
         let needed =
             edges.filter(|it| it.certainty == Certainty::Certain && it.relation != Relation::Dns);
-        let dns = own
+        let dns = owners
             .iter()
             .filter(|_| needs_dns)
             .filter_map(|it| self.dns_of(*it));
-        let first = needed
+        let roots = needed
             .map(|it| (it.to, false))
             .chain(dns.map(|it| (it, true)))
             .collect();
-        self.closure(model, first, own)
+        self.closure(model, roots, owners)
     }
 
     /// Returns the registries in the cluster. Each needs DNS to reach its database and its storage.
@@ -40,7 +40,7 @@ impl Graph {
                 .edges
                 .iter()
                 .filter_map(|it| self.dns_of(it.to));
-            let first = vertices
+            let roots = vertices
                 .iter()
                 .map(|it| (*it, false))
                 .chain(dns.map(|it| (it, true)));
@@ -50,7 +50,7 @@ impl Graph {
             });
             Registry {
                 host: host.clone(),
-                supports: self.closure(model, first.collect(), BTreeSet::new()),
+                supports: self.closure(model, roots.collect(), BTreeSet::new()),
                 templates: templates.collect(),
             }
         });
@@ -64,7 +64,7 @@ impl Graph {
             .map(|it| it.to)
     }
 
-    /// Returns the `pending` vertices and all that they certainly need. The flag of each vertex marks cluster DNS.
+    /// Returns the pods of the `pending` vertices and of all their certain dependencies. The `bool` marks cluster DNS.
     fn closure(
         &self,
         model: &Model<'_>,

@@ -51,7 +51,7 @@ impl Builder<'_, '_> {
         }
     }
 
-    /// Returns the edges to called Services and to DNS. A pod may also get addresses from a Secret or its image.
+    /// Returns the edges to called Services and to DNS. DNS is at least inferred: a Secret or image may name hosts.
     fn call_edges(&mut self, pod: usize, dns: Option<usize>) -> Vec<Edge> {
         let (spec, mut edges) = (self.model.spec(pod), Vec::new());
         let mut dns_certainty = Certainty::Inferred;
@@ -96,8 +96,8 @@ impl Builder<'_, '_> {
                 self.ceph_monitors(driver)
             } else if driver == "driver.longhorn.io" && volume.is_shared {
                 // Longhorn shares a volume through an NFS server, whose Service has the volume's name.
-                let bound = model.objects.claims[&name.sibling(claim)].volume.as_deref();
-                parse_name(&format!("longhorn-system/{}", bound.unwrap_or_default()))
+                let pv_name = model.objects.claims[&name.sibling(claim)].volume.as_deref();
+                parse_name(&format!("longhorn-system/{}", pv_name.unwrap_or_default()))
                     .and_then(|it| self.service(&it))
             } else {
                 None

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// With more nodes than this, each box represents all nodes of a pool in a zone.
-const SINGLE_NODES: usize = 18;
+const MAX_NODE_BOXES: usize = 18;
 
 /// The maximum number of zones, and of pools, that are named.
 const MAX_NAMED: usize = 6;
@@ -19,19 +19,19 @@ pub(super) fn boxes(nodes: &[NodeLayout]) -> Boxes {
     let pools = most_common(nodes.iter().filter_map(|it| it.pool.as_deref()));
     let mut boxes = Boxes::new();
     for (id, node) in nodes.iter().enumerate() {
-        let named = |name: &Option<String>, known: &[&str], what: &str| match name {
-            Some(name) if known.contains(&name.as_str()) => format!("{what} {name}"),
-            Some(_) => format!("other {what}s"),
-            None => format!("no {what} label"),
+        let label = |name: &Option<String>, common: &[&str], noun: &str| match name {
+            Some(name) if common.contains(&name.as_str()) => format!("{noun} {name}"),
+            Some(_) => format!("other {noun}s"),
+            None => format!("no {noun} label"),
         };
-        let pool = named(&node.pool, &pools, "pool");
-        let (row, name) = if nodes.len() <= SINGLE_NODES {
+        let pool = label(&node.pool, &pools, "pool");
+        let (row, name) = if nodes.len() <= MAX_NODE_BOXES {
             (pool, node.name.clone())
         } else {
             (String::new(), pool)
         };
         let slot = PictureSlot::Node {
-            provider: named(&node.zone, &zones, "zone"),
+            provider: label(&node.zone, &zones, "zone"),
             zone: row,
             name,
         };

@@ -10,7 +10,7 @@ use crate::node::pki::{CA_PATHS, kubeconfig};
 use quorate_node::{Component, FileChange, KubeadmCommand, Kubeconfig, StaticPod, paths};
 use serde_json::{Value, json};
 
-const API_NAME: &str = "https://api.internal:6443";
+const API_URL: &str = "https://api.internal:6443";
 const TOKEN: &str = "abcdef.0123456789abcdef";
 
 /// The kubeconfigs of a control plane node, each with the pod whose upgrade renews it.
@@ -38,9 +38,9 @@ impl KubeadmJob {
     }
 
     fn address(&self) -> Option<&str> {
-        let of_init = &self.document("InitConfiguration")["localAPIEndpoint"];
-        let of_join = &self.document("JoinConfiguration")["controlPlane"]["localAPIEndpoint"];
-        let mut endpoints = [of_init, of_join].into_iter();
+        let init = &self.document("InitConfiguration")["localAPIEndpoint"];
+        let join = &self.document("JoinConfiguration")["controlPlane"]["localAPIEndpoint"];
+        let mut endpoints = [init, join].into_iter();
         endpoints.find_map(|it| it["advertiseAddress"].as_str())
     }
 
@@ -62,30 +62,22 @@ impl KubeadmJob {
             KubeadmPhase::KubeProxy => {
                 let config = self.document("KubeProxyConfiguration").to_string();
                 objects.set("kube-proxy", "config.conf", config);
-                objects.set(
-                    "kube-proxy",
-                    "kubeconfig.conf",
-                    kubeconfig(API_NAME, "", ""),
-                );
+                objects.set("kube-proxy", "kubeconfig.conf", kubeconfig(API_URL, "", ""));
             }
             KubeadmPhase::Addons if self.is_init() => {
                 if !self.skips("addon/coredns") {
                     objects.set("coredns", "Corefile", ".");
                 }
                 self.upload(objects, KubeadmPhase::KubeProxy);
-                objects.addons.clone_from(release);
+                objects.addons_release.clone_from(release);
             }
             KubeadmPhase::Addons => {
                 // Older releases upgrade only the add-ons that the cluster already has.
                 if objects.config()["dns"]["disabled"] != true && release.as_str() >= "v1.32" {
                     objects.set("coredns", "Corefile", ".");
                 }
-                objects.set(
-                    "kube-proxy",
-                    "kubeconfig.conf",
-                    kubeconfig(API_NAME, "", ""),
-                );
-                objects.addons.clone_from(release);
+                objects.set("kube-proxy", "kubeconfig.conf", kubeconfig(API_URL, "", ""));
+                objects.addons_release.clone_from(release);
             }
             other => unreachable!("{other:?} changes the node"),
         }
@@ -101,7 +93,7 @@ impl SimNode {
         phase: KubeadmPhase,
     ) -> PhaseOutcome {
         match phase {
-            KubeadmPhase::Print => job.response.output = self.print(env, kubeadm),
+            KubeadmPhase::Print => job.response.output = self.command_output(env, kubeadm),
             KubeadmPhase::Preflight => {
                 let leftovers = [paths::KUBELET_CONF, paths::ETCD_MEMBER].into_iter();
                 let mut leftovers = leftovers.filter(|_| !kubeadm.skips("preflight"));
@@ -134,7 +126,7 @@ impl SimNode {
             }
             KubeadmPhase::StartKubelet => self.bootstrap_kubelet(env, kubeadm),
             KubeadmPhase::ClusterInfo => {
-                let info = kubeconfig(API_NAME, self.read(paths::CA), "");
+                let info = kubeconfig(API_URL, self.read(paths::CA), "");
                 env.objects_mut().set("cluster-info", "kubeconfig", info);
             }
             KubeadmPhase::MakeCertificate(name) => self.make_certificate(env, kubeadm, name),
@@ -149,7 +141,7 @@ impl SimNode {
         PhaseOutcome::DONE
     }
 
-    fn print(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob) -> String {
+    fn command_output(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob) -> String {
         match &kubeadm.run.command {
             KubeadmCommand::Version => self.newest_release(),
             KubeadmCommand::ListImages => images(&kubeadm.run.release),
@@ -159,13 +151,14 @@ impl SimNode {
                 format!("kubeadm join 127.0.0.1:6443 --token {TOKEN}\n")
             }
             KubeadmCommand::UploadCertificates => {
-                let all = self.files().texts_in(paths::PKI);
-                let all = all.filter(|(name, _)| name.contains("ca.") && !name.contains("next"));
-                let all = all.map(|(name, text)| (name.to_owned(), text.to_owned()));
-                env.objects_mut().shared = all.collect();
+                let ca_files = self.files().texts_in(paths::PKI);
+                let ca_files =
+                    ca_files.filter(|(name, _)| name.contains("ca.") && !name.contains("next"));
+                let ca_files = ca_files.map(|(name, text)| (name.to_owned(), text.to_owned()));
+                env.objects_mut().shared_pki = ca_files.collect();
                 String::new()
             }
-            KubeadmCommand::Issue(client) => kubeconfig(API_NAME, "", &self.sign(&client.name)),
+            KubeadmCommand::Issue(client) => kubeconfig(API_URL, "", &self.sign(&client.name)),
             other => unreachable!("{other:?} changes the node"),
         }
     }
@@ -176,7 +169,7 @@ impl SimNode {
                 self.create_ca(paths::PKI, path, &env.new_ca_name());
             }
         } else if kubeadm.joins_control_plane() {
-            for (name, text) in &env.objects().shared {
+            for (name, text) in &env.objects().shared_pki {
                 self.put(&format!("{}/{name}", paths::PKI), text);
             }
         } else {
@@ -196,9 +189,9 @@ impl SimNode {
 
     fn write_kubeconfigs(&mut self, env: &mut dyn NodeEnv) {
         for (_, name) in KUBECONFIGS {
-            self.write_kubeconfig(name, API_NAME);
+            self.write_kubeconfig(name, API_URL);
         }
-        env.changed(NodeEffect::IssuesCertificates);
+        env.emit(NodeEffect::IssuesCertificates);
     }
 
     fn make_certificate(&mut self, env: &dyn NodeEnv, kubeadm: &KubeadmJob, name: &str) {
@@ -207,9 +200,9 @@ impl SimNode {
         if name == "apiserver" {
             self.issue_server_certificate(dir, &config["apiServer"]["certSANs"].to_string());
         } else {
-            // The three CAs of one set share a name.
-            let first = self.read(&format!("{dir}/ca.crt")).lines().nth(1);
-            let ca_name = first.map_or_else(|| env.new_ca_name(), str::to_owned);
+            // The three CAs of one set (Kubernetes, etcd and front proxy) share a name.
+            let existing = self.read(&format!("{dir}/ca.crt")).lines().nth(1);
+            let ca_name = existing.map_or_else(|| env.new_ca_name(), str::to_owned);
             self.create_ca(dir, &name.replace("etcd-", "etcd/"), &ca_name);
         }
     }
@@ -240,17 +233,17 @@ impl SimNode {
         }
         if component == Component::ApiServer {
             self.renew_server_certificate();
-            env.changed(NodeEffect::IssuesCertificates);
+            env.emit(NodeEffect::IssuesCertificates);
         }
         for (_, name) in KUBECONFIGS.iter().filter(|it| it.0 == component) {
-            self.write_kubeconfig(name, API_NAME);
+            self.write_kubeconfig(name, API_URL);
         }
         self.put(&component.path(), &manifest);
     }
 
     fn bootstrap_kubelet(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob) {
         let info = cluster_info(env).filter(|_| !kubeadm.is_init());
-        let mut server = info.as_ref().map_or(API_NAME, Kubeconfig::server);
+        let mut server = info.as_ref().map_or(API_URL, Kubeconfig::server);
         if kubeadm.joins_control_plane() && !self.files().exists(paths::JOIN_DROP_IN) {
             server = "https://own:6443";
         }
@@ -262,13 +255,13 @@ impl SimNode {
     }
 
     fn reset(&mut self, env: &mut dyn NodeEnv, job: &mut Job) {
-        env.changed(NodeEffect::Resets);
+        env.emit(NodeEffect::Resets);
         self.stop_kubernetes(env);
         let is_kubeconfig = |it: &&str| it.starts_with(paths::KUBERNETES) && it.ends_with(".conf");
         let configs = self.files().paths().filter(is_kubeconfig);
         let dirs = ["/var/lib/kubelet", paths::MANIFESTS, paths::PKI];
-        let all: Vec<_> = dirs.into_iter().chain(configs).collect();
-        for path in all.into_iter().rev() {
+        let removed: Vec<_> = dirs.into_iter().chain(configs).collect();
+        for path in removed.into_iter().rev() {
             let removal = FileChange::Remove(path.to_owned());
             job.phases.push_front(Phase::File(removal));
         }

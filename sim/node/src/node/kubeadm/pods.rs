@@ -27,7 +27,7 @@ pub(super) struct PodParams<'a> {
 
 /// The manifest of a pod, as JSON.
 pub(super) fn pod(component: Component, config: &Value, params: &PodParams<'_>) -> String {
-    let (section, own) = match component {
+    let (section, builtin_flag) = match component {
         Component::Etcd => (
             &config["etcd"]["local"],
             params
@@ -53,7 +53,7 @@ pub(super) fn pod(component: Component, config: &Value, params: &PodParams<'_>) 
     let list = list.filter_map(|it| it["name"].as_str().zip(it["value"].as_str()));
     let map = section["extraArgs"].as_object().into_iter().flatten();
     let map = map.filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)));
-    let flags: BTreeMap<_, _> = own.into_iter().chain(list).chain(map).collect();
+    let flags: BTreeMap<_, _> = builtin_flag.into_iter().chain(list).chain(map).collect();
     let mut command = vec![component.name().to_owned()];
     command.extend(flags.iter().map(|(name, it)| format!("--{name}={it}")));
     json!({"spec": {"containers": [{"command": command, "image": image}]}}).to_string()

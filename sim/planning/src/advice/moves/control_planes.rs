@@ -21,7 +21,7 @@ pub(super) fn control_planes(
         *count_by_provider.entry(&pool.provider).or_default() +=
             pool.count.unwrap_or(pool.hosts.len() as u32);
     }
-    let Some(like) = pools_with_role(manifest, Role::ControlPlane)
+    let Some(template) = pools_with_role(manifest, Role::ControlPlane)
         .map(|(_, pool)| pool)
         .next()
     else {
@@ -35,13 +35,13 @@ pub(super) fn control_planes(
             .unwrap_or(0)
     };
     let add_node = |manifest: &Manifest, region: &CandidateRegion| {
-        one_more(manifest, data, region, Role::ControlPlane, like)
+        one_more(manifest, data, region, Role::ControlPlane, template)
     };
-    let crowded = pools_with_role(manifest, Role::ControlPlane)
+    let most_crowded = pools_with_role(manifest, Role::ControlPlane)
         .filter_map(|(index, pool)| Some((index, pool, pool.count?)))
         .max_by_key(|(_, pool, _)| count_by_provider[pool.provider.as_str()]);
     for region in regions {
-        if let Some((index, pool, count)) = crowded
+        if let Some((index, pool, count)) = most_crowded
             && count_by_provider[pool.provider.as_str()] > count_in(region) + 1
             && let Some((mut patch, _)) = add_node(manifest, region)
         {

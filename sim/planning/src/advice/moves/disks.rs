@@ -29,11 +29,11 @@ pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<M
         (local_bytes(&design, &placement, &local), true),
         (replicated_bytes(&design, &replicated), false),
     ] {
-        for (at, bytes) in needed {
+        for (pool, bytes) in needed {
             let size = Bytes((bytes.div_ceil(1 << 30) + SPARE_GIB).saturating_mul(1 << 30));
-            if let Some((what, operations)) = larger_disk(manifest, data, at, size, is_local) {
-                let name = &manifest.spec.node_pools[at].name;
-                let text = format!("nodes of {name} get {what}");
+            if let Some((change, operations)) = larger_disk(manifest, data, pool, size, is_local) {
+                let name = &manifest.spec.node_pools[pool].name;
+                let text = format!("nodes of {name} get {change}");
                 let disks = if is_local { "system disks" } else { "disks" };
                 parts.push(ChangedPart::setting(format!("{disks} of {name}"), text));
                 patch.extend(operations);
@@ -50,14 +50,14 @@ fn local_bytes(
     volumes: &[&PlacedVolume],
 ) -> BTreeMap<usize, u64> {
     let node_of = |volume: &PlacedVolume| placement.pods[volume.workload][volume.number];
-    let short = volumes.iter();
-    let short = short.filter(|it| it.replicas == Some(VolumeReplicas::NoCapacity));
+    let unplaced = volumes.iter();
+    let unplaced = unplaced.filter(|it| it.replicas == Some(VolumeReplicas::NoCapacity));
     let mut needed = BTreeMap::<usize, u64>::new();
-    for node in short.filter_map(|it| node_of(it)) {
-        let own = volumes.iter().filter(|it| node_of(it) == Some(node));
-        let bytes = own.map(|it| it.bytes).fold(0, u64::saturating_add);
-        let known = needed.entry(design.nodes()[node].pool).or_default();
-        *known = bytes.max(*known);
+    for node in unplaced.filter_map(|it| node_of(it)) {
+        let on_node = volumes.iter().filter(|it| node_of(it) == Some(node));
+        let bytes = on_node.map(|it| it.bytes).fold(0, u64::saturating_add);
+        let max_bytes = needed.entry(design.nodes()[node].pool).or_default();
+        *max_bytes = bytes.max(*max_bytes);
     }
     needed
 }
@@ -74,9 +74,9 @@ fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usiz
     let mut needed = BTreeMap::new();
     if volumes.iter().any(is_short) {
         let sizes = volumes.iter().map(|it| it.bytes);
-        let (largest, all) = (sizes.clone().max(), sizes.fold(0, u64::saturating_add));
+        let (largest, total) = (sizes.clone().max(), sizes.fold(0, u64::saturating_add));
         for (at, pool) in spec.node_pools.iter().enumerate() {
-            let share = all.div_ceil(design.pool_size(at).max(1).into());
+            let share = total.div_ceil(design.pool_size(at).max(1).into());
             let bytes = share.max(largest.unwrap_or(0));
             let available = spec.volume_capacity(pool).bytes();
             if spec.stores_volumes(pool) && available.is_some_and(|it| it < bytes) {
@@ -87,16 +87,16 @@ fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usiz
     needed
 }
 
-/// Replicated storage uses the first additional disk, and local volumes are on the system disk.
+/// Describes and patches a disk of `size`: the first additional disk for replicated storage, else the system disk.
 fn larger_disk(
     manifest: &Manifest,
     data: &PlanningData,
-    at: usize,
+    pool_index: usize,
     size: Bytes,
     is_local: bool,
 ) -> Option<(String, Vec<PatchOperation>)> {
-    let (spec, path) = (&manifest.spec, format!("/spec/nodePools/{at}"));
-    let pool = &spec.node_pools[at];
+    let (spec, path) = (&manifest.spec, format!("/spec/nodePools/{pool_index}"));
+    let pool = &spec.node_pools[pool_index];
     let kind = spec
         .providers
         .iter()
@@ -118,7 +118,7 @@ fn larger_disk(
         let operation = add(format!("{path}/systemDisk"), json!(size));
         return Some((format!("a system disk of {size}"), vec![operation]));
     }
-    let place = CandidateRegion {
+    let region = CandidateRegion {
         provider: pool.provider.clone(),
         kind,
         region: pool.region.clone()?,
@@ -126,8 +126,8 @@ fn larger_disk(
         is_arm: has_arm(kind, pool.machine_type.as_ref()?),
         add_provider: None,
     };
-    let name = cheapest_machine(&place, capacity(manifest, pool), Some(size), data)?;
-    let mut patch = vec![add(format!("{path}/machineType"), json!(name))];
+    let machine = cheapest_machine(&region, capacity(manifest, pool), Some(size), data)?;
+    let mut patch = vec![add(format!("{path}/machineType"), json!(machine))];
     // The fallback types were chosen for the smaller disk.
     patch.extend(
         pool.machine_types
@@ -135,7 +135,7 @@ fn larger_disk(
             .map(|_| remove(format!("{path}/machineTypes"))),
     );
     Some((
-        format!("the machine type {name}, for its larger disk"),
+        format!("the machine type {machine}, for its larger disk"),
         patch,
     ))
 }

@@ -13,7 +13,7 @@ struct DnsTarget {
     provider: String,
     /// `None` if the manifest names no zone at this provider.
     zone: Option<String>,
-    /// Adds the provider, if the manifest has no suitable DNS provider without machines.
+    /// The operation that adds the provider, if the manifest has no suitable DNS provider without machines.
     add_provider: Option<PatchOperation>,
 }
 
@@ -38,30 +38,30 @@ pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChang
             "the load balancer {} gets the DNS name {hostname}.{zone}{hint}",
             balancer.name
         );
-        let name = json!({
+        let record = json!({
             "provider": target.provider, "zone": zone, "hostname": hostname,
             "loadBalancer": balancer.name, "ttl": "60s",
             "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}});
         let mut patch: Vec<PatchOperation> = target.add_provider.into_iter().collect();
         // A manifest without DNS records may have no `dns` list.
         patch.push(if spec.dns.is_empty() {
-            add("/spec/dns", json!([name]))
+            add("/spec/dns", json!([record]))
         } else {
-            add("/spec/dns/-", name)
+            add("/spec/dns/-", record)
         });
         let part = ChangedPart::setting(format!("name of {}", balancer.name), text);
         moves.push(ManifestChange::new(part, patch));
     }
 }
 
-/// Prefers the provider of the cluster's existing records, and otherwise one without machines, which does not fail
-/// together with them. Only providers that remove unhealthy addresses from their answers qualify.
+/// Prefers the provider of the cluster's existing records, and otherwise one that hosts no machines, so that DNS and
+/// machines fail independently. Only providers that remove unhealthy addresses from their answers qualify.
 fn dns_target(spec: &Cluster) -> DnsTarget {
-    let mut names = spec.dns.iter();
-    if let Some(known) = names.find(|dns| spec.checks_addresses(&dns.provider)) {
+    let mut records = spec.dns.iter();
+    if let Some(record) = records.find(|dns| spec.checks_addresses(&dns.provider)) {
         return DnsTarget {
-            provider: known.provider.clone(),
-            zone: Some(known.zone.clone()),
+            provider: record.provider.clone(),
+            zone: Some(record.zone.clone()),
             add_provider: None,
         };
     }

@@ -18,15 +18,15 @@ pub(super) fn load_balancers(
         return;
     };
     for region in regions {
-        let more = one_more(manifest, data, region, Role::LoadBalancer, template);
-        let Some((mut patch, name)) = more else {
+        let addition = one_more(manifest, data, region, Role::LoadBalancer, template);
+        let Some((mut patch, new_pool)) = addition else {
             continue;
         };
-        if let Some(name) = name {
+        if let Some(new_pool) = new_pool {
             for at in 0..manifest.spec.load_balancers.len() {
                 patch.push(add(
                     format!("/spec/loadBalancers/{at}/pools/-"),
-                    json!(name),
+                    json!(new_pool),
                 ));
             }
         }
@@ -52,8 +52,8 @@ pub(super) fn workers(
     regions: &[CandidateRegion],
     moves: &mut Vec<ManifestChange>,
 ) {
-    let largest = pools_with_role(manifest, Role::Worker).filter(|(_, pool)| pool.hosts.is_empty());
-    let Some((_, template)) = largest.max_by_key(|(_, pool)| capacity(manifest, pool).cpu) else {
+    let pools = pools_with_role(manifest, Role::Worker).filter(|(_, pool)| pool.hosts.is_empty());
+    let Some((_, template)) = pools.max_by_key(|(_, pool)| capacity(manifest, pool).cpu) else {
         return;
     };
     for region in regions {

@@ -13,19 +13,19 @@ use serde_json::json;
 /// Returns the region's cheapest machine type that has at least `minimum` and can run the region's image. `disk` is the
 /// minimum size of the system disk that comes with the type.
 pub(super) fn cheapest_machine(
-    place: &CandidateRegion,
+    region: &CandidateRegion,
     minimum: Resources,
     disk: Option<Bytes>,
     data: &PlanningData,
 ) -> Option<String> {
-    let offered = data.machines.in_region(place.kind, &place.region);
+    let offered = data.machines.in_region(region.kind, &region.region);
     let offered = offered.filter(|row| {
-        let sold = catalog::successor(place.kind, &row.machine_type, &place.region).is_none();
-        sold && has_arm(place.kind, &row.machine_type) == place.is_arm
+        let sold = catalog::successor(region.kind, &row.machine_type, &region.region).is_none();
+        sold && has_arm(region.kind, &row.machine_type) == region.is_arm
     });
     let large_enough = offered.filter(|row| {
-        let machine = catalog::machine(place.kind, &row.machine_type);
-        let has_disk = disk.is_none() || place.kind.included_disk(&row.machine_type) >= disk;
+        let machine = catalog::machine(region.kind, &row.machine_type);
+        let has_disk = disk.is_none() || region.kind.included_disk(&row.machine_type) >= disk;
         has_disk
             && machine.is_some_and(|has| has.cpu >= minimum.cpu && has.memory >= minimum.memory)
     });
@@ -39,9 +39,9 @@ pub(super) fn capacity(manifest: &Manifest, pool: &NodePool) -> Resources {
         .providers
         .iter()
         .find(|one| one.name == pool.provider);
-    let known = provider.zip(pool.machine_type.as_ref());
-    let known = known.and_then(|(provider, name)| catalog::machine(provider.kind, name));
-    pool.capacity.or(known).unwrap_or_default()
+    let size = provider.zip(pool.machine_type.as_ref());
+    let size = size.and_then(|(provider, name)| catalog::machine(provider.kind, name));
+    pool.capacity.or(size).unwrap_or_default()
 }
 
 pub(super) fn pools_with_role(
@@ -52,28 +52,28 @@ pub(super) fn pools_with_role(
     pools.filter(move |(_, pool)| pool.roles.contains(&role) && pool.count != Some(0))
 }
 
-/// Adds one node of `role` in a region: grows the existing pool, or creates a new pool that copies `template`.
+/// Adds a node of `role` to the provider's pool, or to a copy of `template`. Returns the patch and a new pool's name.
 pub(super) fn one_more(
     manifest: &Manifest,
     data: &PlanningData,
-    place: &CandidateRegion,
+    region: &CandidateRegion,
     role: Role,
     template: &NodePool,
 ) -> Option<(Vec<PatchOperation>, Option<String>)> {
     let existing =
-        pools_with_role(manifest, role).find(|(_, pool)| pool.provider == place.provider);
+        pools_with_role(manifest, role).find(|(_, pool)| pool.provider == region.provider);
     if let Some((at, pool)) = existing {
         let count = pool.count?;
         let path = format!("/spec/nodePools/{at}/count");
         return Some((vec![replace(path, json!(count + 1))], None));
     }
-    let machine = cheapest_machine(place, capacity(manifest, template), None, data)?;
+    let machine = cheapest_machine(region, capacity(manifest, template), None, data)?;
     let prefix = match role {
         Role::ControlPlane => "control",
         Role::Worker => "workers",
         Role::LoadBalancer => "lb",
     };
-    let name = format!("{prefix}-{}", place.provider);
+    let name = format!("{prefix}-{}", region.provider);
     if name.len() > 20
         || manifest
             .spec
@@ -83,11 +83,11 @@ pub(super) fn one_more(
     {
         return None;
     }
-    let mut patch: Vec<PatchOperation> = place.add_provider.clone().into_iter().collect();
+    let mut patch: Vec<PatchOperation> = region.add_provider.clone().into_iter().collect();
     patch.push(add(
         "/spec/nodePools/-",
-        json!({"name": name, "provider": place.provider, "region": place.region,
-               "machineType": machine, "image": place.image, "count": 1, "roles": [role],
+        json!({"name": name, "provider": region.provider, "region": region.region,
+               "machineType": machine, "image": region.image, "count": 1, "roles": [role],
                "disks": template.disks}),
     ));
     Some((patch, Some(name)))

@@ -35,7 +35,7 @@ pub(super) struct CandidateRegion {
     pub(super) image: String,
     /// Whether the image is for ARM processors.
     pub(super) is_arm: bool,
-    /// Adds the provider, if the manifest does not have it yet.
+    /// The operation that adds the provider, if the manifest does not have it yet.
     pub(super) add_provider: Option<PatchOperation>,
 }
 
@@ -67,15 +67,15 @@ pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
 /// One region for each allowed provider.
 pub(super) fn candidate_regions(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateRegion> {
     let spec = &manifest.spec;
-    let mut places: Vec<CandidateRegion> = Vec::new();
+    let mut regions: Vec<CandidateRegion> = Vec::new();
     for pool in spec.node_pools.iter().filter(|pool| pool.hosts.is_empty()) {
         let provider = spec.providers.iter().find(|one| one.name == pool.provider);
         let (Some(provider), Some(region), Some(image)) = (provider, &pool.region, &pool.image)
         else {
             continue;
         };
-        if !places.iter().any(|place| place.provider == pool.provider) {
-            places.push(CandidateRegion {
+        if !regions.iter().any(|place| place.provider == pool.provider) {
+            regions.push(CandidateRegion {
                 provider: pool.provider.clone(),
                 kind: provider.kind,
                 region: region.clone(),
@@ -88,21 +88,21 @@ pub(super) fn candidate_regions(manifest: &Manifest, data: &PlanningData) -> Vec
             });
         }
     }
-    let known: Vec<CandidateRegion> = places.clone();
-    places.retain(|place| !data.terms.excludes(place.kind));
+    let in_use: Vec<CandidateRegion> = regions.clone();
+    regions.retain(|place| !data.terms.excludes(place.kind));
     for (kind, image) in IMAGES {
-        let is_used = known.iter().any(|place| place.kind == kind);
+        let is_used = in_use.iter().any(|place| place.kind == kind);
         if is_used || !data.terms.allowed_providers.contains(&kind) {
             continue;
         }
-        let Some(region) = nearest_region(kind, &known, data) else {
+        let Some(region) = nearest_region(kind, &in_use, data) else {
             continue;
         };
         let declared = spec.providers.iter().find(|it| it.kind == kind);
         let name = declared.map_or_else(|| kind.to_string(), |it| it.name.clone());
-        let new = add("/spec/providers/-", json!({"name": name, "type": kind}));
-        places.push(CandidateRegion {
-            add_provider: declared.is_none().then_some(new),
+        let operation = add("/spec/providers/-", json!({"name": name, "type": kind}));
+        regions.push(CandidateRegion {
+            add_provider: declared.is_none().then_some(operation),
             provider: name,
             kind,
             region,
@@ -110,13 +110,13 @@ pub(super) fn candidate_regions(manifest: &Manifest, data: &PlanningData) -> Vec
             is_arm: false,
         });
     }
-    places
+    regions
 }
 
 /// Among a cloud's regions that have prices, returns the nearest to the regions in use.
 fn nearest_region(
     kind: ProviderKind,
-    known: &[CandidateRegion],
+    in_use: &[CandidateRegion],
     data: &PlanningData,
 ) -> Option<String> {
     let regions = catalog::regions(kind).iter();
@@ -124,12 +124,12 @@ fn nearest_region(
     let is_uniform = kind == ProviderKind::Digitalocean;
     let regions = regions.filter(|region| is_uniform || data.machines.covers(kind, region.name));
     let total_rtt = |region: &&catalog::Region| -> u64 {
-        let to = |place: &CandidateRegion| {
+        let rtt_from = |place: &CandidateRegion| {
             catalog::rtt((place.kind, &place.region), (kind, region.name))
                 .rtt
                 .0
         };
-        known.iter().map(to).sum()
+        in_use.iter().map(rtt_from).sum()
     };
     regions
         .min_by_key(total_rtt)

@@ -35,13 +35,13 @@ pub(in crate::advice) fn second_dns_provider(
     changes
 }
 
-fn duplicate_at(provider: &str, names: &[Dns]) -> ManifestChange {
+fn duplicate_at(provider: &str, records: &[Dns]) -> ManifestChange {
     let repeated = |dns: &Dns| Dns {
         provider: provider.to_owned(),
         create_zone: false,
         ..dns.clone()
     };
-    let patch = names
+    let patch = records
         .iter()
         .map(|dns| add("/spec/dns/-", json!(repeated(dns))));
     let text =

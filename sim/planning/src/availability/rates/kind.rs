@@ -53,8 +53,8 @@ pub(super) fn class(
         return None;
     }
     let spec = &design.manifest.spec;
-    let first = domain.nodes.first().map(|at| &design.nodes()[*at]);
-    let name = match domain.kind {
+    let first_node = domain.nodes.first().map(|at| &design.nodes()[*at]);
+    let provider_name = match domain.kind {
         DomainKind::Dns => &domain.name,
         DomainKind::Group => {
             return Some((
@@ -63,15 +63,15 @@ pub(super) fn class(
                 None,
             ));
         }
-        _ => &first?.provider,
+        _ => &first_node?.provider,
     };
     let provider = spec
         .providers
         .iter()
-        .find(|provider| provider.name == *name)?;
+        .find(|provider| provider.name == *provider_name)?;
     let kind = match (domain.kind, is_site(provider.kind)) {
         (DomainKind::Node, _) => {
-            let spot = first.is_some_and(|node| spec.node_pools[node.pool].spot);
+            let spot = first_node.is_some_and(|node| spec.node_pools[node.pool].spot);
             if spot { RateKind::Spot } else { RateKind::Node }
         }
         (DomainKind::Zone | DomainKind::Region, true) => return None,
@@ -84,7 +84,7 @@ pub(super) fn class(
         (DomainKind::Group, _) => RateKind::Group,
     };
     let vendor = vendor(provider.kind);
-    let key = most_specific_key(assumed, kind, &[name, &vendor]);
+    let key = most_specific_key(assumed, kind, &[provider_name, &vendor]);
     let outage_vendor = match kind {
         RateKind::Zone | RateKind::Region | RateKind::Provider | RateKind::Dns => Some(vendor),
         RateKind::Node | RateKind::Spot | RateKind::AllSpot | RateKind::Site | RateKind::Group => {

@@ -1,11 +1,11 @@
 //! The downtime of each part of a design, and what causes it, as tables and a chart.
 
-use super::figures::{minutes, significant, time, unknown};
+use super::figures::{minutes, minutes_cell, significant, unknown};
 use crate::availability::Availability;
 use crate::failures::name_cell;
 use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn, Tone};
 
-/// The number of cut sets shown for each subject.
+/// The number of cut sets (smallest combinations of failures that cause an outage) shown for each component.
 const MAX_CUT_SETS: usize = 5;
 /// The number of causes that the chart shows separately.
 const MAX_CAUSES: usize = 6;
@@ -30,8 +30,8 @@ impl Availability {
         let mut table = PageTable::new("availability", caption, columns);
         for subject in &self.subjects {
             let range = subject.range;
-            let spread = subject.simulated.as_ref().and_then(|seen| seen.minutes);
-            let length = |value: Option<f64>| value.map_or_else(unknown, time);
+            let lengths = subject.simulated.as_ref().and_then(|seen| seen.minutes);
+            let time_cell = |value: Option<f64>| value.map_or_else(unknown, minutes_cell);
             let down = match subject.interval {
                 Some(_) => format!("at most {}", minutes(subject.minutes_per_year)),
                 None => minutes(subject.minutes_per_year),
@@ -45,16 +45,16 @@ impl Availability {
                 TableCell::text(subject.title()),
                 TableCell::text(subject.claim.words.clone()).toned(tone),
                 TableCell::figure(subject.minutes_per_year, down).in_unit("min"),
-                length(range.map(|range| range.p5)),
-                length(range.map(|range| range.p95)),
+                time_cell(range.map(|range| range.p5)),
+                time_cell(range.map(|range| range.p95)),
                 subject
                     .nines
                     .map_or_else(unknown, |n| TableCell::figure(n, format!("{n:.1}"))),
                 subject.per_year.map_or_else(unknown, rate_cell),
-                length(subject.mean_minutes),
-                length(spread.map(|spread| spread.p50.value)),
-                length(spread.map(|spread| spread.p90.value)),
-                length(spread.map(|spread| spread.p99.value)),
+                time_cell(subject.mean_minutes),
+                time_cell(lengths.map(|lengths| lengths.p50.value)),
+                time_cell(lengths.map(|lengths| lengths.p90.value)),
+                time_cell(lengths.map(|lengths| lengths.p99.value)),
             ]);
         }
         table
@@ -76,7 +76,7 @@ impl Availability {
                     TableCell::text(subject.title()),
                     name_cell(&set.events.join(" + ")),
                     TableCell::figure(share, format!("{:.1} %", 100.0 * share)).in_unit("share"),
-                    time(set.probability * crate::reliability::YEAR_MINUTES),
+                    minutes_cell(set.probability * crate::reliability::YEAR_MINUTES),
                 ]);
             }
         }

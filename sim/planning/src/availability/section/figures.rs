@@ -6,7 +6,7 @@ pub(super) fn unknown() -> TableCell {
     TableCell::unknown("not known").shown_as("unknown")
 }
 
-pub(super) fn time(value: f64) -> TableCell {
+pub(super) fn minutes_cell(value: f64) -> TableCell {
     TableCell::figure(value, minutes(value)).in_unit("min")
 }
 
@@ -28,10 +28,10 @@ pub(super) fn significant(value: f64) -> String {
     if value == 0.0 {
         return "0".to_owned();
     }
-    let digits = 1 - libm::floor(libm::log10(value.abs())) as i32;
-    match digits {
+    let decimals = 1 - libm::floor(libm::log10(value.abs())) as i32;
+    match decimals {
         ..=0 => format!("{value:.0}"),
-        1..=5 => format!("{value:.*}", digits as usize),
+        1..=5 => format!("{value:.*}", decimals as usize),
         _ => format!("{value:.1e}"),
     }
 }

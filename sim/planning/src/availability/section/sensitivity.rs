@@ -1,6 +1,6 @@
 //! The assumptions that matter most, as a table and a chart.
 
-use super::figures::{significant, time};
+use super::figures::{minutes_cell, significant};
 use crate::availability::AvailabilitySubject;
 use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn};
 
@@ -18,15 +18,15 @@ pub(super) fn sensitivity_table(subject: &AvailabilitySubject) -> PageTable {
     ];
     let mut table = PageTable::new("sensitivity", caption, columns);
     for effect in subject.sensitivity.iter().take(MAX_ASSUMPTIONS) {
-        let plain =
+        let value_cell =
             |value: f64| TableCell::figure(value, significant(value)).in_unit(effect.unit.clone());
         table.push(vec![
             TableCell::text(&effect.name)
                 .shown_as(format!("{} (`{}`)", effect.meaning, effect.name)),
-            plain(effect.low),
-            plain(effect.high),
-            time(effect.minutes_at_low),
-            time(effect.minutes_at_high),
+            value_cell(effect.low),
+            value_cell(effect.high),
+            minutes_cell(effect.minutes_at_low),
+            minutes_cell(effect.minutes_at_high),
         ]);
     }
     table

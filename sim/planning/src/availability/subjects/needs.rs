@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
 /// Adds each workload's dependencies to `own`, the formulas for when a workload has too few pods of its own.
 pub(super) fn with_needs(
-    all: &[Workload],
+    workloads: &[Workload],
     own: &[SubjectFormula],
     no_quorum: Option<&FailureFormula>,
 ) -> Vec<SubjectFormula> {
@@ -17,10 +17,10 @@ pub(super) fn with_needs(
             Some(called.down.clone())
         }
     };
-    let subjects = all.iter().zip(own).map(|(workload, subject)| {
+    let subjects = workloads.iter().zip(own).map(|(workload, subject)| {
         let mut subject = subject.clone();
         if !workload.needs.is_empty() {
-            let needs = workload.all_needs(all).into_iter().filter_map(down);
+            let needs = workload.all_needs(workloads).into_iter().filter_map(down);
             subject.down = FailureFormula::Any(needs.chain([subject.down]).collect());
         }
         subject

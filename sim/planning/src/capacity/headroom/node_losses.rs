@@ -43,15 +43,15 @@ impl<'a> NodeLosses<'a> {
         let (by_cpu, by_memory) = (&self.by_cpu, &self.by_memory);
         let result = self
             .trial
-            .after(&BTreeSet::from([node]), |capacity, changed| {
+            .inspect_after(&BTreeSet::from([node]), |capacity, changed| {
                 let mut row = intact.clone();
                 let lost = placement.input.nodes[node].allocatable;
                 row.cpu_milli -= lost.0;
                 row.memory_bytes -= lost.1;
                 for at in &changed {
-                    let (before, now) = (placement.free_capacity().free(*at), capacity.free(*at));
-                    row.free_cpu_milli = row.free_cpu_milli - before.0 + now.0;
-                    row.free_memory_bytes = row.free_memory_bytes - before.1 + now.1;
+                    let (before, after) = (placement.free_capacity().free(*at), capacity.free(*at));
+                    row.free_cpu_milli = row.free_cpu_milli - before.0 + after.0;
+                    row.free_memory_bytes = row.free_memory_bytes - before.1 + after.1;
                 }
                 let nodes = || changed.iter().map(|at| LargestPod::of(capacity.free(*at)));
                 let is_unchanged = |(_, at): &&(LargestPod, usize)| !changed.contains(at);

@@ -9,9 +9,9 @@ use crate::reliability::forest::DiagramForest;
 pub(super) struct CutSetBuilder<'a> {
     forest: &'a DiagramForest,
     pub(super) arena: DiagramArena,
-    /// Keyed by decision node and, if the order is limited, by the remaining order.
-    minimal: OperationCache,
-    without: OperationCache,
+    /// Keyed by decision node and, if the order (the size of a set) is limited, by the remaining order.
+    minimal_cache: OperationCache,
+    without_cache: OperationCache,
     is_order_limited: bool,
     budget: usize,
     steps: usize,
@@ -26,15 +26,15 @@ impl<'a> CutSetBuilder<'a> {
         Self {
             forest,
             arena: DiagramArena::new(),
-            minimal: OperationCache::new(),
-            without: OperationCache::new(),
+            minimal_cache: OperationCache::new(),
+            without_cache: OperationCache::new(),
             is_order_limited: order.is_some(),
             budget,
             steps: 0,
         }
     }
 
-    fn step(&mut self) -> Result<(), DiagramTooLarge> {
+    fn count_step(&mut self) -> Result<(), DiagramTooLarge> {
         self.steps += 1;
         let over = self.arena.len() > self.budget / BUDGET_DIVISOR
             || self.steps > self.budget * STEPS_PER_NODE;
@@ -50,10 +50,10 @@ impl<'a> CutSetBuilder<'a> {
         if function <= ONE {
             return Ok(function);
         }
-        if let Some(known) = self.minimal.get([function, order, 0]) {
+        if let Some(known) = self.minimal_cache.get([function, order, 0]) {
             return Ok(known);
         }
-        self.step()?;
+        self.count_step()?;
         let DiagramNode { level, low, high } = self.forest.node(function);
         let low_sets = self.minimal(low, order)?;
         let high_sets = match (self.is_order_limited, order) {
@@ -63,7 +63,7 @@ impl<'a> CutSetBuilder<'a> {
         };
         let high_sets = self.without(high_sets, low_sets)?;
         let result = self.make_node(level, low_sets, high_sets);
-        self.minimal.put([function, order, 0], result);
+        self.minimal_cache.put([function, order, 0], result);
         Ok(result)
     }
 
@@ -82,10 +82,10 @@ impl<'a> CutSetBuilder<'a> {
         if b == ZERO || a == ONE {
             return Ok(a);
         }
-        if let Some(known) = self.without.get([a, b, 0]) {
+        if let Some(known) = self.without_cache.get([a, b, 0]) {
             return Ok(known);
         }
-        self.step()?;
+        self.count_step()?;
         let (node_a, node_b) = (self.arena.node(a), self.arena.node(b));
         assert!(
             node_a.level != BOTTOM && node_b.level != BOTTOM,
@@ -106,7 +106,7 @@ impl<'a> CutSetBuilder<'a> {
             }
             self.make_node(node_a.level, low_sets, high_sets)
         };
-        self.without.put([a, b, 0], result);
+        self.without_cache.put([a, b, 0], result);
         Ok(result)
     }
 }

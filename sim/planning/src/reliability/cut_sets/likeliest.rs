@@ -11,24 +11,24 @@ impl CutSetDiagram {
     pub(in crate::reliability) fn likeliest(
         &self,
         order: &[FailureEventId],
-        failed: &[f64],
+        p_failed: &[f64],
         limit: usize,
     ) -> Vec<(Vec<FailureEventId>, f64)> {
-        let weights: Vec<f64> = order.iter().map(|event| failed[event.0]).collect();
+        let weights: Vec<f64> = order.iter().map(|event| p_failed[event.0]).collect();
         let mut best = vec![0.0; self.arena.len()];
         best[ONE as usize] = 1.0;
         for at in 2..best.len() {
             let node = self.arena.node(at as DiagramRef);
-            let with: f64 = weights[node.level as usize] * best[node.high as usize];
-            best[at] = with.max(best[node.low as usize]);
+            let with_event: f64 = weights[node.level as usize] * best[node.high as usize];
+            best[at] = with_event.max(best[node.low as usize]);
         }
         let mut found = Vec::new();
-        let mut taken: Vec<(u32, usize)> = Vec::new();
+        let mut chosen: Vec<(u32, usize)> = Vec::new();
         let mut open = BinaryHeap::new();
-        let mut number = 0;
+        let mut sequence = 0;
         open.push(PartialCutSet::new(
             best[self.root as usize],
-            number,
+            sequence,
             1.0,
             self.root,
             0,
@@ -38,20 +38,20 @@ impl CutSetDiagram {
                 break;
             }
             if next.at == ONE {
-                found.push((unwind(&taken, next.last, order), next.so_far));
+                found.push((unwind(&chosen, next.last, order), next.product));
                 continue;
             }
             let node = self.arena.node(next.at);
-            let with = next.so_far * weights[node.level as usize];
-            taken.push((node.level, next.last));
+            let with_event = next.product * weights[node.level as usize];
+            chosen.push((node.level, next.last));
             let branches = [
-                (with, node.high, taken.len()),
-                (next.so_far, node.low, next.last),
+                (with_event, node.high, chosen.len()),
+                (next.product, node.low, next.last),
             ];
             for (so_far, at, last) in branches {
-                number += 1;
+                sequence += 1;
                 let bound = so_far * best[at as usize];
-                open.push(PartialCutSet::new(bound, number, so_far, at, last));
+                open.push(PartialCutSet::new(bound, sequence, so_far, at, last));
             }
         }
         found.sort_by(|a, b| b.1.total_cmp(&a.1));
@@ -59,23 +59,23 @@ impl CutSetDiagram {
     }
 }
 
-/// A set that is being built.
+/// A set that is being built in the best-first search. `bound` is the highest probability that it can reach.
 #[derive(Debug, Clone, Copy)]
 struct PartialCutSet {
     bound: f64,
-    number: u64,
-    so_far: f64,
+    sequence: u64,
+    product: f64,
     at: DiagramRef,
     /// The 1-based position of the set's last event in the list of chosen events, or 0 if the set is empty.
     last: usize,
 }
 
 impl PartialCutSet {
-    fn new(bound: f64, number: u64, so_far: f64, at: DiagramRef, last: usize) -> Self {
+    fn new(bound: f64, sequence: u64, product: f64, at: DiagramRef, last: usize) -> Self {
         Self {
             bound,
-            number,
-            so_far,
+            sequence,
+            product,
             at,
             last,
         }
@@ -85,9 +85,9 @@ impl PartialCutSet {
 impl Ord for PartialCutSet {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         // For equal bounds the newest set goes first; otherwise the search would expand all of them.
-        let grade = |bound: f64| (libm::log(bound) * 1e9) as i64;
-        let bound = grade(self.bound).cmp(&grade(other.bound));
-        bound.then(self.number.cmp(&other.number))
+        let rounded = |bound: f64| (libm::log(bound) * 1e9) as i64;
+        let bound = rounded(self.bound).cmp(&rounded(other.bound));
+        bound.then(self.sequence.cmp(&other.sequence))
     }
 }
 
@@ -106,13 +106,13 @@ impl PartialEq for PartialCutSet {
 impl Eq for PartialCutSet {}
 
 fn unwind(
-    taken: &[(u32, usize)],
+    chosen: &[(u32, usize)],
     mut last: usize,
     order: &[FailureEventId],
 ) -> Vec<FailureEventId> {
     let mut events = Vec::new();
     while last > 0 {
-        let (level, previous) = taken[last - 1];
+        let (level, previous) = chosen[last - 1];
         events.push(order[level as usize]);
         last = previous;
     }

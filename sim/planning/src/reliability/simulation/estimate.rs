@@ -34,25 +34,24 @@ impl Estimate {
     /// Estimates the mean of equally weighted samples, by the central limit theorem.
     pub(super) fn of_mean(samples: &[f64], level: f64) -> Self {
         let (mean, error) = mean_and_error(samples);
-        let half = error * normal_quantile(0.5 + level / 2.0);
+        let margin = error * normal_quantile(0.5 + level / 2.0);
         Self {
             value: mean,
-            low: (mean - half).max(0.0),
-            high: mean + half,
+            low: (mean - margin).max(0.0),
+            high: mean + margin,
         }
     }
 
     /// Estimates `scale` times the mean of samples between 0 and 1. The interval of the central limit theorem is
-    /// widened by what this few samples may have missed: a rare value that would have appeared with the confidence
-    /// level's probability.
+    /// widened to allow for a value that is too rare to appear in this many samples at the confidence level.
     pub(super) fn of_bounded(samples: &[f64], scale: f64, level: f64) -> Self {
         let (mean, error) = mean_and_error(samples);
         let unseen = -libm::log((1.0 - level) / 2.0) / samples.len() as f64;
-        let half = error * normal_quantile(0.5 + level / 2.0) + unseen;
+        let margin = error * normal_quantile(0.5 + level / 2.0) + unseen;
         Self {
             value: scale * mean,
-            low: scale * (mean - half).max(0.0),
-            high: scale * (mean + half).min(1.0),
+            low: scale * (mean - margin).max(0.0),
+            high: scale * (mean + margin).min(1.0),
         }
     }
 
@@ -92,7 +91,7 @@ impl Quantiles {
         let total: f64 = samples.iter().map(|sample| sample.1).sum();
         let squares: f64 = samples.iter().map(|sample| sample.1 * sample.1).sum();
         let longest = samples.last()?.0;
-        let effective = total * total / squares;
+        let effective_n = total * total / squares;
         let z = normal_quantile(0.5 + level / 2.0);
         let quantile = |p: f64| {
             let mut below = 0.0;
@@ -103,11 +102,11 @@ impl Quantiles {
             found.map_or(longest, |sample| sample.0)
         };
         let estimate = |p: f64| {
-            let half = z * libm::sqrt(p * (1.0 - p) / effective) + 1.0 / effective;
+            let margin = z * libm::sqrt(p * (1.0 - p) / effective_n) + 1.0 / effective_n;
             Estimate {
                 value: quantile(p),
-                low: quantile((p - half).max(0.0)),
-                high: quantile((p + half).min(1.0)),
+                low: quantile((p - margin).max(0.0)),
+                high: quantile((p + margin).min(1.0)),
             }
         };
         Some(Self {

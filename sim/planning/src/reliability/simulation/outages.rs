@@ -49,7 +49,7 @@ pub enum SamplingMethod {
 /// With more cut sets than this, the diagram is used.
 const MAX_SETS: usize = 2_000;
 
-/// Simulates `samples` outages of a formula of the forest. `level` is the confidence level.
+/// Simulates `samples` outages of `formula`, whose index in the forest is `index`. `level` is the confidence level.
 ///
 /// # Errors
 /// If the formula is too large for a diagram.
@@ -66,14 +66,14 @@ pub fn simulate_outages(
     seed: Seed,
 ) -> Result<Option<SimulatedOutages>, DiagramTooLarge> {
     forest.root(index)?;
-    let failed = system.probabilities();
-    let family = CutSetDiagram::all(forest, index, 80 * MAX_SETS).ok();
-    let sets = family.map(|family| family.likeliest(forest.order(), &failed, MAX_SETS + 1));
+    let p_failed = system.probabilities();
+    let diagram = CutSetDiagram::all(forest, index, 80 * MAX_SETS).ok();
+    let sets = diagram.map(|diagram| diagram.likeliest(forest.order(), &p_failed, MAX_SETS + 1));
     let sets = sets.filter(|sets| sets.len() <= MAX_SETS);
     let sampler = OutageSampler {
         system,
         formula,
-        failed,
+        p_failed,
         samples,
         level,
         seed,
@@ -88,31 +88,31 @@ pub fn simulate_outages(
 struct OutageSampler<'a> {
     system: &'a FailureSystem<'a>,
     formula: &'a FailureFormula,
-    failed: Vec<f64>,
+    p_failed: Vec<f64>,
     samples: u32,
     level: f64,
     seed: Seed,
 }
 
 impl OutageSampler<'_> {
-    fn stream(&self, sample: u32, purpose: &str) -> SeededRng {
+    fn rng_for(&self, sample: u32, purpose: &str) -> SeededRng {
         self.seed.stream_of(u64::from(sample), purpose)
     }
 
     /// Draws a steady state of all events.
-    fn steady_state(&self, stream: &mut SeededRng) -> Vec<bool> {
-        self.failed.iter().map(|p| stream.chance(*p)).collect()
+    fn steady_state(&self, rng: &mut SeededRng) -> Vec<bool> {
+        self.p_failed.iter().map(|p| rng.chance(*p)).collect()
     }
 
     fn by_cut_sets(&self, sets: &[Vec<FailureEventId>]) -> Option<SimulatedOutages> {
-        let mut sets_by_event: Vec<Vec<usize>> = vec![Vec::new(); self.failed.len()];
+        let mut sets_by_event: Vec<Vec<usize>> = vec![Vec::new(); self.p_failed.len()];
         for (set, events) in sets.iter().enumerate() {
             events
                 .iter()
                 .for_each(|event| sets_by_event[event.0].push(set));
         }
         let probability =
-            |set: &Vec<FailureEventId>| set.iter().map(|e| self.failed[e.0]).product();
+            |set: &Vec<FailureEventId>| set.iter().map(|e| self.p_failed[e.0]).product();
         let states = WeightedChoice::of(sets.iter().map(probability));
         let mut completions = Vec::new();
         for (set, events) in sets.iter().enumerate() {
@@ -120,31 +120,32 @@ impl OutageSampler<'_> {
         }
         let starts = WeightedChoice::of(completions.iter().map(|(set, trigger)| {
             let others = sets[*set].iter().filter(|event| *event != trigger);
-            let others: f64 = others.map(|event| self.failed[event.0]).product();
+            let others: f64 = others.map(|event| self.p_failed[event.0]).product();
             others * self.system.events[trigger.0].rate.intensity()
         }));
         if starts.total <= 0.0 {
             return None;
         }
-        let complete = |set: &Vec<FailureEventId>, failed: &[bool]| set.iter().all(|e| failed[e.0]);
+        let is_complete =
+            |set: &Vec<FailureEventId>, failed: &[bool]| set.iter().all(|e| failed[e.0]);
         let (mut state_weights, mut start_weights, mut lengths) =
             (Vec::new(), Vec::new(), Vec::new());
         for sample in 0..self.samples {
-            let mut stream = self.stream(sample, "state");
-            let mut failed = self.steady_state(&mut stream);
-            sets[states.draw(&mut stream)]
+            let mut rng = self.rng_for(sample, "state");
+            let mut failed = self.steady_state(&mut rng);
+            sets[states.draw(&mut rng)]
                 .iter()
                 .for_each(|e| failed[e.0] = true);
-            let count = sets.iter().filter(|set| complete(set, &failed)).count();
+            let count = sets.iter().filter(|set| is_complete(set, &failed)).count();
             state_weights.push(1.0 / count as f64);
 
-            let mut stream = self.stream(sample, "beginning");
-            let mut failed = self.steady_state(&mut stream);
-            let (set, trigger) = completions[starts.draw(&mut stream)];
+            let mut rng = self.rng_for(sample, "beginning");
+            let mut failed = self.steady_state(&mut rng);
+            let (set, trigger) = completions[starts.draw(&mut rng)];
             sets[set].iter().for_each(|e| failed[e.0] = true);
             let candidates = sets_by_event[trigger.0].iter();
             let count = candidates
-                .filter(|set| complete(&sets[**set], &failed))
+                .filter(|set| is_complete(&sets[**set], &failed))
                 .count();
             failed[trigger.0] = false;
             if self.formula.is_true(&failed) {
@@ -153,7 +154,7 @@ impl OutageSampler<'_> {
             }
             let weight = 1.0 / count as f64;
             start_weights.push(weight);
-            lengths.push((self.length(failed, trigger.0, sample), weight));
+            lengths.push((self.outage_length(failed, trigger.0, sample), weight));
         }
         let unavailability = Estimate::of_bounded(&state_weights, states.total, self.level);
         let per_year = Estimate::of_bounded(&start_weights, starts.total, self.level);
@@ -164,22 +165,16 @@ impl OutageSampler<'_> {
         )
     }
 
-    fn length(&self, failed: Vec<bool>, trigger: usize, sample: u32) -> f64 {
-        let mut stream = self.stream(sample, "outage");
-        simulate_outage(
-            self.system.events,
-            self.formula,
-            failed,
-            trigger,
-            &mut stream,
-        )
+    fn outage_length(&self, failed: Vec<bool>, trigger: usize, sample: u32) -> f64 {
+        let mut rng = self.rng_for(sample, "outage");
+        simulate_outage(self.system.events, self.formula, failed, trigger, &mut rng)
     }
 
     fn summarize(
         &self,
         method: SamplingMethod,
         lengths: Vec<(f64, f64)>,
-        checks: Option<(Estimate, Estimate)>,
+        estimates: Option<(Estimate, Estimate)>,
     ) -> Option<SimulatedOutages> {
         let total: f64 = lengths.iter().map(|length| length.1).sum();
         if lengths.len() < 2 || total <= 0.0 {
@@ -189,16 +184,16 @@ impl OutageSampler<'_> {
         let n = lengths.len() as f64;
         let mean = lengths.iter().map(|(l, w)| l * w).sum::<f64>() / total;
         let residuals = lengths.iter().map(|(l, w)| w * (l - mean) * n / total);
-        let spread =
+        let interval =
             Estimate::of_mean(&residuals.map(|r| r + mean).collect::<Vec<_>>(), self.level);
         Some(SimulatedOutages {
             way: method,
             samples: self.samples,
-            unavailability: checks.map(|checks| checks.0),
-            per_year: checks.map(|checks| checks.1),
+            unavailability: estimates.map(|estimates| estimates.0),
+            per_year: estimates.map(|estimates| estimates.1),
             mean_minutes: Estimate {
                 value: mean,
-                ..spread
+                ..interval
             },
             minutes: Quantiles::of(lengths, self.level),
         })
@@ -211,7 +206,7 @@ impl OutageSampler<'_> {
         forest: &DiagramForest,
         index: usize,
     ) -> Result<Option<SimulatedOutages>, DiagramTooLarge> {
-        let birnbaum = forest.birnbaum(index, &self.failed)?;
+        let birnbaum = forest.birnbaum(index, &self.p_failed)?;
         let events = self.system.events.iter();
         let triggers = WeightedChoice::of(
             birnbaum
@@ -224,27 +219,23 @@ impl OutageSampler<'_> {
         }
         let mut by_trigger: BTreeMap<usize, Vec<(u32, SeededRng)>> = BTreeMap::new();
         for sample in 0..self.samples {
-            let mut stream = self.stream(sample, "beginning");
-            let trigger = triggers.draw(&mut stream);
-            by_trigger
-                .entry(trigger)
-                .or_default()
-                .push((sample, stream));
+            let mut rng = self.rng_for(sample, "beginning");
+            let trigger = triggers.draw(&mut rng);
+            by_trigger.entry(trigger).or_default().push((sample, rng));
         }
         let mut lengths = Vec::new();
         for (trigger, samples) in by_trigger {
-            let mut forced = self.failed.clone();
+            let mut forced = self.p_failed.clone();
             forced[trigger] = 1.0;
-            let given = forest.values(&forced);
-            for (sample, mut stream) in samples {
+            let values = forest.node_probabilities(&forced);
+            for (sample, mut rng) in samples {
                 let found = (0..MAX_ATTEMPTS).find_map(|_| {
-                    let mut failed = forest
-                        .draw_state(index, &forced, &given, &mut stream)
-                        .ok()?;
+                    let mut failed = forest.draw_state(index, &forced, &values, &mut rng).ok()?;
                     failed[trigger] = false;
                     (!self.formula.is_true(&failed)).then_some(failed)
                 });
-                lengths.extend(found.map(|failed| (self.length(failed, trigger, sample), 1.0)));
+                lengths
+                    .extend(found.map(|failed| (self.outage_length(failed, trigger, sample), 1.0)));
             }
         }
         Ok(self.summarize(SamplingMethod::Diagram, lengths, None))
@@ -255,25 +246,25 @@ impl OutageSampler<'_> {
 const MAX_ATTEMPTS: u32 = 1_000;
 
 struct WeightedChoice {
-    sums: Vec<f64>,
+    cumulative: Vec<f64>,
     total: f64,
 }
 
 impl WeightedChoice {
     fn of(weights: impl Iterator<Item = f64>) -> Self {
         let mut total = 0.0;
-        let sums = weights.map(|weight| {
+        let cumulative = weights.map(|weight| {
             total += weight;
             total
         });
-        let sums = sums.collect();
-        Self { sums, total }
+        let cumulative = cumulative.collect();
+        Self { cumulative, total }
     }
 
-    fn draw(&self, stream: &mut SeededRng) -> usize {
-        let at = stream.unit() * self.total;
-        self.sums
+    fn draw(&self, rng: &mut SeededRng) -> usize {
+        let at = rng.unit() * self.total;
+        self.cumulative
             .partition_point(|sum| *sum <= at)
-            .min(self.sums.len() - 1)
+            .min(self.cumulative.len() - 1)
     }
 }

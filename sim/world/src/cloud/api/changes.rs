@@ -1,7 +1,7 @@
 //! Updates and deletions of resources at a provider.
 
 use super::invalid;
-use crate::cloud::creation::lag_of;
+use crate::cloud::creation::read_lag;
 use crate::cloud::faults::ResourceLocation;
 use crate::cloud::resources::{InstalledResource, ResourceState};
 use crate::cloud::{CloudEffect, CloudEnv, SimCloud};
@@ -36,11 +36,11 @@ impl SimCloud {
         resource.desired = desired;
         resource.fingerprint = update.fingerprint;
         resource.addresses = update.addresses;
-        let (kind, off) = (resource.kind, resource.state == ResourceState::Stopped);
+        let (kind, is_off) = (resource.kind, resource.state == ResourceState::Stopped);
         if kind == Kind::RecordSet && !is_unchanged {
             self.publish(env, serial);
         }
-        if kind == Kind::Machine && off {
+        if kind == Kind::Machine && is_off {
             self.power_on(env, serial);
         }
         Ok(Reply::Done)
@@ -54,12 +54,12 @@ impl SimCloud {
         call: &Call,
     ) -> CallResult {
         let now = env.now();
-        let mut found = self.resources.serials_of(&call.target).to_vec();
-        found.retain(|&serial| {
+        let mut serials = self.resources.serials_of(&call.target).to_vec();
+        serials.retain(|&serial| {
             let resource = &self.resources.all[serial];
             resource.account == account && resource.is_active() && resource.is_visible(now)
         });
-        for &serial in &found {
+        for &serial in &serials {
             let resource = &self.resources.all[serial];
             if !resource.is_created() {
                 return invalid(format!("{} existed before and is kept", call.target));
@@ -68,7 +68,7 @@ impl SimCloud {
                 return Err(ApiError::new(ErrorClass::Busy, "409 machines still use it"));
             }
         }
-        for serial in found {
+        for serial in serials {
             let kind = self.resources.all[serial].kind;
             if kind == Kind::Machine {
                 self.start_deletion(env, serial);
@@ -92,7 +92,7 @@ impl SimCloud {
         let profile = self.accounts[account].profile;
         let now = env.now();
         let resource = &mut self.resources.all[serial];
-        let lag = rng.between(Span::ZERO, lag_of(profile, resource.kind));
+        let lag = rng.between(Span::ZERO, read_lag(profile, resource.kind));
         if resource.kind == Kind::Machine {
             self.accounts[account].machines -= 1;
         }

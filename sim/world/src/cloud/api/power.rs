@@ -7,8 +7,8 @@ use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::Kind;
 
 impl SimCloud {
-    /// Starts a stopped machine, or resets a running one. The provider is unaware of a power cut: it accepts both
-    /// requests for such a machine, and nothing happens.
+    /// Starts a stopped machine, or resets a running one. The provider does not notice a power cut: it accepts both
+    /// requests for a machine without power, and nothing happens.
     pub(super) fn switch_power(
         &mut self,
         env: &mut dyn CloudEnv,

@@ -23,9 +23,9 @@ impl SimCloud {
         let imposed = self.faults.imposed_limit(name, location);
         let state = &self.accounts[account];
         let cost = if call.verb == Verb::List {
-            let listed =
+            let is_listed =
                 |resource: &&SimResource| resource.account == account && resource.is_visible(now);
-            let count = self.resources.all.iter().filter(listed).count() as u32;
+            let count = self.resources.all.iter().filter(is_listed).count() as u32;
             count.div_ceil(state.profile.page_size).max(1)
         } else {
             1
@@ -77,8 +77,8 @@ impl SimCloud {
 
     fn is_dns_request(&self, account: usize, call: &Call) -> bool {
         let kind = call.resource.as_ref().map(|desired| desired.spec.kind());
-        let known = self.resources.active(account, &call.target);
-        let kind = kind.or(known.map(|serial| self.resources.all[serial].kind));
+        let existing = self.resources.active(account, &call.target);
+        let kind = kind.or(existing.map(|serial| self.resources.all[serial].kind));
         kind == Some(Kind::RecordSet)
     }
 }

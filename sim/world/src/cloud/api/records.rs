@@ -39,7 +39,13 @@ impl SimCloud {
         let ResourceSpec::RecordSet { machines, .. } = &resource.desired.spec else {
             panic!("{} is a record set", resource.id());
         };
-        let address = |id| resource.addresses.iter().find(|(of, _)| of == id).cloned();
+        let address = |id| {
+            resource
+                .addresses
+                .iter()
+                .find(|(machine, _)| machine == id)
+                .cloned()
+        };
         CloudEffect::Records {
             resource: Arc::clone(&resource.desired),
             addresses: machines.iter().filter_map(address).collect(),

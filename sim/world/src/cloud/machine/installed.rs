@@ -41,13 +41,16 @@ impl SimCloud {
     pub fn mesh(&self, machine: &ResourceId) -> (Option<MeshKey>, PeerTable) {
         let serial = self.resources.machine(machine);
         let runtime = serial.and_then(|serial| self.resources.all[serial].runtime.as_ref());
-        let all = || {
+        let components = || {
             runtime
                 .iter()
                 .flat_map(|runtime| runtime.installed.values())
         };
-        let links = all().find(|it| it.resource.spec.kind() == Kind::Links);
+        let links = components().find(|it| it.resource.spec.kind() == Kind::Links);
         let peers = links.map(|links| links.peers.clone());
-        (all().find_map(|it| it.mesh_key), peers.unwrap_or_default())
+        (
+            components().find_map(|it| it.mesh_key),
+            peers.unwrap_or_default(),
+        )
     }
 }

@@ -24,11 +24,11 @@ impl SimCloud {
         if self.runtime(serial).power == MachinePower::Off {
             return false;
         }
-        let is_visible = !hard && self.resources.all[serial].is_created();
-        let life = &mut self.resources.all[serial].state;
-        assert_eq!(*life, ResourceState::Running, "only what runs has power");
-        if is_visible {
-            *life = ResourceState::Stopped;
+        let shows_stopped = !hard && self.resources.all[serial].is_created();
+        let state = &mut self.resources.all[serial].state;
+        assert_eq!(*state, ResourceState::Running, "only what runs has power");
+        if shows_stopped {
+            *state = ResourceState::Stopped;
         }
         self.cut_power(env, serial, hard);
         true
@@ -39,15 +39,15 @@ impl SimCloud {
         let Some(serial) = self.resources.machine(machine) else {
             return false;
         };
-        let off = self.runtime(serial).power == MachinePower::Off;
-        let built = matches!(
+        let is_off = self.runtime(serial).power == MachinePower::Off;
+        let is_built = matches!(
             self.resources.all[serial].state,
             ResourceState::Running | ResourceState::Stopped
         );
-        if off && built {
+        if is_off && is_built {
             self.power_on(env, serial);
         }
-        off && built
+        is_off && is_built
     }
 
     /// Cuts the power and switches the machine on again. False if it was off.

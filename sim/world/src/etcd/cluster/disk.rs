@@ -63,7 +63,6 @@ impl SimEtcd {
         env.after(delay, EtcdEvent::Written(life));
     }
 
-    /// Handles the completion of a disk write.
     #[inline(never)]
     pub(super) fn finish_write<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
@@ -76,10 +75,10 @@ impl SimEtcd {
         let missed_tick = std::mem::take(&mut process.missed_tick);
         let written = process.writing.take().expect("a write was under way");
         process.durable = written;
-        let mut held = std::mem::take(&mut process.deferred_messages);
-        self.send_all(env, &mut held);
+        let mut deferred = std::mem::take(&mut process.deferred_messages);
+        self.send_all(env, &mut deferred);
         let process = &mut self.processes[member.index()];
-        process.deferred_messages = held;
+        process.deferred_messages = deferred;
         process
             .member
             .mark_persisted(&written, &mut self.entries, &mut process.outbox);
@@ -127,7 +126,7 @@ impl SimEtcd {
         }
     }
 
-    /// How long `response` would remain redundant for the leader. Most responses arrive within that time.
+    /// How long the leader would learn nothing new from `response`. Most responses arrive within that time.
     #[inline(always)]
     fn redundant_for(&self, response: &RaftMessage) -> Span {
         let leader = &self.processes[response.to.index()];
@@ -206,11 +205,11 @@ impl SimEtcd {
                 break;
             };
             let entry = self.entries.get(id);
-            let (by, payload, index) = (entry.proposer, entry.payload, entry.index);
+            let (proposer, payload, index) = (entry.proposer, entry.payload, entry.index);
             if matches!(payload, EntryPayload::Change(_)) || old_config.all().is_empty() {
                 self.report_config(env, member, old_config);
             }
-            if by == member {
+            if proposer == member {
                 self.respond(env, member, payload, index, old_config);
             }
         }

@@ -1,4 +1,4 @@
-//! The interface between an etcd cluster and the rest of the world: its env, events and notes.
+//! The interface between an etcd cluster and the other models: its env, its events, and the notes that it reports.
 
 use super::MembershipResult;
 use crate::etcd::log::{LogIndex, Term};

@@ -21,7 +21,7 @@ impl SimEtcd {
         process.compacted_at = process.member.applied();
         process.reported = ReportedStatus::of(&process.member);
         let life = process.current_life();
-        let phase = Span(process.clock.below(self.options.tick().0));
+        let phase = Span(process.phase_rng.below(self.options.tick().0));
         env.note(EtcdNote::Started(member));
         process.next_tick = env.now() + phase;
         process.wakes_at = NEVER;

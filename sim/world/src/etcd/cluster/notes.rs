@@ -43,27 +43,29 @@ impl SimEtcd {
     #[inline(never)]
     fn report<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        let now = ReportedStatus::of(&process.member);
-        let before = std::mem::replace(&mut process.reported, now);
-        if now.leader.is_some() {
+        let current = ReportedStatus::of(&process.member);
+        let previous = std::mem::replace(&mut process.reported, current);
+        if current.leader.is_some() {
             self.started = self.started.with(member);
         }
-        report_change(env, member, before, now);
-        let violations = self.safety.violations().len();
+        report_change(env, member, previous, current);
+        let old_violations = self.safety.violations().len();
         let process = &self.processes[member.index()];
-        if now.role == RaftRole::Leader && (before.role, before.term) != (now.role, now.term) {
+        if current.role == RaftRole::Leader
+            && (previous.role, previous.term) != (current.role, current.term)
+        {
             self.safety
                 .record_leader(env.now(), &process.member, &self.entries);
         }
-        if now.committed > before.committed
+        if current.committed > previous.committed
             && self
                 .safety
                 .record_commit(env.now(), &process.member, &self.entries)
         {
-            let index = now.committed;
+            let index = current.committed;
             env.note(EtcdNote::Committed { index, by: member });
         }
-        if self.safety.violations().len() > violations {
+        if self.safety.violations().len() > old_violations {
             env.note(EtcdNote::Violated);
         }
     }
@@ -73,11 +75,11 @@ impl SimEtcd {
         &mut self,
         env: &mut G,
         member: MemberId,
-        before: MemberConfig,
+        old_config: MemberConfig,
     ) {
         let process = &mut self.processes[member.index()];
         let config = process.member.config();
-        if config == before {
+        if config == old_config {
             return;
         }
         // etcd persists its members when it applies a change. Otherwise the model would write the commit index only
@@ -88,7 +90,7 @@ impl SimEtcd {
         {
             process.member.record_applied(state);
         }
-        process.removed = before
+        process.removed = old_config
             .all()
             .filter(|m| !config.all().contains(*m))
             .fold(process.removed, MemberSet::with);
@@ -110,24 +112,24 @@ impl SimEtcd {
 fn report_change<G: EtcdEnv>(
     env: &mut G,
     member: MemberId,
-    before: ReportedStatus,
-    now: ReportedStatus,
+    previous: ReportedStatus,
+    current: ReportedStatus,
 ) {
-    let term = now.term;
-    let changed = (before.role, before.term) != (now.role, now.term);
-    if before.role == RaftRole::Leader && (now.role != RaftRole::Leader || changed) {
+    let term = current.term;
+    let changed = (previous.role, previous.term) != (current.role, current.term);
+    if previous.role == RaftRole::Leader && (current.role != RaftRole::Leader || changed) {
         env.note(EtcdNote::SteppedDown { member, term });
     }
-    match now.role {
+    match current.role {
         RaftRole::Leader if changed => env.note(EtcdNote::Leads { member, term }),
         RaftRole::Candidate | RaftRole::PreCandidate if changed => {
-            let pre = now.role == RaftRole::PreCandidate;
+            let pre = current.role == RaftRole::PreCandidate;
             let term = term + Term::from(pre);
             env.note(EtcdNote::Campaigns { member, term, pre });
         }
         RaftRole::Leader | RaftRole::Candidate | RaftRole::PreCandidate | RaftRole::Follower => {}
     }
-    match (before.leader, now.leader) {
+    match (previous.leader, current.leader) {
         (Some(_), None) => env.note(EtcdNote::LostLeader { member, term }),
         (old, Some(leader)) if leader != member && (old != Some(leader) || changed) => {
             env.note(EtcdNote::Follows {

@@ -36,6 +36,7 @@ pub(super) struct PendingProposal {
 pub(super) struct MemberProcess {
     pub(super) member: RaftMember,
     pub(super) run_state: MemberRunState,
+    /// The current [`MemberLife::number`].
     pub(super) life: u16,
     pub(super) durable: DurableState,
     /// Raft messages that have not been passed to the disk or the network yet.
@@ -54,6 +55,7 @@ pub(super) struct MemberProcess {
     /// Proposals that wait for a leader. They are also in `pending_proposals`, like all unapplied proposals.
     pub(super) parked_proposals: Vec<EntryPayload>,
     pub(super) pending_proposals: VecDeque<PendingProposal>,
+    /// The leadership transfer in progress: its target, the caller's token and its deadline.
     pub(super) transfer: Option<(MemberId, u64, Time)>,
     pub(super) stops_at: Option<Time>,
     /// Members that this member knows to be removed.
@@ -65,14 +67,14 @@ pub(super) struct MemberProcess {
     pub(super) next_tick: Time,
     /// The tick for which an event is scheduled. Earlier ticks only advance counters.
     pub(super) wakes_at: Time,
-    pub(super) clock: SeededRng,
+    pub(super) phase_rng: SeededRng,
 }
 
 /// The time that stands for "no tick is scheduled".
 pub(super) const NEVER: Time = Time(u64::MAX);
 
 impl MemberProcess {
-    pub(super) fn new(member: RaftMember, clock: SeededRng) -> Self {
+    pub(super) fn new(member: RaftMember, phase_rng: SeededRng) -> Self {
         Self {
             reported: ReportedStatus::of(&member),
             member,
@@ -95,7 +97,7 @@ impl MemberProcess {
             no_peer_yet: true,
             next_tick: NEVER,
             wakes_at: NEVER,
-            clock,
+            phase_rng,
         }
     }
 
@@ -118,8 +120,8 @@ impl MemberProcess {
             self.next_tick += Span(elapsed_ticks * tick.0);
             return;
         }
-        let quiet = self.member.ticks_to_campaign().saturating_sub(1);
-        self.skip_ticks(elapsed_ticks.min(u64::from(quiet)), tick);
+        let idle_ticks = self.member.ticks_to_campaign().saturating_sub(1);
+        self.skip_ticks(elapsed_ticks.min(u64::from(idle_ticks)), tick);
     }
 
     fn skip_ticks(&mut self, ticks: u64, tick: Span) {
@@ -137,14 +139,14 @@ impl MemberProcess {
         } else {
             self.member.ticks_to_campaign()
         };
-        let quiet = Span(u64::from(ticks.saturating_sub(1)) * tick.0);
+        let idle_time = Span(u64::from(ticks.saturating_sub(1)) * tick.0);
         let expiry = self
             .pending_proposals
             .front()
             .map(|it| it.deadline.since(self.next_tick));
-        match expiry.filter(|ahead| *ahead < quiet) {
+        match expiry.filter(|ahead| *ahead < idle_time) {
             Some(ahead) => self.next_tick + Span(ahead.0.div_ceil(tick.0) * tick.0),
-            None => self.next_tick + quiet,
+            None => self.next_tick + idle_time,
         }
     }
 }
@@ -173,10 +175,10 @@ impl SimEtcd {
         assert_eq!(process.next_tick, now, "it wakes at a tick of its clock");
         process.next_tick += tick;
         process.member.tick(&mut self.entries, &mut process.outbox);
-        let due = process.stops_at.is_some_and(|at| at <= env.now());
+        let must_stop = process.stops_at.is_some_and(|at| at <= env.now());
         let handed_over = process.stops_at.is_some() && process.member.role() != RaftRole::Leader;
         let is_removed = !process.member.config().all().contains(member);
-        if due || (handed_over && !is_removed) {
+        if must_stop || (handed_over && !is_removed) {
             self.crash(env, member);
             return;
         }
@@ -257,13 +259,13 @@ impl SimEtcd {
     }
 }
 
-/// The index up to which to compact the log, if it has grown enough.
+/// The index up to which to compact the log, if `snapshot_count` entries were applied since the last compaction.
 pub(super) fn compaction_index(
     member: &RaftMember,
-    since: LogIndex,
-    count: u32,
-    keep: u32,
+    compacted_at: LogIndex,
+    snapshot_count: u32,
+    catch_up_entries: u32,
 ) -> Option<LogIndex> {
-    let due = member.applied().saturating_sub(since) >= count;
-    due.then(|| member.applied().saturating_sub(keep))
+    let due = member.applied().saturating_sub(compacted_at) >= snapshot_count;
+    due.then(|| member.applied().saturating_sub(catch_up_entries))
 }

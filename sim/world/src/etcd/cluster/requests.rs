@@ -27,13 +27,13 @@ impl SimEtcd {
     pub fn propose<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
         write: u64,
     ) -> MembershipResult {
-        if self.processes[at.index()].run_state != MemberRunState::On {
+        if self.processes[member.index()].run_state != MemberRunState::On {
             return Err(MembershipError::NoResponse);
         }
-        self.submit(env, at, EntryPayload::Write(WriteId::new(write)), None);
+        self.submit(env, member, EntryPayload::Write(WriteId::new(write)), None);
         Ok(())
     }
 
@@ -42,14 +42,16 @@ impl SimEtcd {
     pub fn request<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
         token: u64,
         request: MembershipRequest,
         rules: &impl MembershipRules,
     ) {
         let checked = match request {
-            MembershipRequest::Change(change) => self.check_change(env.now(), at, change, rules),
-            MembershipRequest::MoveLeader(to) => self.check_transfer(at, to),
+            MembershipRequest::Change(change) => {
+                self.check_change(env.now(), member, change, rules)
+            }
+            MembershipRequest::MoveLeader(to) => self.check_transfer(member, to),
         };
         if checked.is_err() {
             env.note(EtcdNote::Responded {
@@ -60,67 +62,68 @@ impl SimEtcd {
         }
         match request {
             MembershipRequest::Change(change) => {
-                self.submit(env, at, EntryPayload::Change(change), Some(token));
+                self.submit(env, member, EntryPayload::Change(change), Some(token));
             }
             MembershipRequest::MoveLeader(to) => {
                 let deadline = env.now() + self.options.request_timeout();
-                let process = &mut self.processes[at.index()];
+                let process = &mut self.processes[member.index()];
                 process.catch_up(env.now(), self.options.tick());
                 process.transfer = Some((to, token, deadline));
                 process
                     .member
                     .transfer(to, &self.entries, &mut process.outbox);
-                self.finish_step(env, at);
+                self.finish_step(env, member);
             }
         }
     }
 
     /// Makes a member start the election that completes a leadership transfer, without a message from the leader.
-    pub fn finish_transfer<G: EtcdEnv>(&mut self, env: &mut G, at: MemberId) {
-        let process = &mut self.processes[at.index()];
+    pub fn finish_transfer<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+        let process = &mut self.processes[member.index()];
         if process.run_state == MemberRunState::On {
             process.catch_up(env.now(), self.options.tick());
             process
                 .member
                 .finish_transfer(&mut self.entries, &mut process.outbox);
-            self.finish_step(env, at);
+            self.finish_step(env, member);
         }
     }
 
-    /// The current state against which member `at` would check a change that concerns `target`.
+    /// The current state against which `member` would check a change that concerns `target`.
     #[must_use]
-    pub fn view(&self, at: MemberId, target: MemberId, now: Time) -> MembershipView {
-        let config = self.processes[at.index()].member.config();
-        let is_connected = |peer: &MemberId| *peer == at || self.streams.healthy(at, *peer, now);
+    pub fn view(&self, member: MemberId, target: MemberId, now: Time) -> MembershipView {
+        let config = self.processes[member.index()].member.config();
+        let is_connected =
+            |peer: &MemberId| *peer == member || self.streams.healthy(member, *peer, now);
         MembershipView {
             version: self.options.version,
-            at,
+            member,
             config,
             connected: config.voters.filter(is_connected).collect(),
             started: self.started.intersection(config.voters),
-            target_connected: target == at || self.streams.both_up(at, target, now),
+            target_connected: target == member || self.streams.both_up(member, target, now),
         }
     }
 
     fn check_change(
         &self,
         now: Time,
-        at: MemberId,
+        member: MemberId,
         change: ConfigChange,
         rules: &impl MembershipRules,
     ) -> MembershipResult {
-        let process = &self.processes[at.index()];
+        let process = &self.processes[member.index()];
         if process.run_state != MemberRunState::On {
             return Err(MembershipError::NoResponse);
         }
         let config = process.member.config();
         let target = change.member();
-        let known = config.all().contains(target);
+        let is_member = config.all().contains(target);
         match change {
-            ConfigChange::AddLearner(_) | ConfigChange::AddVoter(_) if known => {
+            ConfigChange::AddLearner(_) | ConfigChange::AddVoter(_) if is_member => {
                 return Err(MembershipError::Exists);
             }
-            ConfigChange::Promote(_) | ConfigChange::Remove(_) if !known => {
+            ConfigChange::Promote(_) | ConfigChange::Remove(_) if !is_member => {
                 return Err(MembershipError::NotFound);
             }
             ConfigChange::Promote(_) if !config.learners.contains(target) => {
@@ -132,7 +135,7 @@ impl SimEtcd {
             ConfigChange::AddLearner(_) | ConfigChange::AddVoter(_) | ConfigChange::Promote(_) => {}
             ConfigChange::Remove(_) => {}
         }
-        rules.check(change, &self.view(at, target, now))
+        rules.check(change, &self.view(member, target, now))
     }
 
     /// Whether a learner has 90 % of the leader's log (`readyPercentThreshold` in etcd).
@@ -147,8 +150,8 @@ impl SimEtcd {
         u64::from(matched) * 10 >= u64::from(raft.log().last()) * 9
     }
 
-    fn check_transfer(&self, at: MemberId, to: MemberId) -> MembershipResult {
-        let process = &self.processes[at.index()];
+    fn check_transfer(&self, member: MemberId, to: MemberId) -> MembershipResult {
+        let process = &self.processes[member.index()];
         if process.run_state != MemberRunState::On {
             Err(MembershipError::NoResponse)
         } else if process.member.role() != RaftRole::Leader {
@@ -163,12 +166,12 @@ impl SimEtcd {
     fn submit<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
         payload: EntryPayload,
         token: Option<u64>,
     ) {
         let deadline = env.now() + self.options.request_timeout();
-        let process = &mut self.processes[at.index()];
+        let process = &mut self.processes[member.index()];
         process.catch_up(env.now(), self.options.tick());
         process.pending_proposals.push_back(PendingProposal {
             payload,
@@ -177,7 +180,7 @@ impl SimEtcd {
         });
         if process.member.leader().is_none() {
             process.parked_proposals.push(payload);
-            self.schedule_tick(env, at);
+            self.schedule_tick(env, member);
             return;
         }
         // Raft drops proposals during a leadership transfer; the proposer times out, as in etcd.
@@ -185,21 +188,21 @@ impl SimEtcd {
             process
                 .member
                 .propose(payload, &mut self.entries, &mut process.outbox);
-        self.finish_step(env, at);
+        self.finish_step(env, member);
     }
 
-    /// Submits the parked proposals once a leader is known.
+    /// Submits the proposals that were waiting for a leader, once a leader is known.
     #[inline(always)]
-    pub(super) fn propose_parked(&mut self, at: MemberId) {
-        let process = &self.processes[at.index()];
+    pub(super) fn propose_parked(&mut self, member: MemberId) {
+        let process = &self.processes[member.index()];
         if !process.parked_proposals.is_empty() && process.member.leader().is_some() {
-            self.propose_all_parked(at);
+            self.propose_all_parked(member);
         }
     }
 
     #[cold]
-    fn propose_all_parked(&mut self, at: MemberId) {
-        let process = &mut self.processes[at.index()];
+    fn propose_all_parked(&mut self, member: MemberId) {
+        let process = &mut self.processes[member.index()];
         for payload in process.parked_proposals.drain(..) {
             let _: Result<(), _> =
                 process

@@ -23,10 +23,10 @@ const READ_TIMEOUT: Span = Span::from_secs(5);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct PeerStream {
-    /// The stream is usable from this time on.
+    /// The time from which the stream is usable; `None` while it is broken.
     up: Option<Time>,
-    /// The arrival time of the last message. No later message may overtake it.
-    arrival: Time,
+    /// No later message may arrive before this time.
+    last_arrival: Time,
     /// Whether a dial is scheduled.
     dialling: bool,
 }
@@ -34,25 +34,25 @@ struct PeerStream {
 /// All streams, by sending and receiving member.
 #[derive(Debug, Clone, Default)]
 pub(super) struct PeerStreams {
-    /// One row for each member.
+    /// A square matrix with one row for each sender and one column for each receiver.
     table: Vec<PeerStream>,
-    dials: Vec<Draws>,
+    dial_rngs: Vec<Draws>,
 }
 
 impl PeerStreams {
-    pub(super) fn add(&mut self, dials: Draws) {
-        let members = self.dials.len();
+    pub(super) fn add(&mut self, dial_rng: Draws) {
+        let members = self.dial_rngs.len();
         for row in (1..=members).rev() {
             self.table.insert(row * members, PeerStream::default());
         }
         self.table
             .resize((members + 1).pow(2), PeerStream::default());
-        self.dials.push(dials);
+        self.dial_rngs.push(dial_rng);
     }
 
     #[inline(always)]
     fn index(&self, from: MemberId, to: MemberId) -> usize {
-        from.index() * self.dials.len() + to.index()
+        from.index() * self.dial_rngs.len() + to.index()
     }
 
     #[inline(always)]
@@ -100,12 +100,12 @@ impl SimEtcd {
         if stream.up.is_none_or(|since| since > now) {
             return None;
         }
-        let Some(span) = env.message_delay(from, to) else {
+        let Some(latency) = env.message_delay(from, to) else {
             self.break_stream(env, from, to);
             return None;
         };
-        let arrival = (now + span).max(stream.arrival);
-        stream.arrival = arrival;
+        let arrival = (now + latency).max(stream.last_arrival);
+        stream.last_arrival = arrival;
         Some(arrival.since(now))
     }
 
@@ -123,7 +123,7 @@ impl SimEtcd {
     }
 
     fn dial_within<G: EtcdEnv>(&mut self, env: &mut G, from: MemberId, to: MemberId, limit: Span) {
-        let wait = Span(self.streams.dials[from.index()].below(limit.0));
+        let wait = Span(self.streams.dial_rngs[from.index()].below(limit.0));
         let stream = self.streams.get(from, to);
         if !stream.dialling {
             stream.dialling = true;
@@ -134,14 +134,14 @@ impl SimEtcd {
     pub(super) fn dial<G: EtcdEnv>(&mut self, env: &mut G, from: MemberId, to: MemberId) {
         let stream = self.streams.get(from, to);
         stream.dialling = false;
-        let power = [from, to].map(|end| self.processes[end.index()].run_state);
-        if stream.up.is_some() || power.contains(&MemberRunState::Off) {
+        let states = [from, to].map(|end| self.processes[end.index()].run_state);
+        if stream.up.is_some() || states.contains(&MemberRunState::Off) {
             return; // a stopped process dials when it starts
         }
         let delays = (env.message_delay(from, to), env.message_delay(to, from));
         let outbound = delays.0.filter(|_| env.trusts(from, to));
         let (Some(outbound), Some(inbound), [MemberRunState::On, MemberRunState::On]) =
-            (outbound, delays.1, power)
+            (outbound, delays.1, states)
         else {
             stream.dialling = true;
             env.after(REDIAL, EtcdEvent::Dial { from, to });
@@ -149,7 +149,7 @@ impl SimEtcd {
         };
         let since = env.now() + outbound + inbound;
         stream.up = Some(since);
-        stream.arrival = since;
+        stream.last_arrival = since;
         env.note(EtcdNote::Linked { from, to, up: true });
         self.first_peer_connected(env, from);
         self.first_peer_connected(env, to);
@@ -198,12 +198,12 @@ impl SimEtcd {
             let Some(since) = self.streams.get(life.member, other).up else {
                 continue;
             };
-            let frozen = |end: MemberId| match self.processes[end.index()].run_state {
+            let has_timed_out = |end: MemberId| match self.processes[end.index()].run_state {
                 MemberRunState::Paused { since } => now.since(since) >= READ_TIMEOUT,
                 MemberRunState::On | MemberRunState::Off => false,
             };
             let cut = since <= now && env.message_delay(life.member, other).is_none();
-            if cut || frozen(other) || frozen(life.member) {
+            if cut || has_timed_out(other) || has_timed_out(life.member) {
                 self.break_stream(env, life.member, other);
             }
         }

@@ -31,10 +31,10 @@ pub struct LeaderLosses {
     pub leaderless: Vec<f64>,
     /// Like `leaderless`, but only for failures that needed a single election.
     pub leaderless_one_election: Vec<f64>,
-    /// The number of failures after which a second survivor campaigned before the first one's request could reach it.
+    /// The number of failures in which a second survivor campaigned before the first one's vote request could reach it.
     pub near_ties: usize,
     /// The number of failures that needed more than one election.
-    pub repeated: usize,
+    pub repeated_elections: usize,
 }
 
 impl LeaderLosses {
@@ -54,7 +54,7 @@ impl LeaderLosses {
     /// The share of failures that needed more than one election.
     #[must_use]
     pub fn share_repeated(&self) -> f64 {
-        self.repeated as f64 / self.trials() as f64
+        self.repeated_elections as f64 / self.trials() as f64
     }
 
     /// The share of near ties.
@@ -127,26 +127,26 @@ fn run_trial(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
         .expect("an undisturbed cluster elects");
     // Wait until every follower has received several heartbeats, plus a random part of a tick.
     let tick = setting.options.tick();
-    let mut draws = Seed(seed).stream("leader", "death");
-    let settled = setting.one_way.times(4) + tick.times(5) + Span(draws.below(tick.0));
-    let death = etcd_now(&env) + settled;
-    env.run(&mut etcd, death);
+    let mut rng = Seed(seed).stream("leader", "death");
+    let warm_up = setting.one_way.times(4) + tick.times(5) + Span(rng.below(tick.0));
+    let crash_at = etcd_now(&env) + warm_up;
+    env.run(&mut etcd, crash_at);
     let leader = etcd.leader().expect("an undisturbed leader stays");
     let old_term = etcd.status(leader).term;
     env.notes.clear();
     etcd.crash(&mut env, leader);
     let committed_by_new = |note: &EtcdNote| committed(note);
-    let end = env.run_until(&mut etcd, death + Span::from_secs(60), committed_by_new);
+    let end = env.run_until(&mut etcd, crash_at + Span::from_secs(60), committed_by_new);
     let end = end.expect("a majority elects again");
     assert!(etcd.violations().is_empty(), "{:?}", etcd.violations());
 
-    let ms = |at: Time| at.since(death).0 as f64 / 1e6;
+    let ms = |at: Time| at.since(crash_at).0 as f64 / 1e6;
     let mut campaigns = env.notes.iter().filter_map(|(at, note)| match note {
         EtcdNote::Campaigns { member, .. } => Some((*at, *member)),
         _ => None,
     });
-    let (first, candidate) = campaigns.next().expect("a member campaigned");
-    let arrival = first + setting.one_way + setting.fsync;
+    let (detected_at, candidate) = campaigns.next().expect("a member campaigned");
+    let arrival = detected_at + setting.one_way + setting.fsync;
     losses.near_ties +=
         usize::from(campaigns.any(|(at, other)| other != candidate && at < arrival));
     let (elected, term) = env
@@ -157,7 +157,7 @@ fn run_trial(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
             _ => None,
         })
         .expect("what is committed has a leader");
-    losses.detection.push(ms(first));
+    losses.detection.push(ms(detected_at));
     losses.leader.push(ms(elected));
     losses.leaderless.push(ms(end));
     // Without pre-vote, every further election has a new term. A failed pre-vote does not raise the term, so look for a
@@ -167,7 +167,7 @@ fn run_trial(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
             && env.notes[..i].iter().any(|(_, earlier)| earlier == note)
     });
     if term - old_term > 1 || has_repeated_pre_vote {
-        losses.repeated += 1;
+        losses.repeated_elections += 1;
     } else {
         losses.leaderless_one_election.push(ms(end));
     }

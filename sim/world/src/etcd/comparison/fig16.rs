@@ -15,7 +15,7 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 
 const SERVERS: usize = 5;
-const BROADCAST: Span = Span::from_ms(15);
+const BROADCAST_TIME: Span = Span::from_ms(15);
 const TICK: Span = Span::from_us(100);
 const TERM: Term = 1;
 
@@ -37,12 +37,12 @@ pub fn fig16(
     trials: usize,
     timeout: Span,
 ) -> (SampleSummary, usize) {
-    let elected = |trial| {
+    let run_trial = |trial| {
         let seed = Seed(Seed(seed).stream_of(trial, "trial").bits());
         ElectionTrial::new(range, seed).run(timeout)
     };
-    let all: Vec<Option<Span>> = (0..trials as u64).map(elected).collect();
-    let mut times: Vec<f64> = all
+    let results: Vec<Option<Span>> = (0..trials as u64).map(run_trial).collect();
+    let mut times: Vec<f64> = results
         .iter()
         .flatten()
         .map(|span| span.0 as f64 / 1e6)
@@ -62,7 +62,7 @@ struct TrialServer {
     member: RaftMember,
     /// The time of the server's first tick.
     phase: Span,
-    ticks: u64,
+    counted_ticks: u64,
 }
 
 struct ElectionTrial {
@@ -70,8 +70,8 @@ struct ElectionTrial {
     entries: EntryTree,
     servers: Vec<TrialServer>,
     round_trips: Vec<Span>,
-    crash: Time,
-    out: Vec<RaftMessage>,
+    crash_at: Time,
+    outbox: Vec<RaftMessage>,
 }
 
 impl ElectionTrial {
@@ -100,23 +100,23 @@ impl ElectionTrial {
                 seed.stream_of(id as u64, "time-out"),
             ),
             phase: Span(seed.stream_of(id as u64, "phase").below(TICK.0)),
-            ticks: 0,
+            counted_ticks: 0,
         };
-        let mut round_trips = seed.stream("pairs", "round trip");
-        let half = Span(BROADCAST.0 / 2);
+        let mut rng = seed.stream("pairs", "round trip");
+        let half = Span(BROADCAST_TIME.0 / 2);
         let pairs = SERVERS * SERVERS;
-        let distances = (0..pairs)
-            .map(|_| round_trips.between(half, BROADCAST))
+        let pair_round_trips = (0..pairs)
+            .map(|_| rng.between(half, BROADCAST_TIME))
             .collect();
         let interval = Span::from_ms(u64::from(range.low_ms)).0 / 2;
-        let crash = Time::ZERO + Span(seed.stream("leader", "crash").below(interval));
+        let crash_at = Time::ZERO + Span(seed.stream("leader", "crash").below(interval));
         let mut trial = Self {
             queue: SimQueue::default(),
             entries: EntryTree::new(config),
             servers: (0..SERVERS).map(server).collect(),
-            round_trips: distances,
-            crash,
-            out: Vec::new(),
+            round_trips: pair_round_trips,
+            crash_at,
+            outbox: Vec::new(),
         };
         trial.send_last_heartbeat();
         trial
@@ -163,32 +163,32 @@ impl ElectionTrial {
     }
 
     /// Counts the ticks that have passed on a server's clock by now.
-    fn catch_up(&mut self, at: usize) {
+    fn catch_up(&mut self, index: usize) {
         let now = self.queue.now().0;
-        let server = &mut self.servers[at];
+        let server = &mut self.servers[index];
         let due = now.saturating_sub(server.phase.0) / TICK.0;
-        let passed = due.saturating_sub(server.ticks);
-        server.ticks += passed;
+        let passed = due.saturating_sub(server.counted_ticks);
+        server.counted_ticks += passed;
         if passed > 0 && u64::from(server.member.ticks_to_campaign()) <= passed {
             server.member.advance(u32::MAX / 2);
-            server.member.tick(&mut self.entries, &mut self.out);
+            server.member.tick(&mut self.entries, &mut self.outbox);
         } else {
             server.member.advance(passed as u32);
         }
     }
 
     /// Sends the server's messages, and schedules the check of its election timeout.
-    fn send_messages(&mut self, at: usize) {
-        let server = &mut self.servers[at];
+    fn send_messages(&mut self, index: usize) {
+        let server = &mut self.servers[index];
         let written = server.member.state_to_write();
         server
             .member
-            .mark_persisted(&written, &mut self.entries, &mut self.out);
-        let wake =
-            (server.ticks + u64::from(server.member.ticks_to_campaign())) * TICK.0 + server.phase.0;
+            .mark_persisted(&written, &mut self.entries, &mut self.outbox);
+        let wake = (server.counted_ticks + u64::from(server.member.ticks_to_campaign())) * TICK.0
+            + server.phase.0;
         let wait = Span(wake.saturating_sub(self.queue.now().0));
-        self.queue.after(wait, TrialEvent::Wake(at));
-        for message in std::mem::take(&mut self.out) {
+        self.queue.after(wait, TrialEvent::Wake(index));
+        for message in std::mem::take(&mut self.outbox) {
             if message.to != MemberId(0) {
                 self.queue
                     .after(self.delay(&message), TrialEvent::Arrives(message));
@@ -197,28 +197,28 @@ impl ElectionTrial {
     }
 
     fn run(mut self, timeout: Span) -> Option<Span> {
-        let until = self.crash + timeout;
+        let until = self.crash_at + timeout;
         while let Some(due) = self.queue.pop_until(until) {
-            let at = match due {
-                TrialEvent::Wake(at) => {
-                    self.catch_up(at);
-                    if self.out.is_empty() {
+            let index = match due {
+                TrialEvent::Wake(index) => {
+                    self.catch_up(index);
+                    if self.outbox.is_empty() {
                         continue;
                     }
-                    at
+                    index
                 }
                 TrialEvent::Arrives(message) => {
-                    let at = message.to.index();
-                    self.catch_up(at);
-                    let server = &mut self.servers[at].member;
-                    server.step(&message, &mut self.entries, &mut self.out);
-                    at
+                    let index = message.to.index();
+                    self.catch_up(index);
+                    let server = &mut self.servers[index].member;
+                    server.step(&message, &mut self.entries, &mut self.outbox);
+                    index
                 }
             };
-            if self.servers[at].member.role() == RaftRole::Leader {
-                return Some(self.queue.now().since(self.crash));
+            if self.servers[index].member.role() == RaftRole::Leader {
+                return Some(self.queue.now().since(self.crash_at));
             }
-            self.send_messages(at);
+            self.send_messages(index);
         }
         None
     }

@@ -37,8 +37,8 @@ const fn fig16_row(
     }
 }
 
-/// Leader loss without lease and pre-vote, computed by a formula over 100,000 draws (2026-11): detection, then two
-/// round trips and two writes of 1 ms. Times are in milliseconds.
+/// Leader loss without CheckQuorum's lease and without pre-vote, computed by a formula over 100,000 samples (2026-11):
+/// detection, then two round trips and two writes of 1 ms. Times are in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct ComputedLoss {
     /// The number of voters.
@@ -49,7 +49,7 @@ pub struct ComputedLoss {
     pub detection: [f64; 3],
     /// The time without a leader that can commit: mean, 99th percentile.
     pub leaderless: [f64; 2],
-    /// Share of near ties.
+    /// The share of losses in which a second member campaigns before the first one's vote request reaches it.
     pub near_ties: f64,
 }
 
@@ -83,8 +83,8 @@ const fn computed(
     }
 }
 
-/// The time until there is a leader, according to a model with 200,000 draws (2026-11; 0.5 ms of network latency, 5 ms
-/// to write a vote). Times are in seconds.
+/// The time until there is a leader, according to a model with 200,000 samples (2026-11; 0.5 ms of network latency, 5
+/// ms to write a vote). Times are in seconds.
 #[derive(Debug, Clone, Copy)]
 pub struct ModelledLoss {
     /// The number of voters.

@@ -55,13 +55,13 @@ pub fn slow_disk_writes(setting: &SlowDiskSetting, seed: u64, writes: u64) -> Sl
         env.set_disk(member, setting.sync);
     }
     env.notes.clear();
-    // Clients on a busy host are a little late.
+    // Add jitter, because clients on a busy host send their writes a little late.
     let mut jitter = Seed(seed).stream("writes", "lateness");
     let mut start_times = Vec::new();
     for write in 0..2 * writes {
-        let at = if write < writes { leader } else { follower };
+        let target = if write < writes { leader } else { follower };
         start_times.push(env.now());
-        etcd.propose(&mut env, at, write)
+        etcd.propose(&mut env, target, write)
             .expect("every member runs");
         let next = env.now() + setting.interval + Span(jitter.below(setting.interval.0 / 20 + 1));
         env.run(&mut etcd, next);
@@ -71,25 +71,25 @@ pub fn slow_disk_writes(setting: &SlowDiskSetting, seed: u64, writes: u64) -> Sl
 
     let mut results = SlowDiskWrites::default();
     let mut databases = [DatabaseCommits::default(); 3];
-    for (at, note) in &env.notes {
+    for (target, note) in &env.notes {
         match note {
             EtcdNote::Leads { .. } => results.elections += 1,
             EtcdNote::Completed { ok: false, .. } => results.failed += 1,
             EtcdNote::Completed { write, member, .. } => {
                 let mut wait = Span::ZERO;
                 for slow in MemberSet::first(3).filter(is_slow) {
-                    let own = databases[slow.index()].apply(*at, setting.sync);
+                    let commit_wait = databases[slow.index()].apply(*target, setting.sync);
                     if slow == *member {
-                        wait = own;
+                        wait = commit_wait;
                     }
                 }
-                let took = (*at + wait).since(start_times[*write as usize]);
-                let list = if *write < writes {
+                let took = (*target + wait).since(start_times[*write as usize]);
+                let latencies = if *write < writes {
                     &mut results.at_leader
                 } else {
                     &mut results.at_follower
                 };
-                list.push(took.0 as f64 / 1e6);
+                latencies.push(took.0 as f64 / 1e6);
             }
             _ => {}
         }

@@ -38,7 +38,7 @@ pub fn fig16_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
             trials
         };
         let range = TimeoutRange { low_ms, high_ms };
-        let (times, never) = fig16(range, seed, trials, Span::from_secs(60));
+        let (times, timed_out) = fig16(range, seed, trials, Span::from_secs(60));
         let ours = match known.statistic {
             "median" => times.p50,
             "mean" => times.mean,
@@ -48,7 +48,7 @@ pub fn fig16_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
             source: PAPER,
             label: format!("time-out {low_ms}-{high_ms} ms: {}, ms", known.statistic),
             theirs: known.paper,
-            ours: (never < trials).then_some(ours),
+            ours: (timed_out < trials).then_some(ours),
         }
     };
     FIG16.iter().map(row).collect()
@@ -79,10 +79,10 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
         let setting = format!("{} members, round trip {} ms", known.members, known.rtt_ms);
         add_rows(&mut rows, FORMULA, &setting, &pairs);
     }
-    let lab = (Span::from_us(500), Span::from_ms(5));
+    let lab_delays = (Span::from_us(500), Span::from_ms(5));
     for known in MODELLED {
         let rules = (known.lease, known.pre_vote);
-        let losses = simulate_losses(known.members, rules, lab, seed, trials);
+        let losses = simulate_losses(known.members, rules, lab_delays, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let pairs = [
             ("leader p50, s", known.leader_s[0], leader.p50 / 1e3),
@@ -109,7 +109,7 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
         add_rows(&mut rows, MODEL, &setting, &pairs);
     }
     for known in MEASURED {
-        let losses = simulate_losses(known.members, (true, false), lab, seed, trials);
+        let losses = simulate_losses(known.members, (true, false), lab_delays, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let least = losses.leader.first().map_or(0.0, |took| took / 1e3);
         let mut pairs = vec![

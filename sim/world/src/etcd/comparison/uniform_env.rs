@@ -12,6 +12,7 @@ pub struct UniformEnv {
     one_way: Span,
     fsync: Span,
     slow_disks: Vec<(MemberId, Span)>,
+    /// For each sender, the members that it cannot reach.
     cuts: Vec<MemberSet>,
     /// The notes with their times.
     pub notes: Vec<(Time, EtcdNote)>,
@@ -33,7 +34,7 @@ impl UniformEnv {
 
     /// Makes all further disk writes of `member` take `fsync`.
     pub fn set_disk(&mut self, member: MemberId, fsync: Span) {
-        self.slow_disks.retain(|(known, _)| *known != member);
+        self.slow_disks.retain(|(id, _)| *id != member);
         self.slow_disks.push((member, fsync));
     }
 
@@ -77,12 +78,12 @@ impl UniformEnv {
         until: Time,
         predicate: impl Fn(&EtcdNote) -> bool,
     ) -> Option<Time> {
-        let mut read = self.notes.len();
+        let mut seen = self.notes.len();
         loop {
-            if let Some((at, _)) = self.notes[read..].iter().find(|(_, note)| predicate(note)) {
+            if let Some((at, _)) = self.notes[seen..].iter().find(|(_, note)| predicate(note)) {
                 return Some(*at);
             }
-            read = self.notes.len();
+            seen = self.notes.len();
             let event = self.queue.pop_until(until)?;
             etcd.handle(self, &event);
         }
@@ -108,8 +109,8 @@ impl EtcdEnv for UniformEnv {
 
     fn fsync_delay(&mut self, member: MemberId) -> Span {
         let mut slow = self.slow_disks.iter();
-        let own = slow.find(|(known, _)| *known == member);
-        own.map_or(self.fsync, |(_, fsync)| *fsync)
+        let slow_disk = slow.find(|(id, _)| *id == member);
+        slow_disk.map_or(self.fsync, |(_, fsync)| *fsync)
     }
 
     fn note(&mut self, note: EtcdNote) {

@@ -59,13 +59,13 @@ pub struct RaftEntry {
     /// The hash of this entry and all before it. Two hashes are equal if and only if the log prefixes are equal.
     pub hash: u64,
     pub(super) parent: Option<EntryId>,
-    config: u16,
+    config_index: u16,
 }
 
 /// All entries of a run.
 #[derive(Debug, Clone)]
 pub struct EntryTree {
-    first: u32,
+    first_id: u32,
     nodes: Vec<RaftEntry>,
     configs: Vec<MemberConfig>,
 }
@@ -81,19 +81,20 @@ impl EntryTree {
             proposer: MemberId(0),
             hash: 0,
             parent: None,
-            config: 0,
+            config_index: 0,
         };
         Self {
-            first: GENESIS.0.get(),
+            first_id: GENESIS.0.get(),
             nodes: vec![genesis],
             configs: vec![config],
         }
     }
 
-    /// The entry, unless it was released.
+    /// The entry, unless [`Self::release_before`] has freed it.
     #[must_use]
     pub fn find(&self, id: EntryId) -> Option<&RaftEntry> {
-        self.nodes.get(id.0.get().checked_sub(self.first)? as usize)
+        self.nodes
+            .get(id.0.get().checked_sub(self.first_id)? as usize)
     }
 
     /// An entry that a log still needs.
@@ -109,10 +110,9 @@ impl EntryTree {
     /// The configuration once the log up to `id` is applied.
     #[must_use]
     pub fn config(&self, id: EntryId) -> MemberConfig {
-        self.configs[self.get(id).config as usize]
+        self.configs[self.get(id).config_index as usize]
     }
 
-    /// The number of entries in memory.
     #[cfg(test)]
     pub(crate) fn count(&self) -> usize {
         self.nodes.len()
@@ -126,40 +126,40 @@ impl EntryTree {
         payload: EntryPayload,
         proposer: MemberId,
     ) -> EntryId {
-        let last = *self.get(parent);
-        assert!(last.term <= term, "terms never fall along a log");
-        let (word, config) = match payload {
-            EntryPayload::Empty => (1, last.config),
-            EntryPayload::Write(write) => (mix(write.number()), last.config),
+        let previous = *self.get(parent);
+        assert!(previous.term <= term, "terms never fall along a log");
+        let (payload_hash, config_index) = match payload {
+            EntryPayload::Empty => (1, previous.config_index),
+            EntryPayload::Write(write) => (mix(write.number()), previous.config_index),
             EntryPayload::Change(change) => (
                 2 + u64::from(change.member().0),
-                self.push_config(last, change),
+                self.push_config(previous, change),
             ),
         };
         self.nodes.push(RaftEntry {
-            index: last.index + 1,
+            index: previous.index + 1,
             term,
             payload,
             proposer,
-            hash: mix(last.hash ^ mix(word ^ u64::from(term).rotate_left(40))),
+            hash: mix(previous.hash ^ mix(payload_hash ^ u64::from(term).rotate_left(40))),
             parent: Some(parent),
-            config,
+            config_index,
         });
-        let id = self.first + self.nodes.len() as u32 - 1;
+        let id = self.first_id + self.nodes.len() as u32 - 1;
         EntryId(NonZeroU32::new(id).expect("ids start at one and grow"))
     }
 
-    fn push_config(&mut self, last: RaftEntry, change: ConfigChange) -> u16 {
-        let config = self.configs[last.config as usize].with_change(change);
+    fn push_config(&mut self, parent: RaftEntry, change: ConfigChange) -> u16 {
+        let config = self.configs[parent.config_index as usize].with_change(change);
         self.configs.push(config);
         u16::try_from(self.configs.len() - 1).expect("fewer than 65,536 changes in a run")
     }
 
     /// Frees entries older than `id`, which no log refers to any more.
     pub fn release_before(&mut self, id: EntryId) {
-        let older = id.0.get().saturating_sub(self.first);
+        let older = id.0.get().saturating_sub(self.first_id);
         let freed = older.min(self.nodes.len() as u32 - 1);
         self.nodes.drain(..freed as usize);
-        self.first += freed;
+        self.first_id += freed;
     }
 }

@@ -36,7 +36,7 @@ impl RaftMember {
     /// it writes them (Raft thesis, 10.2.1).
     #[must_use]
     pub fn needs_sync(&self) -> bool {
-        self.synced != (self.term, self.vote) || self.persisted < self.log.last()
+        self.persisted_vote != (self.term, self.vote) || self.persisted < self.log.last()
     }
 
     /// The state to write to disk now.
@@ -58,7 +58,7 @@ impl RaftMember {
         entries: &mut EntryTree,
         out: &mut Vec<RaftMessage>,
     ) {
-        self.synced = (written.term, written.vote);
+        self.persisted_vote = (written.term, written.vote);
         // Entries that were replaced during the write do not count.
         let Some(last) = entries.find(written.tip).map(|entry| entry.index) else {
             return;
@@ -85,15 +85,15 @@ impl RaftMember {
         self.log = RaftLog::rebuild(entries, durable.oldest, durable.tip);
         self.term = durable.term;
         self.vote = durable.vote;
-        self.synced = (durable.term, durable.vote);
+        self.persisted_vote = (durable.term, durable.vote);
         self.persisted = self.log.last();
         self.committed = durable.commit.max(self.log.base());
         self.applied = self.committed;
         self.config = if self.applied == 0 {
             self.initial_config
         } else {
-            let at = self.log.id(self.applied);
-            entries.config(at.expect("what is applied is in the log"))
+            let last_applied = self.log.id(self.applied);
+            entries.config(last_applied.expect("what is applied is in the log"))
         };
         self.role = RaftRole::Follower;
         self.corrupt_log = None;

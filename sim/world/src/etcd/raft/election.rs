@@ -6,7 +6,6 @@ use crate::etcd::member_id::{MemberId, MemberSet};
 use crate::etcd::message::{RaftMessage, RaftMessageBody};
 use crate::etcd::progress::FollowerProgress;
 
-/// Why a member campaigns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CampaignReason {
     /// A pre-vote.
@@ -26,7 +25,7 @@ impl CampaignReason {
 impl RaftMember {
     pub(super) fn campaign(
         &mut self,
-        why: CampaignReason,
+        reason: CampaignReason,
         entries: &mut EntryTree,
         out: &mut Vec<RaftMessage>,
     ) {
@@ -34,7 +33,7 @@ impl RaftMember {
         if self.has_unapplied_change(entries) {
             return;
         }
-        let role = if why == CampaignReason::Pre {
+        let role = if reason == CampaignReason::Pre {
             self.leader = None;
             self.granted = MemberSet::NONE;
             self.refused = MemberSet::NONE;
@@ -51,13 +50,13 @@ impl RaftMember {
         }
         let (last, last_term) = (self.log.last(), self.log.last_term());
         for to in self.config.voters.without(self.id) {
-            out.push(match why {
+            out.push(match reason {
                 CampaignReason::Pre => RaftMessage {
                     term: self.term + 1,
                     ..self.message(to, RaftMessageBody::PreVote { last, last_term })
                 },
                 CampaignReason::Election | CampaignReason::Transfer => {
-                    let force = why == CampaignReason::Transfer;
+                    let force = reason == CampaignReason::Transfer;
                     self.message(
                         to,
                         RaftMessageBody::Vote {
@@ -79,7 +78,7 @@ impl RaftMember {
         })
     }
 
-    /// Whether the lease applies: a member that has recently heard from a leader ignores candidates.
+    /// Whether the leader's lease applies: a member that has recently heard from a leader ignores vote requests.
     pub(super) fn ignores(&self, message: &RaftMessage) -> bool {
         let is_vote_request = match message.body {
             RaftMessageBody::Vote { force, .. } => !force,
@@ -98,7 +97,7 @@ impl RaftMember {
         is_vote_request
             && self.settings.check_quorum
             && self.leader.is_some()
-            && self.elapsed < self.settings.timers.election
+            && self.election_elapsed < self.settings.timers.election
     }
 
     /// Adopts the higher term of a message, unless the message is only a pre-vote.
@@ -148,12 +147,12 @@ impl RaftMember {
         (last, last_term): (LogIndex, Term),
         out: &mut Vec<RaftMessage>,
     ) {
-        let pre = matches!(message.body, RaftMessageBody::PreVote { .. });
+        let is_pre_vote = matches!(message.body, RaftMessageBody::PreVote { .. });
         let can_vote = self.vote == Some(message.from)
             || (self.vote.is_none() && self.leader.is_none())
-            || (pre && message.term > self.term);
+            || (is_pre_vote && message.term > self.term);
         let granted = can_vote && self.log.is_matched_by(last, last_term);
-        let body = if pre {
+        let body = if is_pre_vote {
             RaftMessageBody::PreVoteResponse { granted }
         } else {
             RaftMessageBody::VoteResponse { granted }
@@ -163,8 +162,8 @@ impl RaftMember {
             term: if granted { message.term } else { self.term },
             ..self.message(message.from, body)
         });
-        if granted && !pre {
-            self.elapsed = 0;
+        if granted && !is_pre_vote {
+            self.election_elapsed = 0;
             self.vote = Some(message.from);
         }
     }
@@ -178,12 +177,12 @@ impl RaftMember {
         out: &mut Vec<RaftMessage>,
     ) {
         if !self.granted.union(self.refused).contains(from) {
-            let side = if granted {
+            let tally = if granted {
                 &mut self.granted
             } else {
                 &mut self.refused
             };
-            *side = side.with(from);
+            *tally = tally.with(from);
         }
         let voters = self.config.voters;
         let won = self.granted.intersection(voters).len() >= self.config.quorum();

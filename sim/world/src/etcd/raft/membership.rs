@@ -81,15 +81,15 @@ impl RaftMember {
         if self.role != RaftRole::Leader {
             return;
         }
-        for joiner in self.config.all() {
-            if self.peers.len() <= joiner.index() {
+        for member in self.config.all() {
+            if self.peers.len() <= member.index() {
                 self.peers
-                    .resize(joiner.index() + 1, FollowerProgress::new(1));
+                    .resize(member.index() + 1, FollowerProgress::new(1));
             }
-            if !old_config.all().contains(joiner) {
+            if !old_config.all().contains(member) {
                 // A new member counts as active; otherwise CheckQuorum could depose the leader before the new member
                 // responds.
-                self.peers[joiner.index()] = FollowerProgress {
+                self.peers[member.index()] = FollowerProgress {
                     active: true,
                     ..FollowerProgress::new(self.log.last())
                 };
@@ -116,15 +116,15 @@ impl RaftMember {
     /// Transfers leadership to the voter `to`. The leader tells `to` to campaign once `to` has the whole log, and gives
     /// up after an election timeout. Does nothing if this member is not the leader.
     pub fn transfer(&mut self, to: MemberId, entries: &EntryTree, out: &mut Vec<RaftMessage>) {
-        let possible = self.role == RaftRole::Leader && self.config.voters.contains(to);
-        if !possible || self.transferee == Some(to) {
+        let is_allowed = self.role == RaftRole::Leader && self.config.voters.contains(to);
+        if !is_allowed || self.transferee == Some(to) {
             return;
         }
         self.transferee = None; // a new target cancels the current transfer, even if it is the leader
         if to == self.id {
             return;
         }
-        self.elapsed = 0;
+        self.election_elapsed = 0;
         self.transferee = Some(to);
         if self.peers[to.index()].matched == self.log.last() {
             out.push(self.message(to, RaftMessageBody::TimeoutNow));

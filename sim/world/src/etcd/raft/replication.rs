@@ -7,7 +7,6 @@ use crate::etcd::message::{RaftMessage, RaftMessageBody};
 use crate::etcd::progress::ProgressState;
 
 impl RaftMember {
-    /// Appends a new entry to the leader's log.
     pub(super) fn append(
         &mut self,
         payload: EntryPayload,
@@ -108,7 +107,6 @@ impl RaftMember {
         }
     }
 
-    /// Handles a message from the leader of this term.
     pub(super) fn on_leader_message(
         &mut self,
         message: &RaftMessage,
@@ -212,7 +210,6 @@ impl RaftMember {
         index
     }
 
-    /// Handles a follower's response.
     pub(super) fn on_follower_response(
         &mut self,
         message: &RaftMessage,
@@ -267,35 +264,35 @@ impl RaftMember {
         let RaftMessageBody::Heartbeat { commit } = message.body else {
             return None;
         };
-        let follows = self.role == RaftRole::Follower
+        let is_follower = self.role == RaftRole::Follower
             && (self.term, self.leader) == (message.term, Some(message.from));
-        (follows && commit <= self.committed)
+        (is_follower && commit <= self.committed)
             .then(|| self.message(message.from, RaftMessageBody::HeartbeatResponse))
     }
 
     /// Restarts the election timeout, because the member has heard from its leader.
     pub fn reset_election_timer(&mut self) {
-        self.elapsed = 0;
+        self.election_elapsed = 0;
     }
 
     /// For how many whole ticks this response would be redundant: until the next quorum check, which resets the
     /// followers' `active` flags. Returns 0 if the response carries new information.
     #[inline(always)]
     pub fn redundant_for_ticks(&self, message: &RaftMessage) -> u32 {
-        let leads = self.role == RaftRole::Leader && self.term == message.term;
-        if !leads || !self.config.all().contains(message.from) {
+        let is_leader = self.role == RaftRole::Leader && self.term == message.term;
+        if !is_leader || !self.config.all().contains(message.from) {
             return 0;
         }
         let peer = &self.peers[message.from.index()];
-        let is_known = match message.body {
+        let is_redundant = match message.body {
             RaftMessageBody::HeartbeatResponse => peer.matched == self.log.last(),
             RaftMessageBody::AppendResponse { last } => last <= peer.matched,
             _ => false,
         };
-        if !(is_known && peer.active && peer.state == ProgressState::Replicate) {
+        if !(is_redundant && peer.active && peer.state == ProgressState::Replicate) {
             return 0;
         }
-        (self.settings.timers.election).saturating_sub(self.elapsed + 1)
+        (self.settings.timers.election).saturating_sub(self.election_elapsed + 1)
     }
 
     fn on_acknowledgement(

@@ -78,7 +78,7 @@ impl RaftMember {
         match self.role {
             RaftRole::Leader => 0,
             RaftRole::Follower | RaftRole::PreCandidate | RaftRole::Candidate => {
-                self.timeout.saturating_sub(self.elapsed)
+                self.timeout.saturating_sub(self.election_elapsed)
             }
         }
     }

@@ -8,11 +8,11 @@ use crate::etcd::message::RaftMessage;
 impl RaftMember {
     /// Counts one tick.
     pub fn tick(&mut self, entries: &mut EntryTree, out: &mut Vec<RaftMessage>) {
-        self.elapsed += 1;
+        self.election_elapsed += 1;
         if self.role == RaftRole::Leader {
             self.tick_leader(out);
-        } else if self.elapsed >= self.timeout && self.is_promotable() {
-            self.elapsed = 0;
+        } else if self.election_elapsed >= self.timeout && self.is_promotable() {
+            self.election_elapsed = 0;
             self.campaign(
                 CampaignReason::by_timeout(self.settings.pre_vote),
                 entries,
@@ -24,7 +24,7 @@ impl RaftMember {
     /// Skips up to `ticks` ticks, but never the tick that starts a campaign.
     pub fn advance(&mut self, ticks: u32) {
         if self.role != RaftRole::Leader {
-            self.elapsed = (self.elapsed + ticks).min(self.timeout - 1);
+            self.election_elapsed = (self.election_elapsed + ticks).min(self.timeout - 1);
         }
     }
 
@@ -33,28 +33,28 @@ impl RaftMember {
     /// # Panics
     /// If a tick would have had an effect: see [`Self::ticks_to_campaign`].
     pub fn skip_ticks(&mut self, ticks: u32) {
-        let elapsed = self.elapsed.saturating_add(ticks);
+        let elapsed = self.election_elapsed.saturating_add(ticks);
         let is_quiet =
             self.role != RaftRole::Leader && (elapsed < self.timeout || !self.is_promotable());
         assert!(
             ticks == 0 || is_quiet,
             "a tick that matters was passed over"
         );
-        self.elapsed = elapsed;
+        self.election_elapsed = elapsed;
     }
 
     fn tick_leader(&mut self, out: &mut Vec<RaftMessage>) {
-        self.since_heartbeat += 1;
-        if self.elapsed >= self.settings.timers.election {
-            self.elapsed = 0;
+        self.heartbeat_elapsed += 1;
+        if self.election_elapsed >= self.settings.timers.election {
+            self.election_elapsed = 0;
             if self.settings.check_quorum && !self.quorum_was_active() {
                 self.become_follower(self.term, None);
                 return;
             }
             self.transferee = None;
         }
-        if self.since_heartbeat >= self.settings.timers.heartbeat {
-            self.since_heartbeat = 0;
+        if self.heartbeat_elapsed >= self.settings.timers.heartbeat {
+            self.heartbeat_elapsed = 0;
             self.broadcast_heartbeat(out);
         }
     }

@@ -1,12 +1,11 @@
 //! A queue for any number of events, ordered by time and then by insertion order.
 //!
-//! A simulation never schedules events in its past, so this is a radix heap (Ahuja, Mehlhorn,
-//! Orlin, Tarjan 1990) instead of a general heap. Digits have six bits, in the layout of a
-//! hierarchical timing wheel (Varghese and Lauck 1987), at a resolution of one nanosecond. No event
-//! is below the floor. An event is in the bucket of the highest digit in which its time differs
-//! from the floor, and of the value of that digit. The earliest events are in the lowest bucket.
-//! When that bucket has many events, the floor rises to its earliest time and its events move to
-//! lower levels; each event moves at most once for each digit of its delay.
+//! A simulation never schedules events in its past, so this is a radix heap (Ahuja, Mehlhorn, Orlin, Tarjan 1990)
+//! instead of a general heap. Digits have six bits, in the layout of a hierarchical timing wheel (Varghese and Lauck
+//! 1987), at a resolution of one nanosecond. The *floor* is a lower bound for the times of all events. An event's level
+//! is the highest digit in which its time differs from the floor, and that digit's value selects its bucket. The
+//! earliest events are in the lowest bucket. When that bucket has many events, the floor rises to its earliest time and
+//! its events move to lower levels; each event moves at most once for each digit of its delay.
 //!
 //! The insertion order needs no sequence number: events with the same time always share a bucket, a bucket is a list in
 //! insertion order, and its events move from the front into empty buckets.
@@ -48,42 +47,41 @@ const EMPTY: QueueBucket = QueueBucket {
 /// Adding and removing an event take constant time. Memory use depends on the peak number of waiting events.
 #[derive(Clone)]
 pub(super) struct TimingWheel<E> {
-    waiting: usize,
+    len: usize,
     /// The time of the next event, or `u64::MAX` if there is none.
     earliest: u64,
     /// A lower bound for the times of all waiting events. It is never later than the clock.
     floor: u64,
     /// One bit for each level that has events.
-    levels: u16,
+    level_mask: u16,
     /// One bit for each bucket of a level that has events.
-    digits: [u64; LEVELS],
+    bucket_masks: [u64; LEVELS],
     buckets: Box<[QueueBucket]>,
     slots: Vec<QueueSlot<E>>,
     /// The list of free slots. The last freed slot comes first, because it is still in the cache.
-    free: u32,
+    free_head: u32,
 }
 
 impl<E> Default for TimingWheel<E> {
     fn default() -> Self {
         Self {
-            waiting: 0,
+            len: 0,
             earliest: u64::MAX,
             floor: 0,
-            levels: 0,
-            digits: [0; LEVELS],
+            level_mask: 0,
+            bucket_masks: [0; LEVELS],
             buckets: vec![EMPTY; LEVELS * DIGITS].into_boxed_slice(),
             slots: Vec::new(),
-            free: NONE,
+            free_head: NONE,
         }
     }
 }
 
 impl<E> TimingWheel<E> {
     pub(super) fn len(&self) -> usize {
-        self.waiting
+        self.len
     }
 
-    /// The number of allocated slots.
     #[cfg(test)]
     pub(super) fn capacity(&self) -> usize {
         self.slots.len()
@@ -98,12 +96,12 @@ impl<E> TimingWheel<E> {
     /// Reserves a slot for an event at `at`, which must not be before `now`.
     #[inline]
     pub(super) fn reserve(&mut self, now: u64, at: u64) -> &mut Option<E> {
-        if self.levels == 0 {
+        if self.level_mask == 0 {
             self.floor = now;
         }
         let slot = self.occupy(at);
         self.append(slot, at);
-        self.waiting += 1;
+        self.len += 1;
         self.earliest = self.earliest.min(at);
         &mut self.slots[slot as usize].event
     }
@@ -119,14 +117,14 @@ impl<E> TimingWheel<E> {
         self.vacate(slot)
     }
 
-    /// The bucket of the earliest event.
+    /// The level and digit of the bucket with the earliest event.
     #[inline]
     fn lowest(&self) -> Option<(usize, usize)> {
-        if self.levels == 0 {
+        if self.level_mask == 0 {
             return None;
         }
-        let level = self.levels.trailing_zeros() as usize;
-        Some((level, self.digits[level].trailing_zeros() as usize))
+        let level = self.level_mask.trailing_zeros() as usize;
+        Some((level, self.bucket_masks[level].trailing_zeros() as usize))
     }
 
     /// Removes the first of the earliest events of the lowest bucket, and returns its slot.
@@ -144,7 +142,7 @@ impl<E> TimingWheel<E> {
         } else {
             self.spread(level, digit)
         };
-        self.waiting -= 1;
+        self.len -= 1;
         slot
     }
 
@@ -203,8 +201,8 @@ impl<E> TimingWheel<E> {
         bucket.len += 1;
         if tail == NONE {
             bucket.head = slot;
-            self.digits[level] |= 1 << digit;
-            self.levels |= 1 << level;
+            self.bucket_masks[level] |= 1 << digit;
+            self.level_mask |= 1 << level;
         } else {
             self.slots[tail as usize].next = slot;
         }
@@ -230,20 +228,20 @@ impl<E> TimingWheel<E> {
     #[inline]
     fn clear(&mut self, level: usize, digit: usize) {
         self.buckets[level * DIGITS + digit] = EMPTY;
-        self.digits[level] &= !(1 << digit);
-        if self.digits[level] == 0 {
-            self.levels &= !(1 << level);
+        self.bucket_masks[level] &= !(1 << digit);
+        if self.bucket_masks[level] == 0 {
+            self.level_mask &= !(1 << level);
         }
     }
 
     #[inline]
     fn occupy(&mut self, at: u64) -> u32 {
-        let slot = self.free;
+        let slot = self.free_head;
         if slot == NONE {
             return self.grow(at);
         }
         let entry = &mut self.slots[slot as usize];
-        self.free = entry.next;
+        self.free_head = entry.next;
         entry.at = at;
         slot
     }
@@ -263,8 +261,8 @@ impl<E> TimingWheel<E> {
     #[inline]
     fn vacate(&mut self, slot: u32) -> Option<&E> {
         let entry = &mut self.slots[slot as usize];
-        entry.next = self.free;
-        self.free = slot;
+        entry.next = self.free_head;
+        self.free_head = slot;
         entry.event.as_ref()
     }
 }

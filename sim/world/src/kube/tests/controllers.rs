@@ -207,7 +207,7 @@ fn each_endpoint_is_a_pod_with_a_container() {
     let places = |fixture: &KubeFixture| -> Vec<(PodId, EndpointId, u32)> {
         let running = fixture.kube.containers(&fixture.env, web);
         let mut places: Vec<_> = running
-            .map(|one| (one.pod, one.machine, one.start))
+            .map(|one| (one.pod, one.machine, one.start_count))
             .collect();
         places.sort_unstable_by_key(|(pod, machine, _)| (*machine, *pod));
         places

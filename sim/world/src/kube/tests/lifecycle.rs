@@ -21,7 +21,7 @@ fn lose_a_node(seed: u64, minor: u32, has_volume: bool) -> NodeLoss {
     });
     fixture.run(secs(60) + Span::from_ms(seed * 137));
     let machine = fixture.kube.ready_nodes(web)[0];
-    let lease = fixture.kube.node(machine).unwrap().renewed;
+    let lease = fixture.kube.node(machine).unwrap().renewed_at;
     fixture.kill(machine);
     let died = fixture.env.now();
     fixture.until(|fixture| !fixture.ready(machine));
@@ -117,7 +117,7 @@ fn lose(fixture: &mut KubeFixture, machines: std::ops::Range<u16>) {
     let now = fixture.env.now();
     for machine in machines.map(EndpointId) {
         fixture.kill(machine);
-        fixture.kube.node_mut(machine).unwrap().renewed = now;
+        fixture.kube.node_mut(machine).unwrap().renewed_at = now;
     }
 }
 
@@ -207,7 +207,7 @@ fn unreachable_zones_are_evicted_once_another_zone_returns() {
     for machine in (0..9).map(EndpointId) {
         let node = fixture.kube.node_mut(machine).unwrap();
         node.epoch += 1;
-        node.renewed = fixture.env.now();
+        node.renewed_at = fixture.env.now();
     }
     fixture.run(secs(600));
     assert_eq!(fixture.taints(), []);

@@ -17,11 +17,11 @@ const MIN_CHECKED_OSDS: usize = 3;
 #[derive(Debug, Clone, Default)]
 pub(super) struct RookOperator {
     /// The number of OSDs at the start of the last reconciliation; `None` before the first.
-    osds: Option<usize>,
+    osd_count: Option<usize>,
     /// The nodes whose OSDs the current reconciliation has not updated yet.
     queue: Vec<usize>,
     /// The node names that the operator has seen. A new node with one of these names triggers no reconciliation.
-    seen: BTreeSet<ResourceId>,
+    seen_nodes: BTreeSet<ResourceId>,
 }
 
 impl RookOperator {
@@ -31,8 +31,8 @@ impl RookOperator {
             |osd: &usize| count >= MIN_CHECKED_OSDS && !ok_to_stop(*osd, nodes, groups);
         self.queue.retain(is_refused);
         // Deleting an OSD's Deployment also triggers a reconciliation.
-        let is_due = self.osds != Some(count)
-            || awaiting_osd(nodes).any(|at| !self.seen.contains(&nodes[at].spec.id));
+        let is_due = self.osd_count != Some(count)
+            || awaiting_osd(nodes).any(|at| !self.seen_nodes.contains(&nodes[at].spec.id));
         if !is_due || !self.queue.is_empty() {
             return;
         }
@@ -40,30 +40,30 @@ impl RookOperator {
         for at in awaiting_osd(nodes).collect::<Vec<_>>() {
             nodes[at].awaits_osd = false;
         }
-        self.osds = Some(osds(nodes).count());
+        self.osd_count = Some(osds(nodes).count());
         let names = osds(nodes).map(|at| nodes[at].spec.id.clone());
-        self.seen.extend(names);
+        self.seen_nodes.extend(names);
     }
 
     /// The nodes that still wait for an OSD, although the operator has already reconciled.
     pub(super) fn overlooked(&self, nodes: &StorageNodes) -> impl Iterator<Item = usize> {
-        awaiting_osd(nodes).filter(|_| self.osds.is_some())
+        awaiting_osd(nodes).filter(|_| self.osd_count.is_some())
     }
 }
 
-fn filter(nodes: &StorageNodes, test: fn(&StorageNode) -> bool) -> impl Iterator<Item = usize> {
+fn select(nodes: &StorageNodes, test: fn(&StorageNode) -> bool) -> impl Iterator<Item = usize> {
     let found = nodes.iter().filter(move |(_, node)| test(node));
     found.map(|(at, _)| at)
 }
 
 fn osds(nodes: &StorageNodes) -> impl Iterator<Item = usize> {
-    filter(nodes, |it| {
-        it.is_listed && !it.awaits_osd && it.spec.capacity != Some(0)
+    select(nodes, |it| {
+        it.is_enrolled && !it.awaits_osd && it.spec.capacity != Some(0)
     })
 }
 
 fn awaiting_osd(nodes: &StorageNodes) -> impl Iterator<Item = usize> {
-    filter(nodes, |it| it.awaits_osd && it.is_schedulable())
+    select(nodes, |it| it.awaits_osd && it.is_schedulable())
 }
 
 /// Whether every placement group on an OSD would stay active without it.

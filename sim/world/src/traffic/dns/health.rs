@@ -12,13 +12,13 @@ pub(super) fn schedule_first_check(
     seed: Seed,
     env: &mut impl TrafficEnv,
     settings: &RecordSettings,
-    at: AddressRef,
+    id: AddressRef,
 ) {
     if let Some(check) = settings.check {
-        let key = u64::from(at.record) << 16 | u64::from(at.serial);
+        let key = u64::from(id.record) << 16 | u64::from(id.serial);
         let mut stream = seed.stream_of(key, "dns-check-phase");
         let phase = Span(stream.below(check.interval.0.0));
-        env.after(phase, TrafficEvent::DnsCheck(at));
+        env.after(phase, TrafficEvent::DnsCheck(id));
     }
 }
 
@@ -27,82 +27,81 @@ fn probe(
     env: &mut impl TrafficEnv,
     load_balancers: &mut LoadBalancerSet,
     (machine, probe): (EndpointId, DnsProbe),
-    (trip, timeout): (Span, Span),
+    (rtt, timeout): (Span, Span),
 ) -> (bool, Span) {
     let listens = env.listens(machine, MachineService::LoadBalancer);
     let DnsProbe::LiveBackend { listener } = probe else {
-        return (listens, trip);
+        return (listens, rtt);
     };
     if env.is_frozen(machine, MachineService::LoadBalancer) {
         return (false, timeout);
     }
     let is_live = listens && load_balancers.has_ready(machine, listener);
     if !is_live || !env.is_degraded() {
-        return (is_live, trip);
+        return (is_live, rtt);
     }
     // The request has to reach a backend, although the load balancer's own checks only connect to it.
     let backend = load_balancers
         .forward(machine, listener)
         .and_then(|it| it.pick(None));
     match backend.and_then(|it| env.https_request(machine, it)) {
-        Some(duration) if trip + duration <= timeout => (true, trip + duration),
+        Some(duration) if rtt + duration <= timeout => (true, rtt + duration),
         Some(_) | None => (false, timeout),
     }
 }
 
 impl CheckedAddress {
-    /// A higher rank applies at once, a lower one after `threshold` readings. Returns whether the rank has changed.
+    /// Records a reading of the rank, and returns whether the rank changed. A lower rank needs `threshold` readings.
     fn read_rank(&mut self, rank: Option<u8>, threshold: u8) -> bool {
-        self.lower_ranks = if rank < self.rank {
-            self.lower_ranks + 1
+        self.lower_streak = if rank < self.rank {
+            self.lower_streak + 1
         } else {
             0
         };
-        let changes = rank > self.rank || self.lower_ranks >= threshold.max(1);
+        let changes = rank > self.rank || self.lower_streak >= threshold.max(1);
         if changes {
-            (self.rank, self.lower_ranks) = (rank, 0);
+            (self.rank, self.lower_streak) = (rank, 0);
         }
         changes
     }
 }
 
 impl SimDns {
-    fn current(&mut self, at: AddressRef) -> Option<(&RecordSettings, &mut CheckedAddress)> {
-        let set = &mut self.records[usize::from(at.record)];
+    fn find_address(&mut self, id: AddressRef) -> Option<(&RecordSettings, &mut CheckedAddress)> {
+        let set = &mut self.records[usize::from(id.record)];
         let mut addresses = set.addresses.iter_mut();
-        let address = addresses.find(|address| address.serial == at.serial)?;
+        let address = addresses.find(|address| address.serial == id.serial)?;
         Some((&set.settings, address))
     }
 
-    /// Starts a health check.
     pub(crate) fn check(
         &mut self,
         env: &mut impl TrafficEnv,
         load_balancers: &mut LoadBalancerSet,
-        at: AddressRef,
+        id: AddressRef,
     ) {
-        let Some((settings, address)) = self.current(at) else {
+        let Some((settings, address)) = self.find_address(id) else {
             return;
         };
         let check = settings
             .check
             .expect("only checked records have check timers");
         let timeout = check.timeout.0;
-        env.after(check.interval.0, TrafficEvent::DnsCheck(at));
-        if !env.checks_record(at.record) {
+        env.after(check.interval.0, TrafficEvent::DnsCheck(id));
+        if !env.checks_record(id.record) {
             return;
         }
-        let trip = env.round_trip(
+        let rtt = env.round_trip(
             PathEnd::DnsProvider(settings.provider),
-            PathEnd::Machine(at.machine),
+            PathEnd::Machine(id.machine),
         );
-        let trip = trip.filter(|trip| *trip <= timeout);
-        let (ok, duration) = trip.map_or((false, timeout), |trip| {
+        let rtt = rtt.filter(|rtt| *rtt <= timeout);
+        let (ok, duration) = rtt.map_or((false, timeout), |rtt| {
             probe(
                 env,
                 load_balancers,
-                (at.machine, settings.probe),
-                (trip, timeout),
+                (id.machine, settings.probe),
+                (rtt, timeout),
             )
         });
         if ok == address.healthy {
@@ -110,22 +109,22 @@ impl SimDns {
             // which it arrives does not matter.
             address.streak = 0;
         } else {
-            env.after(duration, TrafficEvent::DnsChecked { address: at, ok });
+            env.after(duration, TrafficEvent::DnsChecked { address: id, ok });
         }
         if settings.reads_rank {
-            let responds = trip.is_some()
-                && env.listens(at.machine, MachineService::LoadBalancer)
-                && !env.is_frozen(at.machine, MachineService::LoadBalancer);
-            let rank = responds.then(|| load_balancers.rank(at.machine));
+            let responds = rtt.is_some()
+                && env.listens(id.machine, MachineService::LoadBalancer)
+                && !env.is_frozen(id.machine, MachineService::LoadBalancer);
+            let rank = responds.then(|| load_balancers.rank(id.machine));
             if address.read_rank(rank, check.threshold) {
-                self.publish_later(env, at.record);
+                self.publish_later(env, id.record);
             }
         }
     }
 
     /// Handles a result that contradicts the known state of an address.
-    pub(crate) fn checked(&mut self, env: &mut impl TrafficEnv, at: AddressRef, ok: bool) {
-        let Some((settings, address)) = self.current(at) else {
+    pub(crate) fn checked(&mut self, env: &mut impl TrafficEnv, id: AddressRef, ok: bool) {
+        let Some((settings, address)) = self.find_address(id) else {
             return;
         };
         let threshold = settings.check.map_or(u8::MAX, |check| check.threshold);
@@ -138,6 +137,6 @@ impl SimDns {
         }
         address.streak = 0;
         address.healthy = ok;
-        self.publish_later(env, at.record);
+        self.publish_later(env, id.record);
     }
 }

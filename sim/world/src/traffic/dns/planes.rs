@@ -1,4 +1,4 @@
-//! The state of each DNS provider: its control plane and its name servers.
+//! The state of each DNS provider: its control plane, which changes records, and its data plane (the name servers).
 
 use super::{Publication, SimDns};
 use crate::ids::RecordId;
@@ -6,8 +6,8 @@ use crate::traffic::env::TrafficEnv;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DnsPlanes {
-    pub(super) control: bool,
-    pub(super) data: bool,
+    pub(super) control_up: bool,
+    pub(super) data_up: bool,
     /// Whether the name servers are frozen: they accept queries but do not respond.
     frozen: bool,
     /// The number of name servers that are down, and the total number.
@@ -15,14 +15,13 @@ pub(super) struct DnsPlanes {
 }
 
 pub(super) const ALL_UP: DnsPlanes = DnsPlanes {
-    control: true,
-    data: true,
+    control_up: true,
+    data_up: true,
     frozen: false,
     servers_down: (0, 1),
 };
 
 impl SimDns {
-    /// Freezes or unfreezes the name servers of a provider.
     pub(crate) fn set_frozen(&mut self, provider: u16, is_frozen: bool) {
         let planes = self.planes.entry(provider).or_insert(ALL_UP);
         planes.frozen = is_frozen;
@@ -41,7 +40,6 @@ impl SimDns {
         query % planes.servers_down.1 < planes.servers_down.0
     }
 
-    /// Whether the name servers of a record are frozen.
     pub(crate) fn is_frozen(&self, record: RecordId) -> bool {
         let set = &self.records[usize::from(record)];
         self.planes
@@ -49,7 +47,6 @@ impl SimDns {
             .is_some_and(|planes| planes.frozen)
     }
 
-    /// Sets the state of a provider's planes.
     pub(crate) fn set_planes(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -58,8 +55,8 @@ impl SimDns {
         data: bool,
     ) {
         let planes = self.planes.entry(provider).or_insert(ALL_UP);
-        let had_control = planes.control;
-        (planes.control, planes.data) = (control, data);
+        let had_control = planes.control_up;
+        (planes.control_up, planes.data_up) = (control, data);
         if control && !had_control {
             for record in 0..self.records.len() {
                 let set = &mut self.records[record];

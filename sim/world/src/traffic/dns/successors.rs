@@ -14,10 +14,10 @@ impl SimDns {
         let settings = |record: RecordId| self.records[usize::from(record)].settings;
         let (old_settings, new_settings) = (settings(old), settings(new));
         if old_settings.probe == new_settings.probe {
-            // A record set that returns is no longer replaced itself, so there is never a cycle.
+            // If `new` was itself replaced earlier, that replacement ends, so there is never a cycle.
             self.successors.remove(&new);
-            let from = env.now() + old_settings.ttl;
-            self.successors.entry(old).or_insert((new, from));
+            let switch_at = env.now() + old_settings.ttl;
+            self.successors.entry(old).or_insert((new, switch_at));
         }
     }
 

@@ -42,7 +42,7 @@ impl RequestJourney {
         let (answer, delay) = match settings.target {
             ClientTarget::LoadBalancer(_) => (AnswerId::default(), Span::ZERO),
             ClientTarget::Name(record) => {
-                let resolver = (settings.resolvers, self.resolver);
+                let resolver = (settings.resolver_group, self.resolver);
                 let resolvers = &mut front_end.resolvers;
                 match resolvers.look_up(env, &front_end.dns, resolver, record, timeouts) {
                     LookupResult::Answer(answer, delay) => {
@@ -69,24 +69,24 @@ impl RequestJourney {
         JourneyStep::Continue(delay)
     }
 
-    /// The address at one index of the request's address order, found by undoing swaps. Name servers and resolvers
-    /// permute addresses, so each lookup has its own order: a Fisher-Yates shuffle.
+    /// The address at `index` in this request's order. Name servers and resolvers permute addresses, so each lookup has
+    /// its own order. That order is a Fisher-Yates shuffle, whose swaps are undone here for one index.
     #[inline(always)]
     pub(super) fn address_at(&self, machines: &[EndpointId], index: usize) -> EndpointId {
         let swapped_with = |index: usize| {
-            let later = (machines.len() - index) as u64;
-            index + draw(self.seed, ORDER + 1 + index as u64, later) as usize
+            let remaining = (machines.len() - index) as u64;
+            index + draw(self.seed, ORDER + 1 + index as u64, remaining) as usize
         };
-        let mut from = swapped_with(index);
+        let mut source = swapped_with(index);
         for earlier in (0..index).rev() {
-            if from == swapped_with(earlier) {
-                from = earlier;
+            if source == swapped_with(earlier) {
+                source = earlier;
             }
         }
-        machines[from]
+        machines[source]
     }
 
-    /// The address of the current attempt, and whether the attempt is only the head start of a race.
+    /// The address of the current attempt, and whether the attempt is the IPv6 head start of Happy Eyeballs.
     #[inline]
     fn attempt_address(&self, machines: &[EndpointId]) -> (EndpointId, bool) {
         let attempt = usize::from(self.attempt);
@@ -120,38 +120,38 @@ impl RequestJourney {
         if elapsed >= limit {
             return self.next_address(env, count, ahead, Span::ZERO, RequestError::ConnectTimeout);
         }
-        let trip = env.handshake(PathEnd::Client(settings.site), PathEnd::Machine(machine));
-        let Some(trip) = trip.filter(|trip| elapsed + *trip < limit) else {
+        let rtt = env.handshake(PathEnd::Client(settings.site), PathEnd::Machine(machine));
+        let Some(rtt) = rtt.filter(|rtt| elapsed + *rtt < limit) else {
             let next = self.os.next_syn(elapsed, limit).unwrap_or(limit);
             return JourneyStep::Wait(next - elapsed);
         };
         if !env.listens(machine, MachineService::LoadBalancer) {
-            return self.next_address(env, count, ahead, trip, RequestError::Refused);
+            return self.next_address(env, count, ahead, rtt, RequestError::Refused);
         }
         self.load_balancer = machine;
-        self.client_trip = trip;
-        self.dials = 0;
+        self.client_trip = rtt;
+        self.failed_dials = 0;
         let forward = front_end.load_balancers.forward(machine, settings.listener);
         match forward.and_then(|forward| forward.pick(None)) {
             Some(backend) => {
-                self.dial_to(backend, env.now() + ahead + trip);
-                JourneyStep::Continue(trip)
+                self.dial_to(backend, env.now() + ahead + rtt);
+                JourneyStep::Continue(rtt)
             }
-            None => self.fail_after(trip + half(trip), RequestError::NoBackend),
+            None => self.fail_after(rtt + half(rtt), RequestError::NoBackend),
         }
     }
 
     fn next_address<G: TrafficEnv>(
         &mut self,
         env: &G,
-        addresses: usize,
+        address_count: usize,
         ahead: Span,
         delay: Span,
         cause: RequestError,
     ) -> JourneyStep {
         self.attempt += 1;
         let families = if self.dual_stack { 2 } else { 1 };
-        if usize::from(self.attempt) == addresses * families {
+        if usize::from(self.attempt) == address_count * families {
             return self.fail_after(delay, cause);
         }
         self.attempt_started = env.now() + ahead + delay;

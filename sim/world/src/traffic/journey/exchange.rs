@@ -34,13 +34,13 @@ fn resend_after(resends: u8) -> Span {
     Span(RETRANSMIT.0 << resends.min(9))
 }
 
-/// The time of the next retransmission; `None` if the connection ends before that (`limit`).
+/// The wait until the next retransmission; `None` if the connection has already been stalled for `limit`.
 fn resend_within(resends: u8, limit: Option<Span>) -> Option<Span> {
     let next = resend_after(resends);
     let Some(limit) = limit else {
         return Some(next);
     };
-    // Each wait is twice the one before, so their sum is one unit less than the next.
+    // Each wait is twice the previous one, so the earlier waits add up to the next wait minus the first.
     let waited = next - RETRANSMIT;
     (waited < limit).then(|| next.min(limit - waited))
 }
@@ -100,7 +100,7 @@ impl RequestJourney {
             // No server has received the request, so a new connection may send it.
             ConnectionHealth::Reset => {
                 self.is_lost = false;
-                self.is_reused = false;
+                self.reuses_connection = false;
                 self.stage = JourneyStage::Resolve { timeouts: 0 };
                 JourneyStep::Continue(Span::ZERO)
             }
@@ -138,10 +138,10 @@ impl RequestJourney {
             PathEnd::Machine(self.load_balancer),
             PathEnd::Machine(self.backend),
         );
-        let left = options.connect_timeout - elapsed;
+        let remaining = options.connect_timeout - elapsed;
         let trip = env.handshake(ends.0, ends.1);
         let trips = trip.zip(env.pod_handshake(self.as_served(settings), self.backend));
-        let (takes, refused) = match trips.filter(|(trip, to_pod)| *trip + *to_pod < left) {
+        let (delay, refused) = match trips.filter(|(trip, to_pod)| *trip + *to_pod < remaining) {
             Some((trip, to_pod)) if env.listens(self.backend, options.service) => {
                 (self.backend_trip, self.pod_trip) = (trip, to_pod);
                 self.env_version = front_end.version;
@@ -149,33 +149,33 @@ impl RequestJourney {
                 return JourneyStep::Continue(trip + to_pod);
             }
             Some((trip, _)) => (trip, true),
-            None if left > Span::ZERO => {
+            None if remaining > Span::ZERO => {
                 let next = ClientOs::Linux.next_syn(elapsed, options.connect_timeout);
-                return JourneyStep::Wait(next.map_or(left, |next| next - elapsed));
+                return JourneyStep::Wait(next.map_or(remaining, |next| next - elapsed));
             }
             None => (Span::ZERO, false),
         };
         let options = *options;
-        self.dials += 1;
-        if self.dials > options.retries {
+        self.failed_dials += 1;
+        if self.failed_dials > options.retries {
             return self.fail_after(
-                takes + half(self.client_trip),
+                delay + half(self.client_trip),
                 RequestError::BackendUnreachable,
             );
         }
-        let then = env.now() + ahead + takes;
+        let failed_at = env.now() + ahead + delay;
         if options.redispatch && forward.has_other(self.backend) {
             let other = forward.pick(Some(self.backend));
-            self.dial_to(other.expect("another backend is up"), then);
-            return JourneyStep::Continue(takes);
+            self.dial_to(other.expect("another backend is up"), failed_at);
+            return JourneyStep::Continue(delay);
         }
         let pause = if refused {
             TURN_AROUND.min(options.connect_timeout)
         } else {
             Span::ZERO
         };
-        self.dial_started = then + pause;
-        JourneyStep::Wait(takes + pause)
+        self.dial_started = failed_at + pause;
+        JourneyStep::Wait(delay + pause)
     }
 
     #[inline(always)]
@@ -184,28 +184,28 @@ impl RequestJourney {
             id: self.id,
             population: self.population,
             kind: settings.kind,
-            connection: bits(self.seed ^ u64::from(self.dials), POD),
+            connection: bits(self.seed ^ u64::from(self.failed_dials), POD),
         }
     }
 
     /// Whether the request starts with a TLS handshake.
     #[inline(always)]
     fn needs_tls_handshake(&self, settings: &PopulationSettings) -> bool {
-        settings.tls && !self.is_reused
+        settings.tls && !self.reuses_connection
     }
 
     /// The time from connecting until the backend has the request. It includes the slow start of the response.
     #[inline(always)]
     pub(super) fn time_to_backend(&self, settings: &PopulationSettings) -> Span {
         let handshake = if self.needs_tls_handshake(settings) {
-            self.trip() + self.pod_trip
+            self.round_trip() + self.pod_trip
         } else {
             Span::ZERO
         };
         // A load balancer forwards data as it arrives, so the slower of its two connections decides.
         let slower = self.client_trip.max(self.backend_trip + self.pod_trip);
         let slow_start = slower.times(settings.bytes.slow_start_round_trips());
-        handshake + half(self.trip()) + slow_start + settings.work
+        handshake + half(self.round_trip()) + slow_start + settings.work
     }
 
     /// The time that lost packets add to the request and its response.
@@ -233,19 +233,19 @@ impl RequestJourney {
         if self.needs_tls_handshake(settings)
             && !env.is_certified(self.as_served(settings), self.backend)
         {
-            return self.fail_after(self.trip(), RequestError::Certificate);
+            return self.fail_after(self.round_trip(), RequestError::Certificate);
         }
         let Some(delay) = self.loss_delay(settings, env) else {
             self.stage = JourneyStage::Waiting;
             return JourneyStep::Park;
         };
         self.stage = JourneyStage::Serve { resends: 0 };
-        let takes = self.time_to_backend(settings) + delay;
+        let duration = self.time_to_backend(settings) + delay;
         match settings.kind {
             // The state of the cluster when the request arrives decides the result.
-            RequestKind::ApiWrite => JourneyStep::Wait(takes),
-            RequestKind::Ingress if settings.queued => JourneyStep::Wait(takes),
-            RequestKind::ApiRead | RequestKind::Ingress => JourneyStep::Continue(takes),
+            RequestKind::ApiWrite => JourneyStep::Wait(duration),
+            RequestKind::Ingress if settings.queued => JourneyStep::Wait(duration),
+            RequestKind::ApiRead | RequestKind::Ingress => JourneyStep::Continue(duration),
         }
     }
 
@@ -275,16 +275,16 @@ impl RequestJourney {
             }
         }
         let request = self.as_served(settings);
-        let (takes, ok) = match env.serve(request, self.backend) {
-            ServeResult::After(takes) => (takes, true),
-            ServeResult::Fails(takes) => (takes, false),
+        let (duration, ok) = match env.serve(request, self.backend) {
+            ServeResult::After(duration) => (duration, true),
+            ServeResult::Fails(duration) => (duration, false),
             ServeResult::Later => {
                 self.stage = JourneyStage::Waiting;
                 return JourneyStep::Park;
             }
         };
         self.stage = JourneyStage::Return { ok, resends: 0 };
-        JourneyStep::Wait(takes + half(self.trip()))
+        JourneyStep::Wait(duration + half(self.round_trip()))
     }
 
     /// Whether the request's next step is its success unless the world changes, and no other request waits for its
@@ -300,9 +300,9 @@ impl RequestJourney {
         front_end.polling || self.is_lost || self.env_version != front_end.version
     }
 
-    /// Whether the request ran ahead of a change that preceded its connection, so that it never had that connection.
+    /// Whether the world changed before the request's precomputed connection was opened, so that it never existed.
     fn was_overtaken(&self, front_end: &FrontEnd) -> bool {
-        !self.is_reused
+        !self.reuses_connection
             && self.env_version != front_end.version
             && front_end.changed_at < self.dial_started
     }

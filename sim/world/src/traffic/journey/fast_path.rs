@@ -1,7 +1,7 @@
 //! The fast path: computes a new request in one step, if nothing can disturb it.
 //!
-//! It must leave the request as the stages would. If anything may interfere, it changes nothing and the stages take
-//! over. They choose the same address and the same pod, so that a faulty one is not hit less often.
+//! It must leave the request in the same state as the stage-by-stage simulation, which takes over if anything may
+//! interfere. Both choose the same address and the same pod, so that a faulty one is not hit less often.
 
 use super::connecting::{addresses, races};
 use super::{JourneyStage, RequestJourney, half};
@@ -32,7 +32,7 @@ impl RequestJourney {
         let limit = limit.min(forward.settings.connect_timeout);
         let backends = forward.preferred();
         let backend = backends.next().ok_or(UncertainPart::Front)?;
-        let response_at = self.go_through(settings, limit, backend, env)?;
+        let response_at = self.complete(settings, limit, backend, env)?;
         backends.advance();
         self.env_version = version;
         Ok(response_at)
@@ -60,7 +60,7 @@ impl RequestJourney {
             ClientTarget::LoadBalancer(_) => AnswerId::default(),
             ClientTarget::Name(record) if races(settings, front_end, record) => return None,
             ClientTarget::Name(record) => {
-                let resolver = (settings.resolvers, self.resolver);
+                let resolver = (settings.resolver_group, self.resolver);
                 front_end.resolvers.cached(resolver, record, self.started)?
             }
         };
@@ -76,7 +76,7 @@ impl RequestJourney {
     }
 
     #[inline(always)]
-    fn go_through<G: TrafficEnv>(
+    fn complete<G: TrafficEnv>(
         &mut self,
         settings: &PopulationSettings,
         limit: Span,
@@ -89,8 +89,8 @@ impl RequestJourney {
             backend,
             limit,
         };
-        let luck = [bits(self.seed, TIMES), bits(self.seed, TIMES + 1)];
-        let times = env.fast_path(self.as_served(settings), path, luck)?;
+        let random_bits = [bits(self.seed, TIMES), bits(self.seed, TIMES + 1)];
+        let times = env.fast_path(self.as_served(settings), path, random_bits)?;
         (self.client_trip, self.backend_trip) = (times.client_trip, times.backend_trip);
         self.pod_trip = times.pod_trip;
         self.dial_to(backend, self.started + times.client_trip);
@@ -99,8 +99,8 @@ impl RequestJourney {
             resends: 0,
         };
         let at_backend =
-            self.started + self.trip() + self.pod_trip + self.time_to_backend(settings);
-        Ok(at_backend + times.service + half(self.trip()))
+            self.started + self.round_trip() + self.pod_trip + self.time_to_backend(settings);
+        Ok(at_backend + times.service + half(self.round_trip()))
     }
 
     /// Recomputes the response time of a request that has taken the fast path.
@@ -111,12 +111,12 @@ impl RequestJourney {
         front_end: &mut FrontEnd,
         env: &G,
     ) -> Option<Time> {
-        let mut again = self.clone();
-        let forward = again.find_forward(settings, front_end)?;
+        let mut copy = self.clone();
+        let forward = copy.find_forward(settings, front_end)?;
         let limit = settings
             .shortest_timeout()
             .min(forward.settings.connect_timeout);
-        let response_at = again.go_through(settings, limit, self.backend, env).ok();
+        let response_at = copy.complete(settings, limit, self.backend, env).ok();
         response_at.filter(|_| forward.preferred().is_up(self.backend))
     }
 }

@@ -25,7 +25,7 @@ fn sum<'a>(parts: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
 #[derive(Debug, Clone, Default)]
 pub(super) struct LatencyParts {
     /// The latencies before the first part, if there are any.
-    before: Option<Histogram<u64>>,
+    initial: Option<Histogram<u64>>,
     parts: Vec<(Time, Histogram<u64>)>,
 }
 
@@ -40,15 +40,14 @@ impl LatencyParts {
     pub(super) fn record(&mut self, start: Time, took_us: u64) {
         let part = match self.parts.iter_mut().rfind(|(from, _)| *from <= start) {
             Some((_, part)) => part,
-            None => self.before.get_or_insert_with(empty_histogram),
+            None => self.initial.get_or_insert_with(empty_histogram),
         };
         part.saturating_record(took_us);
     }
 
-    /// All latencies of the run.
     pub(super) fn all(&self) -> Histogram<u64> {
         let parts = self.parts.iter().map(|(_, part)| part);
-        sum(self.before.iter().chain(parts))
+        sum(self.initial.iter().chain(parts))
     }
 
     /// The latencies of all parts that start in `[from, to)`.

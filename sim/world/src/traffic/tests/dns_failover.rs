@@ -79,11 +79,11 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
     for seed in 0..runs {
         let mut lab = TrafficFixture::new(seed, forward(), record(60));
         lab.traffic.add_resolvers(ResolverSettings {
-            resolvers: 1,
+            count: 1,
             ..resolvers()
         });
         let clients = lab.clients(PopulationSettings {
-            resolvers: 1,
+            resolver_group: 1,
             ..impatient(200)
         });
         // Cover all phases of the check and of the cache relative to the fault.
@@ -266,20 +266,20 @@ fn cached_answers_bridge_a_dns_outage_until_the_ttl_ends() {
 
 #[test]
 fn stale_answers_and_extended_ttls_bridge_a_dns_outage() {
-    for (stale, extending_share) in [(Some(secs(3_600)), 0.0), (None, 1.0)] {
+    for (max_stale, extending_share) in [(Some(secs(3_600)), 0.0), (None, 1.0)] {
         let mut lab = TrafficFixture::new(6, forward(), record(60));
         lab.traffic.add_resolvers(ResolverSettings {
-            stale,
+            max_stale,
             extending_share,
             ..resolvers()
         });
         let settings = PopulationSettings {
-            resolvers: 1,
+            resolver_group: 1,
             ..PopulationSettings::default()
         };
         let (clients, _) = dns_outage(&mut lab, settings);
         let stats = lab.traffic.stats(clients);
-        assert_eq!(stats.failed(), 0, "{stale:?}, {extending_share}");
+        assert_eq!(stats.failed(), 0, "{max_stale:?}, {extending_share}");
         assert!(stats.ok > 8_000);
     }
 }
@@ -302,11 +302,11 @@ fn records_change_only_after_the_dns_control_plane_is_back() {
 fn some_resolvers_extend_the_ttl() {
     let mut lab = TrafficFixture::new(8, forward(), record(60));
     lab.traffic.add_resolvers(ResolverSettings {
-        resolvers: 2_000,
+        count: 2_000,
         ..ResolverSettings::default()
     });
     let clients = lab.clients(PopulationSettings {
-        resolvers: 1,
+        resolver_group: 1,
         connect_timeout: None,
         request_timeout: secs(3),
         interval: ms(5),
@@ -337,7 +337,7 @@ fn ttl_floor_keeps_a_short_lived_answer() {
             ..resolvers()
         });
         let clients = lab.clients(PopulationSettings {
-            resolvers: 1,
+            resolver_group: 1,
             ..impatient(20)
         });
         lab.run(secs(60));

@@ -11,7 +11,7 @@ fn retrying(interval: u64) -> PopulationSettings {
         arrivals: Arrivals::Regular,
         request_timeout: secs(2),
         retries: RetrySettings {
-            times: 2,
+            max_retries: 2,
             backoff: ms(100),
         },
         ..PopulationSettings::default()

@@ -29,15 +29,15 @@ pub(in crate::world) trait ClusterEnv {
     fn monitor(&self) -> &WorldMonitor;
     /// Checks the invariants of a change.
     fn observer(&mut self) -> Observer<'_>;
-    /// Runs `what` on etcd. Returns `None` if there is no etcd cluster yet.
+    /// Runs `action` on etcd. Returns `None` if there is no etcd cluster yet.
     fn with_etcd<T>(
         &mut self,
-        what: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
     ) -> Option<T>;
     /// Replaces the etcd cluster.
     fn set_etcd(&mut self, etcd: Option<SimEtcd>);
     /// Starts a step on a node: see `SimNode::start_step`.
-    fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep);
+    fn begin_step(&mut self, endpoint: EndpointId, work_id: u64, locks: bool, step: NodeStep);
     /// Gives a node these taints, and ends its drain. If `is_worker` is set, the storage system may use the node.
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool);
     /// Lets the control plane node `signer` issue a kubelet's serving certificate. False if none was requested.
@@ -62,7 +62,7 @@ pub(in crate::world) trait ClusterEnv {
     fn call_storage(&mut self, call: &Call) -> CallResult;
     /// Reports that an API server has stopped or started.
     fn paths_changed(&mut self);
-    /// Fails the writes in progress, which get no response from a former cluster.
+    /// Fails the API writes in progress, because a removed etcd cluster never responds.
     fn fail_writes(&mut self);
     /// Stops the orchestrator.
     fn pause_orchestrator(&mut self);

@@ -10,8 +10,8 @@ use quorate_model::etcd_version::etcd_version;
 use quorate_model::random::{Seed, mix};
 use quorate_model::resource::Kind;
 
-/// Creates a cluster, replacing that of an unfinished init. Any other cluster with data stays, and the run fails.
-pub(in crate::world) fn found_cluster(
+/// Creates a cluster, replacing one from an unfinished `kubeadm init`. Fails the run if etcd data still exists.
+pub(in crate::world) fn create_cluster(
     env: &mut impl ClusterEnv,
     endpoint: EndpointId,
     heartbeat_ms: u32,
@@ -56,7 +56,7 @@ pub(super) fn remove_etcd(env: &mut impl ClusterEnv) {
 }
 
 impl WorldView<'_> {
-    /// Each new cluster has its own random draws.
+    /// The seed of the next etcd cluster. It differs for each cluster of a run.
     fn etcd_seed(&self) -> Seed {
         match self.shared.former_clusters {
             0 => self.shared.seed,

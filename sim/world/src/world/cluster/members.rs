@@ -17,73 +17,73 @@ use quorate_model::resource::ResourceId;
 use quorate_node_model::Work;
 
 /// The token of kubeadm's requests. kubeadm learns their outcome from the member list.
-const KUBEADM: u64 = u64::MAX;
+const KUBEADM_TOKEN: u64 = u64::MAX;
 
 /// The time until the kubelet stops an API server without etcd: eight failures of kubeadm's 10 s liveness probe.
-const LIVENESS_FAILS: Span = Span::from_secs(80);
+const LIVENESS_TIMEOUT: Span = Span::from_secs(80);
 
 impl SimCluster {
     /// Removes a machine's member before the machine joins, if that member is a learner.
-    pub(super) fn remove_voteless(
+    pub(super) fn remove_learner(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         machine: &ResourceId,
     ) {
         let learners = env.world().etcd.map(|etcd| etcd.config().learners);
         let member = env.world().member_of(machine);
         match member.zip(learners) {
             Some((member, learners)) if learners.contains(member) => {
-                self.change_membership(env, number, Verb::RemoveMember, machine);
+                self.change_membership(env, work_id, Verb::RemoveMember, machine);
             }
-            _ => self.reply(env, number, Ok(Reply::Done)),
+            _ => self.reply(env, work_id, Ok(Reply::Done)),
         }
     }
 
     pub(super) fn change_membership(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         verb: Verb,
         machine: &ResourceId,
     ) {
         let Some(member) = env.world().member_of(machine) else {
             let class = ErrorClass::NotFound;
-            return self.refuse(env, number, class, "it is not an etcd member");
+            return self.refuse(env, work_id, class, "it is not an etcd member");
         };
         let endpoint = env.shared().machine_of(member);
         let etcd = env.world().etcd.expect("it has members");
         match verb {
             // kubeadm has already promoted the member.
             Verb::Promote if etcd.config().voters.contains(member) => {
-                self.reply(env, number, Ok(Reply::Done));
+                self.reply(env, work_id, Ok(Reply::Done));
             }
             Verb::Promote => self.request(
                 env,
-                number,
+                work_id,
                 MembershipRequest::Change(ConfigChange::Promote(member)),
                 None,
             ),
             Verb::RemoveMember => {
                 self.request(
                     env,
-                    number,
+                    work_id,
                     MembershipRequest::Change(ConfigChange::Remove(member)),
                     Some(endpoint),
                 );
             }
             Verb::MoveLeader => {
                 if etcd.leader() != Some(member) {
-                    return self.reply(env, number, Ok(Reply::Done));
+                    return self.reply(env, work_id, Ok(Reply::Done));
                 }
                 let now = env.shared().now();
                 let connected = etcd.view(member, member, now).connected;
                 let mut candidates = connected.filter(|other| *other != member);
                 match candidates.next() {
-                    Some(to) => self.request(env, number, MembershipRequest::MoveLeader(to), None),
+                    Some(to) => self.request(env, work_id, MembershipRequest::MoveLeader(to), None),
                     None => self.refuse(
                         env,
-                        number,
+                        work_id,
                         ErrorClass::Refused,
                         "no other etcd member can become the leader",
                     ),
@@ -98,22 +98,22 @@ impl SimCluster {
     fn request(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         request: MembershipRequest,
         except: Option<EndpointId>,
     ) {
         let leader = env.world().etcd.and_then(SimEtcd::leader);
-        let at = match request {
+        let member = match request {
             MembershipRequest::MoveLeader(_) => leader,
             MembershipRequest::Change(_) => env
                 .world()
                 .reachable_control_plane(except)
                 .and_then(|endpoint| env.shared().machine(endpoint)?.member),
         };
-        let Some(at) = at else {
+        let Some(member) = member else {
             return self.refuse(
                 env,
-                number,
+                work_id,
                 ErrorClass::Retryable,
                 "no etcd member responds",
             );
@@ -124,31 +124,31 @@ impl SimCluster {
         if let MembershipRequest::Change(ConfigChange::Remove(_)) = request {
             self.take_snapshot(env);
         }
-        send(env, at, number, request);
+        send(env, member, work_id, request);
     }
 
     pub(in crate::world) fn on_etcd_response(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         outcome: EtcdOutcome,
     ) {
-        let Some(job) = self.calls.open.get(&number).cloned() else {
+        let Some(job) = self.calls.open.get(&work_id).cloned() else {
             return;
         };
         let machine = job.call.target.machine();
         match (job.call.verb, outcome) {
             (Verb::RemoveMember, Ok(())) => {
                 stop_removed_member(env, &machine);
-                self.begin_work(env, number, Work::StopApiServer(machine));
+                self.begin_work(env, work_id, Work::StopApiServer(machine));
             }
             // The removed member was left from an earlier attempt.
             (Verb::AddLearner, Ok(())) => {
                 stop_removed_member(env, &machine);
-                self.reply(env, number, Ok(Reply::Done));
+                self.reply(env, work_id, Ok(Reply::Done));
             }
-            (_, Ok(())) => self.reply(env, number, Ok(Reply::Done)),
-            (_, Err(refusal)) => self.reply(env, number, Err(api_error(refusal))),
+            (_, Ok(())) => self.reply(env, work_id, Ok(Reply::Done)),
+            (_, Err(refusal)) => self.reply(env, work_id, Err(api_error(refusal))),
         }
     }
 }
@@ -172,11 +172,11 @@ pub(in crate::world) fn add_learner(env: &mut impl ClusterEnv, endpoint: Endpoin
     // An earlier request may still take effect. etcd accepts no second member with the same address.
     let started = env.world().etcd.map(SimEtcd::started);
     let is_new = |member: &MemberId| started.is_some_and(|all| !all.contains(*member));
-    let earlier = env.shared().member_at(endpoint).filter(is_new);
-    if let Some(member) = earlier.or_else(|| env.with_etcd(|etcd, _| etcd.provision())?) {
+    let pending = env.shared().member_at(endpoint).filter(is_new);
+    if let Some(member) = pending.or_else(|| env.with_etcd(|etcd, _| etcd.provision())?) {
         env.shared_mut().place_member(member, endpoint);
         let request = MembershipRequest::Change(ConfigChange::AddLearner(member));
-        send(env, via, KUBEADM, request);
+        send(env, via, KUBEADM_TOKEN, request);
     }
 }
 
@@ -187,7 +187,7 @@ pub(in crate::world) fn promote_learner(env: &mut impl ClusterEnv, endpoint: End
     let learner = world.shared.member_at(endpoint).filter(runs);
     if let Some((member, via)) = learner.zip(world.reachable_voter(endpoint)) {
         let request = MembershipRequest::Change(ConfigChange::Promote(member));
-        send(env, via, KUBEADM, request);
+        send(env, via, KUBEADM_TOKEN, request);
     }
 }
 
@@ -202,7 +202,7 @@ fn stop_removed_member(env: &mut impl ClusterEnv, machine: &ResourceId) {
             env.shared_mut().strand_kubelets(endpoint);
         }
         env.shared_mut()
-            .after(LIVENESS_FAILS, WorldEvent::ApiDown(endpoint));
+            .after(LIVENESS_TIMEOUT, WorldEvent::ApiDown(endpoint));
     }
     env.unmark_installed(machine, &machine.child("etcd"));
 }

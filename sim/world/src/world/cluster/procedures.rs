@@ -1,5 +1,4 @@
-//! The driver of procedures in the simulated world. It sends their steps to nodes, and responds to their requests to
-//! the cluster.
+//! Runs node procedures in the simulated world: sends their steps to nodes, and responds to their cluster requests.
 //!
 //! Must not know any procedure.
 
@@ -45,7 +44,7 @@ enum WorkState {
 }
 
 impl SimCluster {
-    pub(super) fn begin_work(&mut self, env: &mut impl ClusterEnv, number: u64, work: Work) {
+    pub(super) fn begin_work(&mut self, env: &mut impl ClusterEnv, work_id: u64, work: Work) {
         let manifest = Arc::clone(env.driver().manifest_of_plan());
         let (procedure, progress) = SimProcedure::start(manifest, work, env.shared().date());
         let work = RunningWork {
@@ -53,32 +52,32 @@ impl SimCluster {
             state: WorkState::InCluster,
             lock: None,
         };
-        self.calls.work.insert(number, work);
-        self.handle_progress(env, number, progress);
+        self.calls.work.insert(work_id, work);
+        self.handle_progress(env, work_id, progress);
     }
 
     /// Whether anybody still waits for the work. The work of a killed orchestrator stops after its current step.
-    fn is_awaited(&self, env: &impl ClusterEnv, number: u64) -> bool {
+    fn is_awaited(&self, env: &impl ClusterEnv, work_id: u64) -> bool {
         let driver = env.driver();
-        self.calls.open.get(&number).is_none_or(|job| {
+        self.calls.open.get(&work_id).is_none_or(|job| {
             job.driver_start == driver.starts() && driver.open_call(job.id).is_some()
         })
     }
 
     /// Continues the work when its timer is due.
-    pub(super) fn continue_work(&mut self, env: &mut impl ClusterEnv, number: u64) {
-        if !self.is_awaited(env, number) {
-            self.calls.work.remove(&number);
-            self.calls.open.remove(&number);
+    pub(super) fn continue_work(&mut self, env: &mut impl ClusterEnv, work_id: u64) {
+        if !self.is_awaited(env, work_id) {
+            self.calls.work.remove(&work_id);
+            self.calls.open.remove(&work_id);
             return;
         }
-        let work = self.calls.work.get_mut(&number).expect("it is under way");
+        let work = self.calls.work.get_mut(&work_id).expect("it is under way");
         match std::mem::replace(&mut work.state, WorkState::InCluster) {
             WorkState::Responded(response) => {
                 let progress = work.procedure.respond(env.shared().date(), response);
-                self.handle_progress(env, number, progress);
+                self.handle_progress(env, work_id, progress);
             }
-            WorkState::Blocked(request) => self.handle_request(env, number, request),
+            WorkState::Blocked(request) => self.handle_request(env, work_id, request),
             other => unreachable!("{other:?} has no timer"),
         }
     }
@@ -86,15 +85,15 @@ impl SimCluster {
     fn handle_progress(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         progress: ProcedureProgress,
     ) {
         match progress {
-            ProcedureProgress::Requests(request) => self.handle_request(env, number, request),
+            ProcedureProgress::Requests(request) => self.handle_request(env, work_id, request),
             ProcedureProgress::Finishes(outcome) => {
-                self.calls.work.remove(&number);
-                if self.calls.open.contains_key(&number) {
-                    self.reply(env, number, outcome)
+                self.calls.work.remove(&work_id);
+                if self.calls.open.contains_key(&work_id) {
+                    self.reply(env, work_id, outcome)
                 } else {
                     self.restore_steps_ended(env, outcome)
                 }
@@ -102,8 +101,8 @@ impl SimCluster {
         }
     }
 
-    fn set_state(&mut self, number: u64, state: WorkState) {
-        if let Some(work) = self.calls.work.get_mut(&number) {
+    fn set_state(&mut self, work_id: u64, state: WorkState) {
+        if let Some(work) = self.calls.work.get_mut(&work_id) {
             work.state = state;
         }
     }
@@ -111,60 +110,60 @@ impl SimCluster {
     fn respond(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         delay: Span,
         response: NodeResult<Response>,
     ) {
-        self.set_state(number, WorkState::Responded(response));
-        schedule_call(env, number, delay);
+        self.set_state(work_id, WorkState::Responded(response));
+        schedule_call(env, work_id, delay);
     }
 
     /// Passes the result of an etcd request or a drain to the work that waits for it.
     pub(super) fn on_cluster_response(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         outcome: CallResult,
     ) {
-        let work = self.calls.work.get(&number);
+        let work = self.calls.work.get(&work_id);
         if work.is_some_and(|it| matches!(it.state, WorkState::InCluster)) {
-            self.respond(env, number, STEP_TIME, outcome.map(|_| Response::Done));
+            self.respond(env, work_id, STEP_TIME, outcome.map(|_| Response::Done));
         }
     }
 
-    fn handle_request(&mut self, env: &mut impl ClusterEnv, number: u64, request: Request) {
+    fn handle_request(&mut self, env: &mut impl ClusterEnv, work_id: u64, request: Request) {
         if let Request::Node { machine, locks, .. } = &request {
             let endpoint = env.shared().find(machine);
             let lock = endpoint.filter(|_| *locks);
-            let mut others = self.calls.work.iter().filter(|it| *it.0 != number);
+            let mut others = self.calls.work.iter().filter(|it| *it.0 != work_id);
             let holds_lock = |(other, work): (&u64, &RunningWork)| {
                 work.lock == lock && self.is_awaited(env, *other)
             };
-            let work = &self.calls.work[&number];
+            let work = &self.calls.work[&work_id];
             if lock.is_some() && work.lock != lock && others.any(holds_lock) {
-                self.set_state(number, WorkState::Blocked(request));
-                return schedule_call(env, number, LOCK_RETRY);
+                self.set_state(work_id, WorkState::Blocked(request));
+                return schedule_call(env, work_id, LOCK_RETRY);
             }
             self.calls
                 .work
-                .entry(number)
+                .entry(work_id)
                 .and_modify(|it| it.lock = lock);
-            return self.send_step(env, number, endpoint, request);
+            return self.send_step(env, work_id, endpoint, request);
         }
         self.calls
             .work
-            .entry(number)
+            .entry(work_id)
             .and_modify(|it| it.lock = None);
         if let Request::Step(ClusterStep::Pause(span)) = request {
-            return self.respond(env, number, span, Ok(Response::Done));
+            return self.respond(env, work_id, span, Ok(Response::Done));
         }
-        let call = Arc::clone(&self.calls.open[&number].call);
+        let call = Arc::clone(&self.calls.open[&work_id].call);
         let response = match request {
             Request::Step(ClusterStep::PinCas(_) | ClusterStep::ForgetCredentials) => {
                 Ok(Response::Done)
             }
             Request::NewestCas => newest_cas(env, &call),
-            request => match self.query_cluster(env, number, &call, request) {
+            request => match self.query_cluster(env, work_id, &call, request) {
                 Some(response) => response,
                 None => return,
             },
@@ -174,13 +173,13 @@ impl SimCluster {
         } else {
             CONNECT_TIMEOUT
         };
-        self.respond(env, number, delay, response);
+        self.respond(env, work_id, delay, response);
     }
 
     fn send_step(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         endpoint: Option<EndpointId>,
         request: Request,
     ) {
@@ -194,54 +193,56 @@ impl SimCluster {
         };
         if let NodeStep::Pause(span) = step {
             let response = Response::Node(NodeResponse::default());
-            return self.respond(env, number, span, Ok(response));
+            return self.respond(env, work_id, span, Ok(response));
         }
         let reached = endpoint.filter(|at| env.shared().orchestrator_reaches(*at));
         let Some(endpoint) = reached.filter(|at| env.world().nodes.get(*at).is_some()) else {
-            return self.respond(env, number, CONNECT_TIMEOUT, Err(no_ssh(&machine)));
+            return self.respond(env, work_id, CONNECT_TIMEOUT, Err(no_ssh(&machine)));
         };
         let writes = matches!(step, NodeStep::Change(_));
-        self.set_state(number, WorkState::OnNode(endpoint, writes));
-        env.begin_step(endpoint, number, locks, step);
+        self.set_state(work_id, WorkState::OnNode(endpoint, writes));
+        env.begin_step(endpoint, work_id, locks, step);
     }
 
     /// Handles a node's response to a step, or the node's loss of power.
     pub(in crate::world) fn step_ended(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         response: NodeResult<NodeResponse>,
     ) {
-        let state = self.calls.work.get(&number).map(|it| &it.state);
+        let state = self.calls.work.get(&work_id).map(|it| &it.state);
         let Some(&WorkState::OnNode(endpoint, writes)) = state else {
             return;
         };
-        let job = self.calls.open.get(&number).filter(|_| writes);
+        let job = self.calls.open.get(&work_id).filter(|_| writes);
         if let Some(resource) = job.and_then(|job| job.call.resource.as_ref()) {
             env.note_if_installed(endpoint, resource);
         }
         if !env.shared().orchestrator_reaches(endpoint) {
             let why = format!("the connection to {} broke", env.shared().label(endpoint));
             let broken = ApiError::new(ErrorClass::Unknown, why);
-            return self.respond(env, number, SSH_TIMEOUT, Err(broken));
+            return self.respond(env, work_id, SSH_TIMEOUT, Err(broken));
         }
         let delay = STEP_TIME + env.shared().net.base_rtt(ORCHESTRATOR, endpoint).times(2);
-        self.respond(env, number, delay, response.map(Response::Node));
+        self.respond(env, work_id, delay, response.map(Response::Node));
     }
 
     /// Handles a request that needs the API. Returns `None` if the response comes later.
     fn query_cluster(
         &mut self,
         env: &mut impl ClusterEnv,
-        number: u64,
+        work_id: u64,
         call: &Call,
         request: Request,
     ) -> Option<NodeResult<Response>> {
         let machine = call.target.machine();
-        let own = env.shared().find(&machine);
-        let avoids = matches!(request, Request::OtherControlPlane);
-        let via = env.world().reachable_control_plane(own.filter(|_| avoids));
-        let node = own.and_then(|at| Some((at, env.world().kube.readiness(at)?)));
+        let endpoint = env.shared().find(&machine);
+        let needs_other = matches!(request, Request::OtherControlPlane);
+        let via = env
+            .world()
+            .reachable_control_plane(endpoint.filter(|_| needs_other));
+        let node = endpoint.and_then(|at| Some((at, env.world().kube.readiness(at)?)));
         let busy = |why: &str| Err(ApiError::new(ErrorClass::Busy, why));
         Some(match (request, via) {
             (Request::Step(ClusterStep::DeleteToken(_)), _) => Ok(Response::Done),
@@ -265,15 +266,15 @@ impl SimCluster {
                 })))
             }
             (Request::Step(ClusterStep::RemoveNonVoter), _) => {
-                self.remove_voteless(env, number, &machine);
+                self.remove_learner(env, work_id, &machine);
                 return None;
             }
             (Request::Step(ClusterStep::Drain), _) => {
-                self.drain(env, number, &machine, None);
+                self.drain(env, work_id, &machine, None);
                 return None;
             }
             (Request::Step(ClusterStep::ApproveKubelet(_)), Some(via)) => {
-                approve_kubelet(env, own, via)
+                approve_kubelet(env, endpoint, via)
             }
             (Request::Step(step), _) => match (step, node) {
                 (ClusterStep::AwaitSchedulable, Some((_, false)) | None) => {
@@ -295,7 +296,7 @@ impl SimCluster {
     }
 }
 
-/// Any controller manager may be the leader that signs. One on another node is the harder case in a CA rotation.
+/// Any controller manager may sign the certificate. Prefers another node's, the harder case in a CA rotation.
 fn approve_kubelet(
     env: &mut impl ClusterEnv,
     node: Option<EndpointId>,
@@ -318,21 +319,21 @@ fn no_ssh(machine: &ResourceId) -> ApiError {
 
 /// Returns the files of the newest CAs. Every control plane node has to respond.
 fn newest_cas(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response> {
-    let (world, mut found) = (env.world(), Vec::new());
+    let (world, mut candidates) = (env.world(), Vec::new());
     let machines = call.addresses.iter().map(|(machine, _)| machine);
     for machine in machines.filter(|it| world.has_role(it, Role::ControlPlane)) {
         let endpoint = world.shared.find(machine);
         let endpoint = endpoint.filter(|at| world.shared.orchestrator_reaches(*at));
         let endpoint = endpoint.ok_or_else(|| no_ssh(machine))?;
-        let known = world.shared.machine(endpoint).and_then(|it| it.cas);
+        let cas = world.shared.machine(endpoint).and_then(|it| it.cas);
         let files = world.nodes.get(endpoint).and_then(|it| it.newest_cas());
-        let Some((known, files)) = known.zip(files) else {
+        let Some((cas, files)) = cas.zip(files) else {
             let why = format!("{} is not a control plane node", label(machine));
             return Err(ApiError::new(ErrorClass::Busy, why));
         };
-        found.push((known.newest(), files));
+        candidates.push((cas.newest(), files));
     }
-    let newest = found.into_iter().max_by_key(|(date, _)| *date);
+    let newest = candidates.into_iter().max_by_key(|(date, _)| *date);
     let why = "no address of any control plane node is known yet";
     let newest = newest.ok_or_else(|| ApiError::new(ErrorClass::Retryable, why))?;
     Ok(Response::Files(newest.1))

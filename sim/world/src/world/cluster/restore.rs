@@ -42,13 +42,13 @@ pub enum EtcdRestore {
 struct RunningRestore {
     source: EtcdRestore,
     /// The control plane that starts the new cluster, and its former member.
-    onto: (EndpointId, MemberId),
+    target: (EndpointId, MemberId),
     /// The orchestrator's mode after the restore.
     next_mode: Mode,
     /// When the command stops waiting for the API. It is set once all steps are done.
-    gives_up_at: Time,
-    /// The number of lost writes, once the new cluster has started.
-    lost: Option<u64>,
+    deadline: Time,
+    /// The number of lost writes, known once the new cluster has started.
+    lost_writes: Option<u64>,
 }
 
 /// The restores so far, and the data that they need.
@@ -64,27 +64,27 @@ pub(super) struct EtcdRestores {
 }
 
 impl SimCluster {
-    /// Simulates an operator who restores etcd. The orchestrator stops, and continues afterwards. Unless `heals` is
-    /// set, it exits once all control planes have joined.
+    /// Simulates a human operator who restores etcd. The orchestrator stops, and continues afterwards. Unless
+    /// `keeps_running` is set, it exits once all control planes have joined.
     pub(in crate::world) fn restore_etcd(
         &mut self,
         env: &mut impl ClusterEnv,
         source: EtcdRestore,
-        heals: bool,
+        keeps_running: bool,
     ) {
         match self.restore_target(env, source) {
-            Ok(onto) => self.begin_restore(
+            Ok(target) => self.begin_restore(
                 env,
                 RunningRestore {
                     source,
-                    onto,
-                    next_mode: if heals {
+                    target,
+                    next_mode: if keeps_running {
                         env.driver().mode()
                     } else {
                         Mode::Apply
                     },
-                    gives_up_at: Time::ZERO,
-                    lost: None,
+                    deadline: Time::ZERO,
+                    lost_writes: None,
                 },
             ),
             Err(why) => self.refuse_restore(env, why),
@@ -156,12 +156,12 @@ impl SimCluster {
     fn begin_restore(&mut self, env: &mut impl ClusterEnv, restore: RunningRestore) {
         let data = match (restore.source, self.restores.snapshot) {
             (EtcdRestore::Snapshot, Some(snapshot)) => {
-                let age = env.shared().date().since(snapshot.taken);
+                let age = env.shared().date().since(snapshot.taken_at);
                 format!("a snapshot that is {age} old")
             }
             (EtcdRestore::Snapshot | EtcdRestore::Disk, _) => "the data on its disk".to_owned(),
         };
-        let onto = env.shared().label(restore.onto.0);
+        let onto = env.shared().label(restore.target.0);
         let text = format!("etcd is restored on {onto} from {data}");
         env.shared_mut().note(TimelineTrack::Fault, text);
         // The command holds the state's lock.
@@ -176,8 +176,8 @@ impl SimCluster {
         self.restores.running = Some(restore);
         let id = format!("{:016x}", env.shared().now().0);
         let steps = env.world().restore_steps(restore);
-        let number = self.calls.next_number();
-        self.begin_work(env, number, Work::Restore(id, steps));
+        let work_id = self.calls.next_work_id();
+        self.begin_work(env, work_id, Work::Restore(id, steps));
     }
 
     /// Handles the end of the command's last step, or the failure of a step.
@@ -187,7 +187,7 @@ impl SimCluster {
             return self.refuse_restore(env, error.detail);
         }
         if let Some(restore) = &mut self.restores.running {
-            restore.gives_up_at = env.shared().now() + API_TIMEOUT;
+            restore.deadline = env.shared().now() + API_TIMEOUT;
         }
         self.await_restored_api(env);
     }
@@ -195,13 +195,13 @@ impl SimCluster {
     /// Starts the orchestrator once the API responds.
     pub(in crate::world) fn await_restored_api(&mut self, env: &mut impl ClusterEnv) {
         let restore = self.restores.running.take().expect("it waits");
-        let onto = env.shared().label(restore.onto.0).to_owned();
+        let onto = env.shared().label(restore.target.0).to_owned();
         let responds = env.world().reachable_control_plane(None).is_some();
-        if let Some(lost) = restore.lost.filter(|_| responds) {
+        if let Some(lost) = restore.lost_writes.filter(|_| responds) {
             let text = format!("{onto} serves the API again; acknowledged writes lost: {lost}");
             env.shared_mut().note(TimelineTrack::Fault, text);
             env.resume_orchestrator(restore.next_mode);
-        } else if env.shared().now() >= restore.gives_up_at {
+        } else if env.shared().now() >= restore.deadline {
             self.refuse_restore(env, format!("{onto} is no longer reachable"));
         } else {
             self.restores.running = Some(restore);
@@ -217,10 +217,10 @@ impl SimCluster {
         endpoint: EndpointId,
     ) {
         // A failed command may have left restored data. That case is not simulated, and the run has already failed.
-        let Some(restore) = self.restores.running.filter(|it| it.onto.0 == endpoint) else {
+        let Some(restore) = self.restores.running.filter(|it| it.target.0 == endpoint) else {
             return;
         };
-        let member = restore.onto.1;
+        let member = restore.target.1;
         let etcd = env.world().etcd.expect("it was restored");
         let (options, total) = (*etcd.options(), self.acknowledged_writes(env));
         let restored = match (restore.source, self.restores.snapshot) {
@@ -237,7 +237,7 @@ impl SimCluster {
             snapshot.writes = snapshot.writes.min(restored);
         }
         self.restores.running = Some(RunningRestore {
-            lost: Some(lost),
+            lost_writes: Some(lost),
             ..restore
         });
         env.observer().check_all_stopped(endpoint);
@@ -263,7 +263,11 @@ impl WorldView<'_> {
             EtcdRestore::Snapshot => EtcdRestoreSource::Snapshot("snapshot.db".into()),
             EtcdRestore::Disk => EtcdRestoreSource::Disk,
         };
-        let onto = &self.shared.machine(restore.onto.0).expect("it answers").id;
+        let onto = &self
+            .shared
+            .machine(restore.target.0)
+            .expect("it answers")
+            .id;
         let with_address = |step: RestoreStep| {
             let mut installed = self.cloud.installed(&step.machine);
             let address = installed.find_map(|it| match it.spec {
@@ -287,9 +291,9 @@ impl WorldView<'_> {
         unreachable
             .filter_map(move |(machine, _)| {
                 let spec = &self.cloud.machine(machine)?.resource.spec;
-                let exists =
+                let is_static =
                     matches!(spec, ResourceSpec::Machine { existing, .. } if existing.is_some());
-                Some((machine.clone(), exists))
+                Some((machine.clone(), is_static))
             })
             .collect()
     }

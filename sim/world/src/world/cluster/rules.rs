@@ -11,7 +11,7 @@ use quorate_reconcile::quorum::{
     self, ConnectionState, MemberChange, MemberConnection, etcd_rules_allow,
 };
 
-/// The engine's version of the etcd server's membership rules, for the etcd model.
+/// The engine's implementation of the etcd server's membership rules. `machines` is indexed by member.
 pub(super) struct EngineRules {
     pub(super) version: EtcdVersion,
     pub(super) machines: Vec<ResourceId>,

@@ -19,7 +19,7 @@ const JOIN_SNAPSHOT_AGE: Span = Span::from_secs(3_600);
 #[derive(Debug, Clone, Copy)]
 pub(super) struct EtcdSnapshot {
     /// The date on which the snapshot was taken.
-    pub(super) taken: Time,
+    pub(super) taken_at: Time,
     /// The number of acknowledged writes in the snapshot.
     pub(super) writes: u64,
 }
@@ -29,7 +29,7 @@ impl SimCluster {
     pub(in crate::world) fn snapshot_if_due(&mut self, env: &mut impl ClusterEnv) {
         let every = env.world().snapshot_interval();
         let now = env.shared().date();
-        let due = self.restores.snapshot.map(|newest| newest.taken + every);
+        let due = self.restores.snapshot.map(|newest| newest.taken_at + every);
         let wait = if every == Span::ZERO {
             RETRY_AFTER // disabled, unless another manifest is applied
         } else if let Some(due) = due.filter(|due| *due > now) {
@@ -43,11 +43,11 @@ impl SimCluster {
         env.shared_mut().after(wait, timer);
     }
 
-    /// Takes a snapshot that became due during skipped time, because timers do not notice skipped time.
+    /// Takes a snapshot that became due while idle time was skipped. A skip advances the date, but fires no timer.
     pub(in crate::world) fn snapshot_after_skip(&mut self, env: &impl ClusterEnv) {
         let (every, now) = (env.world().snapshot_interval(), env.shared().date());
         let newest = self.restores.snapshot;
-        let is_due = newest.is_some_and(|newest| newest.taken + every <= now);
+        let is_due = newest.is_some_and(|newest| newest.taken_at + every <= now);
         if every > Span::ZERO && is_due && env.driver().engine().is_some() {
             self.take_snapshot(env);
         }
@@ -56,7 +56,7 @@ impl SimCluster {
     /// Takes a snapshot before a member joins, unless the newest one is recent.
     pub(super) fn snapshot_before_join(&mut self, env: &impl ClusterEnv) {
         let (now, newest) = (env.shared().date(), self.restores.snapshot);
-        if newest.is_none_or(|newest| now.since(newest.taken) >= JOIN_SNAPSHOT_AGE) {
+        if newest.is_none_or(|newest| now.since(newest.taken_at) >= JOIN_SNAPSHOT_AGE) {
             self.take_snapshot(env);
         }
     }
@@ -66,7 +66,7 @@ impl SimCluster {
         let responds = env.world().reachable_control_plane(None).is_some();
         if responds {
             self.restores.snapshot = Some(EtcdSnapshot {
-                taken: env.shared().date(),
+                taken_at: env.shared().date(),
                 writes: self.acknowledged_writes(env),
             });
         }

@@ -43,19 +43,19 @@ pub(super) fn add_storage_pods(view: &mut PodsView, data: &DataView) {
         None => return,
     };
     let used: BTreeSet<_> = data.nodes.iter().map(|node| &node.machine).collect();
-    let quorum = data
+    let monitor_sets = data
         .volumes
         .iter()
         .filter(|it| it.system == VolumeSystem::CephMonitors);
-    let monitors: Vec<_> = quorum
+    let monitors: Vec<_> = monitor_sets
         .flat_map(|it| &it.replicas)
         .map(|it| &it.machine)
         .collect();
-    for seen in &mut view.nodes {
+    for entry in &mut view.nodes {
         // Storage pods tolerate no taints.
-        let mut taints = seen.node.taints.iter();
+        let mut taints = entry.node.taints.iter();
         let is_untainted = taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule);
-        let Some(machine) = seen
+        let Some(machine) = entry
             .machine
             .as_ref()
             .filter(|it| is_untainted && used.contains(it))
@@ -64,14 +64,14 @@ pub(super) fn add_storage_pods(view: &mut PodsView, data: &DataView) {
         };
         let monitor = monitors.contains(&machine).then_some(MONITOR);
         for component in [on_each_node].into_iter().chain(monitor) {
-            let template = component.template(&seen.node);
+            let template = component.template(&entry.node);
             let facts = PodFacts {
                 template: &template,
                 has_controller: true,
                 annotations: &Labels::new(),
                 node_volumes: &[component.volume],
             };
-            seen.pods.push(PodGroup {
+            entry.pods.push(PodGroup {
                 workload: format!("{}/{}", component.namespace, component.label.1),
                 template: view.templates.len(),
                 count: 1,

@@ -39,9 +39,9 @@ impl WorldView<'_> {
 
     /// The nodes with their pods. A machine that was recreated has a new node.
     pub(super) fn pods_view(&self, data: &DataView) -> PodsView {
-        let mut view = self.kube.pods_view(|number| {
-            let id = &self.shared.machine(number)?.id;
-            let has_node = |other| other != number && self.kube.readiness(other).is_some();
+        let mut view = self.kube.pods_view(|endpoint| {
+            let id = &self.shared.machine(endpoint)?.id;
+            let has_node = |other| other != endpoint && self.kube.readiness(other).is_some();
             (!self.shared.find(id).is_some_and(has_node)).then(|| id.clone())
         });
         add_storage_pods(&mut view, data);
@@ -49,19 +49,20 @@ impl WorldView<'_> {
     }
 
     pub(super) fn member_views(&self, via: EndpointId) -> Vec<MemberView> {
-        let (Some(etcd), Some(at)) = (self.etcd, self.shared.machine(via).and_then(|h| h.member))
+        let (Some(etcd), Some(observer)) =
+            (self.etcd, self.shared.machine(via).and_then(|h| h.member))
         else {
             return Vec::new();
         };
         let now = self.shared.now();
-        let view = etcd.view(at, at, now);
-        let leader = etcd.status(at).leader;
+        let view = etcd.view(observer, observer, now);
+        let leader = etcd.status(observer).leader;
         let machines = self.machines_by_member();
         let member = |m: MemberId| {
             let learner = view.config.learners.contains(m);
             // As on real machines, a member counts as healthy if it is connected and knows the leader.
             let is_healthy = if learner {
-                etcd.are_connected(at, m, now) && etcd.status(m).healthy
+                etcd.are_connected(observer, m, now) && etcd.status(m).healthy
             } else {
                 view.connected.contains(m) && etcd.status(m).leader == leader
             };
@@ -82,7 +83,7 @@ impl WorldView<'_> {
             let Some(machine) = self.shared.machine(status.machine) else {
                 continue;
             };
-            let current = self.shared.find(&machine.id) == Some(status.machine);
+            let is_current = self.shared.find(&machine.id) == Some(status.machine);
             let node = self.nodes.get(status.machine);
             let view = NodeView {
                 machine: machine.id.clone(),
@@ -98,7 +99,7 @@ impl WorldView<'_> {
                 missing: Default::default(),
                 evicting_taints: self.kube.evicting_taints(status.machine),
             };
-            if current || !nodes.contains_key(&machine.id) {
+            if is_current || !nodes.contains_key(&machine.id) {
                 nodes.insert(machine.id.clone(), view);
             }
         }

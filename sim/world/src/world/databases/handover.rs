@@ -1,4 +1,4 @@
-//! Failover agents move a database's primary off an avoided machine, if the database has opted in.
+//! Failover agents move a database's primary off a machine that they avoid (a degraded one), if it has opted in.
 
 use super::WorldDatabases;
 use crate::ids::EndpointId;
@@ -12,7 +12,7 @@ use quorate_failover::{
 use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 
-const INTERVAL: Span = Span::from_secs(SWITCHOVER_INTERVAL_SECONDS);
+const MIN_INTERVAL: Span = Span::from_secs(SWITCHOVER_INTERVAL_SECONDS);
 
 impl WorldDatabases {
     /// Starts the switchovers that are due. `states` is a healthy witness's view of each machine.
@@ -32,8 +32,8 @@ impl WorldDatabases {
                     .primary_pod
                     .is_some_and(|it| has_state(it.0, PeerHealth::Avoided))
                 && database
-                    .handed_over
-                    .is_none_or(|it| shared.date() >= it + INTERVAL);
+                    .handed_over_at
+                    .is_none_or(|it| shared.date() >= it + MIN_INTERVAL);
             if !is_due || !database.serves() {
                 continue;
             }
@@ -53,7 +53,7 @@ impl WorldDatabases {
             match switchover_target(instances, model.synchronous_replicas(), &healthy) {
                 Ok(replica) => {
                     model.switch_over(shared.now(), replica);
-                    database.handed_over = Some(shared.date());
+                    database.handed_over_at = Some(shared.date());
                     shared.note(
                         TimelineTrack::Kube,
                         format!("failover agents move the primary of {name}"),

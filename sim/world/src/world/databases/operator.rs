@@ -16,7 +16,7 @@ pub(super) struct DatabaseOperator {
     /// The pod that holds the operator's Lease, and when the Lease was last renewed.
     leader: Option<(PodId, Time)>,
     /// How long after the last renewal another pod may become leader.
-    takeover: Span,
+    takeover_delay: Span,
 }
 
 impl DatabaseOperator {
@@ -26,18 +26,18 @@ impl DatabaseOperator {
             fast_failover: replication.fast_failover,
             is_marked: false,
             leader: None,
-            takeover: operator_takeover(replication),
+            takeover_delay: operator_takeover(replication),
         }
     }
 
     /// The holder of the Lease, if the Lease has expired.
     pub(super) fn expired_leader(&self, now: Time) -> Option<PodId> {
         let (pod, renewed) = self.leader?;
-        (now >= renewed + self.takeover).then_some(pod)
+        (now >= renewed + self.takeover_delay).then_some(pod)
     }
 
     /// Updates the Lease, and returns whether there is a leader. `candidates` are the running pods that reach the API.
-    pub(super) fn works(&mut self, now: Time, candidates: &[PodId]) -> bool {
+    pub(super) fn renew_lease(&mut self, now: Time, candidates: &[PodId]) -> bool {
         let leader = match self.leader {
             Some((pod, _)) if candidates.contains(&pod) => Some(pod),
             Some(_) if self.expired_leader(now).is_none() => None,

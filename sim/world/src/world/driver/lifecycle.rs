@@ -14,11 +14,11 @@ use std::sync::Arc;
 const GRACE_PERIOD: Span = Span::from_secs(20);
 
 impl SimDriver {
-    pub(in crate::world) fn add_operator(&mut self, notice: Span) {
-        self.operator = Some(SimOperator::new(&self.task, notice));
+    pub(in crate::world) fn add_operator(&mut self, notice_period: Span) {
+        self.operator = Some(SimOperator::new(&self.task, notice_period));
     }
 
-    /// Starts a process if the operator wants one. Returns whether the running one has to be cancelled.
+    /// Starts a process if the human operator wants one. Returns whether the running process has to be cancelled.
     pub(in crate::world) fn follow_operator(&mut self, shared: &mut SharedState) -> bool {
         if std::mem::take(&mut self.is_idle) {
             self.schedule_restart(shared);
@@ -60,7 +60,7 @@ impl SimDriver {
     /// Schedules the orchestrator to start without delay.
     pub(in crate::world) fn schedule_start(&mut self, shared: &mut SharedState) {
         assert!(self.engine.is_none(), "there is one orchestrator");
-        self.ending = None;
+        self.exit = None;
         shared.after(
             Span::ZERO,
             WorldEvent::Control(DriverTimer::Start(self.starts)),
@@ -83,7 +83,7 @@ impl SimDriver {
     pub(in crate::world) fn set_manifest(&mut self, manifest: &Arc<Manifest>) {
         self.converged_at = None;
         if let Some(operator) = &mut self.operator {
-            // As a real service does, it starts another engine for the new manifest.
+            // Like the real `quorate run`, the orchestrator starts a new engine for the new manifest.
             operator.intended = Arc::clone(manifest);
             return;
         }
@@ -100,7 +100,7 @@ impl SimDriver {
         }
         self.engine = None;
         self.starts += 1;
-        self.open.clear();
+        self.open_calls.clear();
     }
 
     /// Replaces the journal with one that is rebuilt from the engine's last observation.

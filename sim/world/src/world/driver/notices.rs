@@ -62,7 +62,7 @@ impl SimDriver {
                 shared.note_event(TimelineEvent::StepFailed, format!("FAILED {text}"));
             }
             Notice::Waiting { step, reason, .. } => {
-                // The remaining amount follows the semicolon, and changes with every response.
+                // The remaining work follows the semicolon. It is cut off, because it changes with every response.
                 let cause = reason.split(';').next().unwrap_or(reason);
                 let text = format!("{} waits: {cause}", short_text(step));
                 self.waits
@@ -105,7 +105,7 @@ fn is_read(step: &str) -> bool {
 fn is_in_timeline(step: &str) -> bool {
     let verb = step.split(' ').next().unwrap_or_default();
     let is_machine = || step.matches('/').count() == 2;
-    let noted = [
+    let notable = [
         Verb::Init,
         Verb::Promote,
         Verb::MoveLeader,
@@ -117,12 +117,15 @@ fn is_in_timeline(step: &str) -> bool {
         Verb::Detach,
         Verb::Retire,
     ];
-    let plain = [Verb::Create, Verb::Delete];
-    let is = |verbs: &[Verb]| verbs.iter().any(|v| v.name() == verb);
-    is(&noted)
+    let machine_verbs = [Verb::Create, Verb::Delete];
+    let has_verb = |verbs: &[Verb]| verbs.iter().any(|v| v.name() == verb);
+    has_verb(&notable)
         || step.ends_with("/certificates")
         || step.ends_with("-authorities")
-        || (is(&plain) && is_machine() && !step.contains("network.") && !step.contains("firewall."))
+        || (has_verb(&machine_verbs)
+            && is_machine()
+            && !step.contains("network.")
+            && !step.contains("firewall."))
 }
 
 /// Removes the cluster's name from a step's title: `create control-htz/1`.
@@ -153,18 +156,21 @@ fn note_plan(shared: &mut SharedState, steps: u32, blocked: &[String]) -> Vec<St
     }
     let (mut causes, mut consequences) = (Vec::new(), Vec::new());
     for (reason, resources) in reasons {
-        let who = match resources.as_slice() {
+        let subject = match resources.as_slice() {
             [one] => one.clone(),
             many => format!("{} and {} more", many[0], many.len() - 1),
         };
-        shared.note_event_once(TimelineEvent::Blocked, format!("BLOCKED {who}: {reason}"));
-        let is_shared = who.starts_with("network.") || who.starts_with("firewall.");
+        shared.note_event_once(
+            TimelineEvent::Blocked,
+            format!("BLOCKED {subject}: {reason}"),
+        );
+        let is_shared = subject.starts_with("network.") || subject.starts_with("firewall.");
         let sentences = if is_shared {
             &mut consequences
         } else {
             &mut causes
         };
-        sentences.push(format!("Quorate blocks changes to {who}: {reason}"));
+        sentences.push(format!("Quorate blocks changes to {subject}: {reason}"));
     }
     if causes.is_empty() {
         consequences

@@ -41,7 +41,7 @@ struct SavedFile {
 enum Process {
     /// `quorate run`, with the providers for which it uses the wrong account.
     Service(SavedFile, BTreeSet<String>),
-    /// A standby changes nothing if the run that it continues was stopped.
+    /// A standby. It is paused, and changes nothing, if the run that it continues was interrupted.
     Standby {
         file: SavedFile,
         is_paused: bool,
@@ -64,9 +64,9 @@ pub(crate) struct SimOperator {
     is_interrupted: bool,
     runs: Vec<RecordedRun>,
     /// For each entry of `runs`: its manifest, and whether it was an interrupted command.
-    files: Vec<(SavedFile, bool)>,
+    run_files: Vec<(SavedFile, bool)>,
     /// Pools whose removal `quorate run` has announced for a full notice period. Only invariants use this field.
-    announced: BTreeSet<String>,
+    announced_pools: BTreeSet<String>,
     /// While an old copy of the state is in use: the real journal, and the length of the copy.
     real_journal: Option<(Vec<JournalEntry>, usize)>,
     /// A run with an old copy has changed something, so machines may belong to two different states.
@@ -75,12 +75,12 @@ pub(crate) struct SimOperator {
 
 /// Returns the manifest with these pools scaled to zero.
 pub(crate) fn without_pools(manifest: &Manifest, dropped: &BTreeSet<String>) -> Manifest {
-    let mut wrong = manifest.clone();
-    let pools = wrong.spec.node_pools.iter_mut();
+    let mut scaled = manifest.clone();
+    let pools = scaled.spec.node_pools.iter_mut();
     for pool in pools.filter(|pool| dropped.contains(&pool.name)) {
         (pool.count, pool.autoscale) = (Some(0), None);
     }
-    wrong
+    scaled
 }
 
 impl SimOperator {
@@ -94,8 +94,8 @@ impl SimOperator {
             running: None,
             is_interrupted: false,
             runs: Vec::new(),
-            files: Vec::new(),
-            announced: BTreeSet::new(),
+            run_files: Vec::new(),
+            announced_pools: BTreeSet::new(),
             real_journal: None,
             has_two_states: false,
         }
@@ -143,7 +143,7 @@ impl SimOperator {
         pools.collect()
     }
 
-    fn service(&self) -> Option<Process> {
+    fn service_process(&self) -> Option<Process> {
         let accounts = self.mistakes.iter().filter_map(|mistake| match mistake {
             Mistake::WrongAccount(provider) => Some(provider.clone()),
             Mistake::DroppedPool(_) | Mistake::Interrupt => None,
@@ -156,8 +156,8 @@ impl SimOperator {
             .then(|| Process::Service(file, accounts.collect()))
     }
 
-    fn standby(&self, journal: &[JournalEntry]) -> Option<Process> {
-        let (file, is_paused) = self.files[last_accepted(&self.runs, journal)?].clone();
+    fn standby_process(&self, journal: &[JournalEntry]) -> Option<Process> {
+        let (file, is_paused) = self.run_files[last_accepted(&self.runs, journal)?].clone();
         let has_standbys = file.intended.spec.standbys.is_some();
         has_standbys.then_some(Process::Standby { file, is_paused })
     }
@@ -168,8 +168,8 @@ impl SimOperator {
             None => false,
             Some((Process::Command(_), _)) => self.is_interrupted,
             Some(_) if self.command.is_some() => true,
-            Some((Process::Standby { .. }, _)) => self.service().is_some(),
-            Some((service, _)) => self.service().as_ref() != Some(service),
+            Some((Process::Standby { .. }, _)) => self.service_process().is_some(),
+            Some((service, _)) => self.service_process().as_ref() != Some(service),
         }
     }
 
@@ -182,7 +182,10 @@ impl SimOperator {
         journal: &mut Vec<JournalEntry>,
     ) -> Option<&'static str> {
         let command = self.command.take().map(Process::Command);
-        let process = command.or_else(|| self.service().or_else(|| self.standby(journal)))?;
+        let process = command.or_else(|| {
+            self.service_process()
+                .or_else(|| self.standby_process(journal))
+        })?;
         let intended = SavedFile {
             intended: Arc::clone(&self.intended),
             dropped: BTreeSet::new(),
@@ -198,7 +201,7 @@ impl SimOperator {
                 (&intended, Acceptance::Never, text)
             }
         };
-        self.files.push((file.clone(), false));
+        self.run_files.push((file.clone(), false));
         self.runs.push(RecordedRun {
             journal_start: journal.len(),
             acceptance,
@@ -240,13 +243,15 @@ impl SimOperator {
     /// Records that the running process has exited, for any reason.
     pub(super) fn on_exit(&mut self, now: Time, journal: &mut Vec<JournalEntry>) {
         let announced = self.announced_by_running(now).cloned();
-        self.announced.extend(announced.into_iter().flatten());
+        self.announced_pools.extend(announced.into_iter().flatten());
         if self.runs_command() {
-            self.files.last_mut().expect("it has begun").1 = self.is_interrupted;
+            self.run_files.last_mut().expect("it has begun").1 = self.is_interrupted;
         }
-        if let Some((own, length)) = self.real_journal.take() {
-            let starts = |entry| matches!(entry, &JournalEntry::RunStarted { .. });
-            self.has_two_states |= std::mem::replace(journal, own)[length..].iter().any(starts);
+        if let Some((real, length)) = self.real_journal.take() {
+            let is_run_start = |entry| matches!(entry, &JournalEntry::RunStarted { .. });
+            self.has_two_states |= std::mem::replace(journal, real)[length..]
+                .iter()
+                .any(is_run_start);
         }
         self.running = None;
     }
@@ -254,7 +259,7 @@ impl SimOperator {
     /// Forgets earlier runs, because an adopted state has no record of them.
     pub(super) fn forget_runs(&mut self) {
         self.runs.clear();
-        self.files.clear();
+        self.run_files.clear();
     }
 
     fn announced_by_running(&self, now: Time) -> Option<&BTreeSet<String>> {
@@ -273,7 +278,7 @@ impl SimOperator {
             return false;
         };
         file.dropped.contains(pool)
-            && !self.announced.contains(pool)
+            && !self.announced_pools.contains(pool)
             && self.announced_by_running(now).is_none()
     }
 
@@ -285,8 +290,8 @@ impl SimOperator {
 
 /// Returns the journal as it was before one of its plans.
 fn old_copy(journal: &[JournalEntry], random: u64) -> &[JournalEntry] {
-    let starts = |at: &usize| matches!(journal[*at], JournalEntry::RunStarted { .. });
-    let plans: Vec<usize> = (0..journal.len()).filter(starts).collect();
+    let is_run_start = |at: &usize| matches!(journal[*at], JournalEntry::RunStarted { .. });
+    let plans: Vec<usize> = (0..journal.len()).filter(is_run_start).collect();
     let random = random.checked_rem(plans.len() as u64);
     &journal[..random.map_or(journal.len(), |at| plans[at as usize])]
 }

@@ -1,4 +1,4 @@
-//! The orchestrator's waiting steps, failed steps and blocked resources, with their durations.
+//! Records how long the orchestrator's steps wait or keep failing, and how long resources are blocked.
 //!
 //! The timeline records only when each wait started. Waits are not part of a trace.
 

@@ -50,7 +50,7 @@ impl WorldTrafficEnv<'_> {
         Some(one_of(self.kube.node_port_endpoints(node, workload?), connection)?.0)
     }
 
-    /// Whether packets reach every pod to which this listener's health checks can be routed.
+    /// Whether packets from `node` reach every pod to which this listener's health checks can be routed.
     pub(super) fn reaches_all_pods(&self, listener: ListenerId, node: EndpointId) -> bool {
         let workload = self.listeners.workload(listener);
         let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));

@@ -29,7 +29,7 @@ pub(in crate::world) struct WorldServingEnv<'a> {
 impl WorldServingEnv<'_> {
     /// The pod for a request: the primary of a database, or else one of the endpoints that kube-proxy
     /// knows on the sender's machine.
-    fn endpoint(
+    fn pick_pod(
         &self,
         from: EndpointId,
         origin: RequestOrigin,
@@ -39,11 +39,11 @@ impl WorldServingEnv<'_> {
         if let Some(database) = self.databases.get(workload) {
             return database.primary_pod();
         }
-        let used = match origin {
+        let endpoints = match origin {
             RequestOrigin::NodePort => self.kube.node_port_endpoints(from, workload),
             RequestOrigin::Pod => self.kube.cluster_ip_endpoints(from, workload),
         };
-        one_of(used, pick)
+        one_of(endpoints, pick)
     }
 
     /// Whether the workload is a database without a primary that accepts requests.
@@ -52,7 +52,7 @@ impl WorldServingEnv<'_> {
         database.is_some_and(|database| !database.serves())
     }
 
-    /// The delays from one machine to another, and back. `call` is set if the request needs a new connection.
+    /// The delays from one machine to another, and back. `call` has the message sizes, if a new connection is needed.
     fn path_delays(
         &mut self,
         from: EndpointId,
@@ -102,7 +102,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         pick: u64,
     ) -> RequestRoute {
         let workload = WorkloadId(workload);
-        let Some((machine, pod)) = self.endpoint(from, origin, workload, pick) else {
+        let Some((machine, pod)) = self.pick_pod(from, origin, workload, pick) else {
             return RequestRoute::Refused;
         };
         let env = KubeReadEnv {
@@ -120,7 +120,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         };
         let pod = ServingPod {
             number: pod.0,
-            start: container.start,
+            start_count: container.start_count,
             machine,
         };
         let call = (origin == RequestOrigin::Pod).then(|| self.kube.service(workload).call_bytes);
@@ -143,7 +143,9 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         };
         let container = self.kube.container(&env, PodId(pod.number));
         match container {
-            Some(now) if (now.machine, now.start) == (pod.machine, pod.start) => {
+            Some(current)
+                if (current.machine, current.start_count) == (pod.machine, pod.start_count) =>
+            {
                 ContainerState::Running
             }
             Some(_) | None => ContainerState::Gone,
@@ -159,7 +161,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         let servers: Vec<EndpointId> = servers
             .filter(|at| is_reachable(at) && accepts(at))
             .collect();
-        let reads = servers.iter().filter_map(|endpoint| {
+        let read_times = servers.iter().filter_map(|endpoint| {
             let rtt = if *endpoint == from {
                 Span::ZERO
             } else {
@@ -167,13 +169,13 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
             };
             Some(rtt + read_time(self.etcd, shared, *endpoint)?)
         });
-        let reads: Vec<Span> = reads.collect();
-        if let Some(at) = pick.checked_rem(reads.len() as u64) {
+        let read_times: Vec<Span> = read_times.collect();
+        if let Some(at) = pick.checked_rem(read_times.len() as u64) {
             let service_time = match need {
                 ServingNeed::Api => self.shared.service(API_READ),
                 ServingNeed::Etcd | ServingNeed::Workload(_) => Span::ZERO,
             };
-            return ReadState::After(reads[at as usize] + service_time);
+            return ReadState::After(read_times[at as usize] + service_time);
         }
         let limit = self.etcd.map(|etcd| etcd.options().request_timeout());
         if limit.is_some_and(|limit| waited < limit) && !servers.is_empty() {

@@ -39,7 +39,7 @@ pub(in crate::world) struct WorldTrafficEnv<'a> {
 }
 
 impl WorldTrafficEnv<'_> {
-    /// Returns `None` for a machine that is not running.
+    /// The network endpoint at one end of a path. Returns `None` for a machine that is not running.
     #[inline(always)]
     fn endpoint(&self, end: PathEnd) -> Option<EndpointId> {
         match end {
@@ -56,14 +56,14 @@ impl WorldTrafficEnv<'_> {
         self.shared.service(mean) + self.shared.extra_work(endpoint, mean)
     }
 
-    /// The round trip to the pod, and the time that [`Self::ingress`] takes with these random bits, if both are certain
-    /// to succeed within the limit. `dial` is the longest round trip to the node.
+    /// The round trip to the pod, and the time that [`Self::ingress`] takes with the random `bits`, if both are certain
+    /// to succeed within `route.limit`. `max_dial` is the longest round trip from the load balancer to the node.
     #[inline(always)]
     fn fast_path_service(
         &self,
         request: ServedRequest,
         route: RequestPath,
-        dial: Span,
+        max_dial: Span,
         bits: u64,
     ) -> Option<(Span, Span)> {
         let (shared, node) = (&*self.shared, route.backend);
@@ -83,26 +83,26 @@ impl WorldTrafficEnv<'_> {
                 (to_pod, longest) = (trip.time(bits), trip.longest());
             }
         }
-        longest += dial.max(service_time(shared.pod_work, u64::MAX));
+        longest += max_dial.max(service_time(shared.pod_work, u64::MAX));
         (longest < route.limit)
             .then(|| (to_pod, to_pod + service_time(shared.pod_work, bits << 32)))
     }
 
-    /// kube-proxy on the first node that a request reaches picks one of the endpoints that it knows.
+    /// Serves a request that has reached `node`, whose kube-proxy picks one of the endpoints that it knows.
     #[inline(always)]
-    fn ingress(&mut self, request: ServedRequest, endpoint: EndpointId) -> ServeResult {
+    fn ingress(&mut self, request: ServedRequest, node: EndpointId) -> ServeResult {
         let Some(workload) = self.workload_of(request) else {
-            return ServeResult::After(self.pod_service_time(endpoint));
+            return ServeResult::After(self.pod_service_time(node));
         };
-        let pod = self.chosen_pod(Some(workload), endpoint, request.connection);
-        if pod.is_some_and(|pod| !self.reaches_pods_of(endpoint, pod)) {
+        let pod = self.chosen_pod(Some(workload), node, request.connection);
+        if pod.is_some_and(|pod| !self.reaches_pods_of(node, pod)) {
             return ServeResult::Later;
         }
         if self.serving.has_workload(workload.0) {
             self.shared.outbox.push_back(ModelEffect::Serve {
                 connection: request.connection,
                 request: request.id,
-                endpoint,
+                endpoint: node,
                 workload,
             });
             return ServeResult::Later;
@@ -114,11 +114,11 @@ impl WorldTrafficEnv<'_> {
         let Some(pod) = pod.filter(|pod| self.kube.serves(&env, workload, *pod)) else {
             return ServeResult::Fails(Span::from_ms(1));
         };
-        if pod == endpoint {
+        if pod == node {
             return ServeResult::After(self.pod_service_time(pod));
         }
         let now = self.shared.now();
-        match self.shared.net.lossless_trip(now, endpoint, pod) {
+        match self.shared.net.lossless_trip(now, node, pod) {
             Some(trip) => ServeResult::After(trip + self.pod_service_time(pod)),
             None => ServeResult::Later,
         }
@@ -279,8 +279,8 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
 
     #[inline(always)]
     fn serve(&mut self, request: ServedRequest, endpoint: EndpointId) -> ServeResult {
-        let api = request.kind != RequestKind::Ingress;
-        if api && self.is_frozen(endpoint, MachineService::Api) {
+        let is_api = request.kind != RequestKind::Ingress;
+        if is_api && self.is_frozen(endpoint, MachineService::Api) {
             return ServeResult::Later;
         }
         match request.kind {
@@ -293,9 +293,9 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
                 ServeResult::Later
             }
             RequestKind::ApiRead => match read_time(self.etcd, self.shared, endpoint) {
-                Some(takes) => {
+                Some(etcd_time) => {
                     let extra = self.shared.extra_work(endpoint, API_READ);
-                    ServeResult::After(takes + self.shared.service(API_READ) + extra)
+                    ServeResult::After(etcd_time + self.shared.service(API_READ) + extra)
                 }
                 None => {
                     self.shared.outbox.push_back(ModelEffect::Read {
@@ -320,7 +320,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         &self,
         request: ServedRequest,
         route: RequestPath,
-        [first, second]: [u64; 2],
+        [front_bits, back_bits]: [u64; 2],
     ) -> Result<PathTimes, UncertainPart> {
         let (net, balancer) = (&self.shared.net, route.load_balancer);
         let forwards = self.shared.machine_faults.is_empty()
@@ -333,11 +333,11 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         let dial = net
             .plain_trip(balancer, route.backend)
             .ok_or(UncertainPart::Back)?;
-        let times = self.fast_path_service(request, route, dial.longest(), second);
+        let times = self.fast_path_service(request, route, dial.longest(), back_bits);
         let (pod_trip, service) = times.ok_or(UncertainPart::Back)?;
         Ok(PathTimes {
-            client_trip: client.time(first),
-            backend_trip: dial.time(first << 32),
+            client_trip: client.time(front_bits),
+            backend_trip: dial.time(front_bits << 32),
             pod_trip,
             service,
         })

@@ -13,13 +13,14 @@ impl WorldView<'_> {
         mut machines: BTreeSet<String>,
     ) -> BTreeSet<String> {
         // Only clients have a location without a provider.
-        let is_hit = |place: &EndpointLocation| {
-            place.provider.is_empty()
-                && target.covers_region((place.kind, &place.region), self.manifest)
+        let is_affected = |location: &EndpointLocation| {
+            location.provider.is_empty()
+                && target.covers_region((location.kind, &location.region), self.manifest)
         };
         let endpoints = self.shared.net.endpoints();
-        let hit = endpoints.filter(|(_, endpoint)| endpoint.location.as_ref().is_some_and(is_hit));
-        machines.extend(hit.map(|(_, endpoint)| endpoint.name.clone()));
+        let affected =
+            endpoints.filter(|(_, endpoint)| endpoint.location.as_ref().is_some_and(is_affected));
+        machines.extend(affected.map(|(_, endpoint)| endpoint.name.clone()));
         machines
     }
 }

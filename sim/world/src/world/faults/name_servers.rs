@@ -11,25 +11,25 @@ use quorate_manifest::quorum::quorum;
 impl WorldView<'_> {
     /// Stops some of a provider's own name servers, so that resolvers query the others. Returns `None` if the fault
     /// affects all of them.
-    fn plan_partial_stop(&self, fault: &Fault, number: u16) -> Option<FaultPlan> {
+    fn plan_partial_stop(&self, fault: &Fault, dns_index: u16) -> Option<FaultPlan> {
         let target = fault.target.as_ref()?;
         let name = target.provider.as_ref()?;
         let mut providers = self.manifest.spec.providers.iter();
         let all = providers.find(|known| known.name == *name)?;
         let all = all.name_servers.len() as u16;
-        let hit = match target.pick {
+        let stopped = match target.pick {
             TargetPick::All | TargetPick::Leader | TargetPick::Primary => all,
             TargetPick::One => 1,
             TargetPick::Minority => (all.saturating_sub(1) / 2).max(1),
             TargetPick::Majority => quorum(u32::from(all)) as u16,
         };
-        if hit >= all {
+        if stopped >= all {
             return None;
         }
-        let text = format!("{name}: {hit} of {all} name servers down");
+        let text = format!("{name}: {stopped} of {all} name servers down");
         let stop = StoppedNameServers {
-            provider: number,
-            partial: Some((hit, all)),
+            provider: dns_index,
+            partial: Some((stopped, all)),
             killed: fault.verb == FaultVerb::ProcessKill,
         };
         Some(FaultPlan::new(vec![FaultStep::StopNameServers(stop)], text))
@@ -38,15 +38,15 @@ impl WorldView<'_> {
     /// Stops a provider's own name servers until they restart or resume.
     pub(super) fn plan_name_server_stop(&self, fault: &Fault) -> Option<FaultPlan> {
         let provider = fault.target.as_ref()?.provider.clone()?;
-        let number = self.name_servers.number(&provider)?;
-        if let Some(some) = self.plan_partial_stop(fault, number) {
-            return Some(some);
+        let dns_index = self.name_servers.number(&provider)?;
+        if let Some(plan) = self.plan_partial_stop(fault, dns_index) {
+            return Some(plan);
         }
         let killed = fault.verb == FaultVerb::ProcessKill;
         let what = if killed { "killed" } else { "paused" };
         let text = format!("{provider}: name servers {what}");
         let stop = StoppedNameServers {
-            provider: number,
+            provider: dns_index,
             partial: None,
             killed,
         };
@@ -55,13 +55,13 @@ impl WorldView<'_> {
 
     pub(super) fn plan_dns_outage(&self, fault: &Fault) -> Option<FaultPlan> {
         let provider = fault.target.as_ref()?.provider.clone()?;
-        let number = self.name_servers.number(&provider)?;
+        let dns_index = self.name_servers.number(&provider)?;
         let (control, data) = fault.planes_down();
-        if data && let Some(some) = self.plan_partial_stop(fault, number) {
-            return Some(some);
+        if data && let Some(plan) = self.plan_partial_stop(fault, dns_index) {
+            return Some(plan);
         }
         let outage = DnsOutage {
-            provider: number,
+            provider: dns_index,
             control,
             data,
         };

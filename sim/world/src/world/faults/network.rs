@@ -16,28 +16,28 @@ impl WorldView<'_> {
         fault: &Fault,
         rng: &mut SeededRng,
     ) -> Option<FaultPlan> {
-        let (from, to) = match fault.between.as_slice() {
+        let (side_a, side_b) = match fault.between.as_slice() {
             [first, second] => {
                 // An endpoint always reaches itself, so the second side is picked from the others.
-                let from = self.pick_machines(first, None, rng);
-                let is_other = |machine: &ResourceId| from.binary_search(machine).is_err();
-                let to = self.pick_machines_where(second, is_other, rng);
-                let from = self.with_clients(first, self.endpoint_names(&from));
-                let mut to = self.with_clients(second, self.endpoint_names(&to));
-                to.retain(|name| !from.contains(name));
-                (from, to)
+                let side_a = self.pick_machines(first, None, rng);
+                let is_other = |machine: &ResourceId| side_a.binary_search(machine).is_err();
+                let side_b = self.pick_machines_where(second, is_other, rng);
+                let side_a = self.with_clients(first, self.endpoint_names(&side_a));
+                let mut side_b = self.with_clients(second, self.endpoint_names(&side_b));
+                side_b.retain(|name| !side_a.contains(name));
+                (side_a, side_b)
             }
             _ => {
                 // Only one side is given, so all remaining endpoints form the other side.
                 let target = fault.target.as_ref()?;
-                let one = self.pick_machines(target, None, rng);
-                let one = self.with_clients(target, self.endpoint_names(&one));
+                let targeted = self.pick_machines(target, None, rng);
+                let targeted = self.with_clients(target, self.endpoint_names(&targeted));
                 let all = self.shared.net.endpoints().map(|(_, e)| e.name.clone());
-                let others = all.filter(|name| !one.contains(name)).collect();
-                (one, others)
+                let others = all.filter(|name| !targeted.contains(name)).collect();
+                (targeted, others)
             }
         };
-        if from.is_empty() || to.is_empty() {
+        if side_a.is_empty() || side_b.is_empty() {
             return None;
         }
         let effect = link_effect(fault);
@@ -46,7 +46,7 @@ impl WorldView<'_> {
         let sides = FaultSides::Between(sides.next()?, fault.between.get(1).cloned());
 
         let names = |side: &BTreeSet<String>| side_label(side, &self.shared.net);
-        let arrow = match effect {
+        let relation = match effect {
             _ if symmetric => "and",
             LinkEffect::Cut => "receives nothing from",
             LinkEffect::Delay { .. } | LinkEffect::Loss { .. } => "(inbound only) and",
@@ -58,11 +58,11 @@ impl WorldView<'_> {
             LinkEffect::Loss { larger_than: 0, .. } => "packet loss between",
             LinkEffect::Loss { .. } => "loss of large packets between",
         };
-        let label = format!("{what} {} {arrow} {}", names(&from), names(&to));
+        let label = format!("{what} {} {relation} {}", names(&side_a), names(&side_b));
         let links = LinkFault {
             effect,
-            receivers: from,
-            senders: to,
+            receivers: side_a,
+            senders: side_b,
             symmetric,
             sides,
         };

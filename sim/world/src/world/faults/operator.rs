@@ -39,10 +39,10 @@ impl WorldView<'_> {
 
     /// Whether the manifest has this pool, and stays valid without its machines. `quorate run` ignores invalid files.
     fn can_drop(&self, pool: &str) -> bool {
-        let mut wrong = without_pools(self.manifest, &[pool.to_owned()].into());
-        let is_changed = wrong != *self.manifest;
-        wrong.spec.resilience = Resilience::default();
-        let found = quorate_validate::validate(&wrong);
-        is_changed && found.iter().all(|it| it.severity != Severity::Error)
+        let mut scaled = without_pools(self.manifest, &[pool.to_owned()].into());
+        let is_changed = scaled != *self.manifest;
+        scaled.spec.resilience = Resilience::default();
+        let findings = quorate_validate::validate(&scaled);
+        is_changed && findings.iter().all(|it| it.severity != Severity::Error)
     }
 }

@@ -3,7 +3,7 @@
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultTarget};
 use crate::kube::RunningContainer;
-use crate::obstacle::some_names;
+use crate::obstacle::format_names;
 use crate::world::env::KubeReadEnv;
 use crate::world::view::WorldView;
 use quorate_manifest::text::count_text;
@@ -16,25 +16,31 @@ impl WorldView<'_> {
         let name = target.workload.as_deref()?;
         let primary = self.primary_of(name);
         let is_primary = |container: &RunningContainer| Some(*container) == primary;
-        let hit = target
+        let victims = target
             .pick
             .pick(self.containers_at(target), is_primary, rng);
-        let steps = hit.iter().map(|it| FaultStep::KillPod(it.pod)).collect();
-        let machines: BTreeSet<&str> = hit.iter().map(|it| self.shared.label(it.machine)).collect();
-        let pods = count_text(hit.len(), "pod");
-        (!hit.is_empty()).then(|| {
+        let steps = victims
+            .iter()
+            .map(|it| FaultStep::KillPod(it.pod))
+            .collect();
+        let machines: BTreeSet<&str> = victims
+            .iter()
+            .map(|it| self.shared.label(it.machine))
+            .collect();
+        let pods = count_text(victims.len(), "pod");
+        (!victims.is_empty()).then(|| {
             FaultPlan::new(
                 steps,
-                format!("{pods} of {name} on {}: killed", some_names(machines)),
+                format!("{pods} of {name} on {}: killed", format_names(machines)),
             )
         })
     }
 
     /// The containers of a target's workload, on the machines that match the target's other fields.
     pub(super) fn containers_at(&self, target: &FaultTarget) -> Vec<RunningContainer> {
-        let machines = target.without_workload();
+        let selector = target.without_workload();
         let mut all = self.containers_of(target.workload.as_deref().unwrap_or_default());
-        all.retain(|container| self.matches_target(&machines, container.machine));
+        all.retain(|container| self.matches_target(&selector, container.machine));
         all
     }
 

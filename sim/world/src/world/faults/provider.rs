@@ -66,13 +66,13 @@ impl WorldView<'_> {
 
     pub(super) fn plan_api_fault(&self, fault: &Fault) -> Option<FaultPlan> {
         let scope = scope(fault.target.as_ref()?)?;
-        let known = self
+        let is_known = self
             .manifest
             .spec
             .providers
             .iter()
             .any(|p| p.name == scope.provider);
-        if !known {
+        if !is_known {
             return None;
         }
         let share = fault

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The two sides of a network fault.
 #[derive(Debug, Clone)]
 pub(super) enum FaultSides {
-    /// The first target's machines receive nothing from those of the second target or, without one, from any other.
+    /// Affects packets from the second target (if `None`, from all other endpoints) to the first target.
     Between(FaultTarget, Option<FaultTarget>),
     /// Machines at this location reach no endpoint, not even each other.
     Outage(FaultTarget),
@@ -59,13 +59,13 @@ impl NetFaults {
         id
     }
 
-    /// Ends a fault. Its paths may need a handshake first.
+    /// Ends a fault. The affected mesh paths may need a handshake before they are usable again.
     pub(in crate::world) fn end(&mut self, shared: &mut SharedState, id: NetFaultId) {
         self.0.remove(&id);
         let now = shared.now();
-        let usable = shared.net.end_fault(now, id);
-        if usable > now {
-            shared.queue.at(usable, WorldEvent::PathsChanged);
+        let usable_at = shared.net.end_fault(now, id);
+        if usable_at > now {
+            shared.queue.at(usable_at, WorldEvent::PathsChanged);
         }
     }
 
@@ -76,7 +76,7 @@ impl NetFaults {
         machine: &ResourceId,
         place: &EndpointLocation,
     ) -> BTreeMap<NetFaultId, [bool; 2]> {
-        // A name or a pick refers to machines that already existed. A replacement is a different machine.
+        // A target with a name or a pick (such as `one`) selected existing machines, and not their replacements.
         let is_targeted = |target: &FaultTarget| {
             target.pick == TargetPick::All
                 && target.name.is_none()
@@ -94,11 +94,12 @@ impl NetFaults {
 
 /// Whether an endpoint is at the provider, region and zone that a target names.
 pub(super) fn is_inside(target: &FaultTarget, endpoint: &NetEndpoint) -> bool {
-    let within = |expected: &Option<String>, is: &str| expected.as_ref().is_none_or(|it| it == is);
+    let matches =
+        |expected: &Option<String>, actual: &str| expected.as_ref().is_none_or(|it| it == actual);
     endpoint.location.as_ref().is_some_and(|place| {
-        within(&target.provider, &place.provider)
-            && within(&target.region, &place.region)
-            && within(&target.zone, &place.zone)
+        matches(&target.provider, &place.provider)
+            && matches(&target.region, &place.region)
+            && matches(&target.zone, &place.zone)
     })
 }
 

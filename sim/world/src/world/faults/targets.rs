@@ -65,17 +65,19 @@ impl WorldView<'_> {
         machine: &ResourceId,
         place: &EndpointLocation,
     ) -> bool {
-        let name = machine.pool();
+        let pool = machine.pool();
         let mut pools = self.manifest.spec.node_pools.iter();
-        let none = BTreeMap::new();
+        let no_labels = BTreeMap::new();
         target.matches(&TargetCandidate {
             provider: &place.provider,
             region: &place.region,
             zone: &place.zone,
-            pool: name,
+            pool,
             name: &label(machine),
             roles: self.roles_of(machine),
-            labels: pools.find(|p| p.name == name).map_or(&none, |p| &p.labels),
+            labels: pools
+                .find(|p| p.name == pool)
+                .map_or(&no_labels, |p| &p.labels),
         })
     }
 

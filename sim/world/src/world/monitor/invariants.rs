@@ -22,10 +22,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The state that the invariants keep between checks.
 #[derive(Debug, Clone, Default)]
 pub(super) struct InvariantMemory {
-    /// Voters whose process does not run, and since when.
-    down: BTreeMap<MemberId, Time>,
+    /// Voters whose process is not running, and since when.
+    down_since: BTreeMap<MemberId, Time>,
     /// Voters and learners that are not healthy, and since when.
-    unhealthy: BTreeMap<MemberId, Time>,
+    unhealthy_since: BTreeMap<MemberId, Time>,
     avoidance: avoidance::AvoidanceMemory,
     deletions: deletions::DeletionMemory,
     /// The workers at the start of the plan, plus those that have joined, minus those that the plan has removed.

@@ -12,7 +12,7 @@ impl Observer<'_> {
         match notice {
             Notice::Converged => self.on_converged(),
             Notice::Planned { steps, blocked } if *steps > 0 || !blocked.is_empty() => {
-                self.count_workers();
+                self.note_min_workers();
                 self.note_desired_hosts();
                 self.note_dropped_machines();
             }
@@ -21,7 +21,8 @@ impl Observer<'_> {
                     && !step.ends_with("/worker")
                     && !step.ends_with("/storage") =>
             {
-                self.monitor.reach(Sometimes::MembershipChangeRefused);
+                self.monitor
+                    .note_reached(Sometimes::MembershipChangeRefused);
             }
             Notice::Refused { problems } => self.violate(Invariant::Plan, unsound_text(problems)),
             _ => {}

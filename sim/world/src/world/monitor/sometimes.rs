@@ -1,4 +1,4 @@
-//! Detects the states of `sometimes` assertions. Must not influence the world.
+//! Detects the rare states that `sometimes` assertions require some run to reach. Must not influence the world.
 
 use super::Observer;
 use crate::ids::EndpointId;
@@ -18,7 +18,8 @@ impl Observer<'_> {
                 .open_calls()
                 .any(|call| changes_membership(call.verb))
         {
-            self.monitor.reach(Sometimes::LeaderLostInMembershipChange);
+            self.monitor
+                .note_reached(Sometimes::LeaderLostInMembershipChange);
         }
     }
 
@@ -26,7 +27,7 @@ impl Observer<'_> {
     pub(in crate::world) fn on_orchestrator_lost(&mut self) {
         if self.driver.open_calls().any(|call| call.verb.mutates()) {
             self.monitor
-                .reach(Sometimes::OrchestratorKilledBeforeResponse);
+                .note_reached(Sometimes::OrchestratorKilledBeforeResponse);
         }
     }
 
@@ -34,13 +35,13 @@ impl Observer<'_> {
     pub(in crate::world) fn on_machine_lost(&mut self, endpoint: EndpointId, is_draining: bool) {
         let member = self.world.shared.member_at(endpoint).zip(self.world.etcd);
         if member.is_some_and(|(member, etcd)| etcd.config().learners.contains(member)) {
-            self.monitor.reach(Sometimes::LearnerLost);
+            self.monitor.note_reached(Sometimes::LearnerLost);
         }
         if is_draining {
-            self.monitor.reach(Sometimes::NodeLostInDrain);
+            self.monitor.note_reached(Sometimes::NodeLostInDrain);
         }
         if self.world.storage.bytes_to_copy() > 0 {
-            self.monitor.reach(Sometimes::MachineLostInRebuild);
+            self.monitor.note_reached(Sometimes::MachineLostInRebuild);
         }
     }
 
@@ -51,26 +52,26 @@ impl Observer<'_> {
         };
         let creates_machine = call.verb == Verb::Create && call.kind == Kind::Machine;
         if error.class == ErrorClass::Unknown && call.verb.mutates() {
-            self.monitor.reach(Sometimes::ChangeWithoutResponse);
+            self.monitor.note_reached(Sometimes::ChangeWithoutResponse);
         }
         if error.class == ErrorClass::Capacity
             && creates_machine
             && self.is_replacement(&call.target)
         {
-            self.monitor.reach(Sometimes::StockOutInReplacement);
+            self.monitor.note_reached(Sometimes::StockOutInReplacement);
         }
     }
 
     pub(in crate::world) fn on_traffic_note(&mut self, note: &TrafficNote) {
         if matches!(note, TrafficNote::NoBackend { .. }) {
-            self.monitor.reach(Sometimes::NoBackendLeft);
+            self.monitor.note_reached(Sometimes::NoBackendLeft);
         }
     }
 
-    /// Whether a machine of the same pool is lost.
+    /// Whether `new` counts as a replacement, because a machine of its pool is lost.
     fn is_replacement(&self, new: &ResourceId) -> bool {
-        let mut known = self.world.shared.by_machine.iter();
-        known.any(|(machine, endpoint)| {
+        let mut machines = self.world.shared.by_machine.iter();
+        machines.any(|(machine, endpoint)| {
             machine.pool() == new.pool() && !self.world.shared.runs(*endpoint)
         })
     }

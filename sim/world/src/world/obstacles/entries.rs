@@ -1,7 +1,7 @@
-//! Losses on the path from a population of clients to the nodes: DNS records, load balancers and backends.
+//! Obstacles on the path from a population (a group of clients) to the nodes: DNS records, load balancers and backends.
 
 use crate::ids::EndpointId;
-use crate::obstacle::{Obstacle, ObstacleKind, are_lost, some_names, spec_path};
+use crate::obstacle::{Obstacle, ObstacleKind, are_lost, format_names, spec_path};
 use crate::traffic::ClientTarget;
 use crate::world::view::WorldView;
 use quorate_manifest::diagnostic::Path;
@@ -46,7 +46,7 @@ impl WorldView<'_> {
                 .collect(),
         };
         let outage = match self.traffic.population(population).target {
-            ClientTarget::LoadBalancer(only) => entry.only_address_lost(only),
+            ClientTarget::LoadBalancer(machine) => entry.fixed_address_lost(machine),
             ClientTarget::Name(_) => entry.no_dns_record().or_else(|| entry.no_machine()),
         };
         match outage.or_else(|| entry.no_backend(listener)) {
@@ -55,14 +55,14 @@ impl WorldView<'_> {
             ),
             None => entry
                 .isolated_balancer(listener)
-                .or_else(|| entry.lost_address()),
+                .or_else(|| entry.stale_dns_address()),
         }
     }
 }
 
 impl EntryPoint<'_> {
     /// The labels of the lost machines among `machines`, and whether all of them are lost.
-    fn lost_of(&self, machines: &[EndpointId]) -> (Vec<&str>, bool) {
+    fn lost_among(&self, machines: &[EndpointId]) -> (Vec<&str>, bool) {
         let lost = machines.iter().filter(|it| self.lost.contains(it));
         let lost: Vec<&str> = lost.map(|it| self.world.shared.label(*it)).collect();
         let is_all = !lost.is_empty() && lost.len() == machines.len();
@@ -75,7 +75,7 @@ impl EntryPoint<'_> {
             .machines_of_pools(|pool| pools.iter().any(|it| it == pool))
     }
 
-    fn only_address_lost(&self, machine: EndpointId) -> Option<(String, Path)> {
+    fn fixed_address_lost(&self, machine: EndpointId) -> Option<(String, Path)> {
         let (name, label) = (&self.balancer.name, self.world.shared.label(machine));
         if !self.lost.contains(&machine) {
             return None;
@@ -88,7 +88,7 @@ impl EntryPoint<'_> {
     }
 
     fn no_dns_record(&self) -> Option<(String, Path)> {
-        let lost = self.world.name_servers.lost(self.world.manifest);
+        let lost = self.world.name_servers.lost_providers(self.world.manifest);
         let (at, first) = self.dns_records.first()?;
         let providers: BTreeSet<&str> = self
             .dns_records
@@ -96,14 +96,14 @@ impl EntryPoint<'_> {
             .map(|(_, dns)| &*dns.provider)
             .collect();
         providers.iter().all(|it| lost.contains(it)).then(|| {
-            let (name, providers) = (first.full_name(), some_names(&providers));
+            let (name, providers) = (first.full_name(), format_names(&providers));
             let text = format!("{name} does not resolve without {providers}");
             (text, spec_path("dns").index(*at).field("provider"))
         })
     }
 
     fn no_machine(&self) -> Option<(String, Path)> {
-        let (lost, is_all) = self.lost_of(&self.machines());
+        let (lost, is_all) = self.lost_among(&self.machines());
         is_all.then(|| {
             let (name, lost) = (&self.balancer.name, are_lost(&lost));
             let text = format!("the load balancer {name} has no machine left: {lost}");
@@ -134,7 +134,7 @@ impl EntryPoint<'_> {
     fn no_backend(&self, listener: &str) -> Option<(String, Path)> {
         let (backends, at) = self.backends(listener)?;
         let listener = &self.balancer.listeners[at];
-        let (lost, is_all) = self.lost_of(&backends);
+        let (lost, is_all) = self.lost_among(&backends);
         is_all.then(|| {
             let text = format!("{} has no backend left: {}", self.name, are_lost(&lost));
             if listener.target_pools.is_empty() {
@@ -151,25 +151,26 @@ impl EntryPoint<'_> {
     /// Finds a running load balancer that is cut off from all backends.
     fn isolated_balancer(&self, listener: &str) -> Option<Obstacle> {
         let ((backends, at), shared) = (self.backends(listener)?, self.world.shared);
-        let mut left = self
+        let mut survivors = self
             .machines()
             .into_iter()
             .filter(|it| !self.lost.contains(it));
-        let cut = left.find(|it| !backends.iter().any(|backend| shared.reaches(*it, *backend)))?;
+        let isolated =
+            survivors.find(|it| !backends.iter().any(|backend| shared.reaches(*it, *backend)))?;
         Some(Obstacle::new(
             ObstacleKind::LostAddress(self.name.to_owned()),
             format!(
                 "{} reaches no backend of {}, and still has clients",
-                shared.label(cut),
+                shared.label(isolated),
                 self.name
             ),
             self.path.field("roles").index(at),
         ))
     }
 
-    fn lost_address(&self) -> Option<Obstacle> {
+    fn stale_dns_address(&self) -> Option<Obstacle> {
         let (at, dns) = self.dns_records.first()?;
-        let machine = *self.lost_of(&self.machines()).0.first()?;
+        let machine = *self.lost_among(&self.machines()).0.first()?;
         let spec = &self.world.manifest.spec;
         let path = spec_path("dns").index(*at);
         let (why, field_path) = if dns.health_check.is_none()

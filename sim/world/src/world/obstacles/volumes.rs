@@ -10,11 +10,11 @@ impl WorldView<'_> {
         let volumes = self
             .storage
             .volume_views(&self.storage_env(), |it| it.workload == id.0);
-        let owner = format!("/data-{workload}");
+        let claim_suffix = format!("/data-{workload}");
         let is_own = |claim: &String| {
             claim
                 .rsplit_once('-')
-                .is_some_and(|it| it.0.ends_with(&owner))
+                .is_some_and(|it| it.0.ends_with(&claim_suffix))
         };
         let good = |volume: &VolumeView| {
             let replicas = volume.replicas.iter();

@@ -1,4 +1,4 @@
-//! The reactions of the control plane's failover agents to degraded machines, and to the end of an outage.
+//! The witnesses' reactions to degraded machines, which traffic avoids, and to the end of an outage.
 
 use crate::failover::SimAvoidance;
 use crate::ids::EndpointId;
@@ -9,7 +9,7 @@ use crate::world::env::WorldKubeEnv;
 use crate::world::etcd_handover::EtcdHandover;
 
 impl SimWorld {
-    /// Applies the avoidance to etcd, endpoints and databases. Returns whether a witness can write to the API.
+    /// Moves the etcd leader, endpoints and primaries off avoided machines. Returns whether a witness can write.
     pub(super) fn apply_avoidance(&mut self) -> bool {
         let witnesses = self.failover.witnesses().filter(|it| self.shared.runs(*it));
         let healthy = witnesses.filter(|it| !self.failover.avoidance(*it).machines.contains(it));
@@ -22,7 +22,7 @@ impl SimWorld {
         let mut witnesses = healthy.into_iter();
         let Some(writer) = witnesses.find(|it| env.api_writable(ApiCaller::ControlPlane(*it)))
         else {
-            self.respread.next_step = None;
+            self.respread.next_step_at = None;
             return false;
         };
         let avoidance = self.failover.avoidance(writer);
@@ -58,7 +58,7 @@ impl SimWorld {
         }
     }
 
-    /// Adds the changes since `before` to the timeline.
+    /// Notes in the timeline which machines traffic has started or stopped to avoid since `before`.
     pub(super) fn note_avoidance(&mut self, before: &SimAvoidance) {
         let after = self.failover.agreed();
         for (verb, with, without) in [("returns to", before, after), ("avoids", after, before)] {

@@ -29,8 +29,8 @@ impl SimWorld {
                 };
                 self.lose_disk(&machine, cause);
             }
-            CloudEffect::MachinePaused { machine } => self.pause(&machine, true),
-            CloudEffect::MachineResumed { machine } => self.pause(&machine, false),
+            CloudEffect::MachinePaused { machine } => self.set_paused(&machine, true),
+            CloudEffect::MachineResumed { machine } => self.set_paused(&machine, false),
             CloudEffect::Reclaimed { machine, notice } => {
                 let text = format!(
                     "{} will be reclaimed by its provider in {notice}",
@@ -55,9 +55,9 @@ impl SimWorld {
     }
 
     fn machine_up(&mut self, machine: &ResourceId, address: Ipv4Addr) {
-        let known = self.shared.find(machine);
-        let same = known.filter(|_| self.monitor.address_of(machine) == Some(address));
-        let endpoint = match same {
+        let existing = self.shared.find(machine);
+        let reused = existing.filter(|_| self.monitor.address_of(machine) == Some(address));
+        let endpoint = match reused {
             Some(endpoint) => endpoint,
             None => self.new_machine(machine),
         };
@@ -70,8 +70,8 @@ impl SimWorld {
         self.shared.net.set_forwarding(endpoint, true);
         self.configure_failover(endpoint);
         self.with_kube(|kube, env| kube.machine_started(env, endpoint));
-        let start = self.shared.start_delay(endpoint, boot);
-        self.shared.after(start, WorldEvent::Boot(endpoint, boot));
+        let delay = self.shared.start_delay(endpoint, boot);
+        self.shared.after(delay, WorldEvent::Boot(endpoint, boot));
         self.paths_changed();
     }
 
@@ -91,8 +91,8 @@ impl SimWorld {
             return;
         }
         if !self.shared.runs(endpoint) {
-            let again = WorldEvent::Boot(endpoint, boot);
-            return self.shared.after(RETRY_DELAY, again);
+            let retry = WorldEvent::Boot(endpoint, boot);
+            return self.shared.after(RETRY_DELAY, retry);
         }
         self.with_node(endpoint, SimNode::start_after_boot);
         self.paths_changed();
@@ -131,11 +131,11 @@ impl SimWorld {
         self.with_traffic(|traffic, env| traffic.machine_lost(env, endpoint));
     }
 
-    fn pause(&mut self, machine: &ResourceId, on: bool) {
+    fn set_paused(&mut self, machine: &ResourceId, is_paused: bool) {
         let Some(endpoint) = self.shared.find(machine) else {
             return;
         };
-        let power = match (self.shared.is_alive(endpoint), on) {
+        let power = match (self.shared.is_alive(endpoint), is_paused) {
             (false, _) => MachineRunState::Off,
             (true, true) => MachineRunState::Paused,
             (true, false) => MachineRunState::Running,
@@ -149,7 +149,7 @@ impl SimWorld {
             .and_then(|machine| machine.member)
         {
             self.with_etcd(|etcd, env| {
-                if on {
+                if is_paused {
                     etcd.pause(env, member)
                 } else {
                     etcd.resume(env, member)

@@ -7,7 +7,7 @@ use crate::world::clients::ClientSite;
 use crate::world::shared::distant_endpoint;
 
 impl SimWorld {
-    /// Adds a client site with its own resolvers.
+    /// Adds a client site with its own resolvers, and returns its number.
     pub fn add_site(&mut self, site: &ClientSite) -> u16 {
         let near = site.near.as_ref().map(|place| EndpointLocation {
             provider: String::new(),
@@ -37,9 +37,9 @@ impl SimWorld {
         number
     }
 
-    /// Adds clients at a site, without starting them. `through` is `balancer/listener`: the clients use the load
-    /// balancer's DNS name, or the address of its first node if it has no name. With `balancer/listener@pool/number`
-    /// they use that node's address. Returns `None` if there is no such load balancer.
+    /// Adds a population (a group of clients), without starting it. `through` is `balancer/listener`: the clients use
+    /// the load balancer's DNS name, or the address of its first node if it has no name. With
+    /// `balancer/listener@pool/number` they use that node's address. Returns `None` if there is no such load balancer.
     pub fn add_population(
         &mut self,
         name: &str,
@@ -68,7 +68,7 @@ impl SimWorld {
         if let Some(workload) = workload {
             settings.bytes.response = self.kube.service(workload).response_bytes;
         }
-        settings.resolvers = settings.site;
+        settings.resolver_group = settings.site;
         settings.target = self.view().target_of(through)?;
         self.populations.add(settings.listener, workload);
         let number = self.traffic.add_population(settings);
@@ -87,7 +87,7 @@ impl SimWorld {
         self.traffic.stop(population);
     }
 
-    /// Records the latencies of requests that start from now on separately.
+    /// Starts a new measurement period: the latencies of requests that start from now on are recorded separately.
     pub fn start_part(&mut self) {
         self.with_traffic(|traffic, env| traffic.begin_part(env));
     }

@@ -20,10 +20,10 @@ use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
 impl SimWorld {
-    /// Restores etcd as an operator would. The orchestrator stops and then resumes. Unless `heals` is set, it exits
-    /// once all control plane nodes have joined.
-    pub fn restore_etcd(&mut self, source: EtcdRestore, heals: bool) {
-        self.with_cluster(|cluster, env| cluster.restore_etcd(env, source, heals));
+    /// Restores etcd as a human operator would. The orchestrator stops and then resumes. Unless `keeps_running` is set,
+    /// it exits once all control plane nodes have joined.
+    pub fn restore_etcd(&mut self, source: EtcdRestore, keeps_running: bool) {
+        self.with_cluster(|cluster, env| cluster.restore_etcd(env, source, keeps_running));
         self.deliver_outbox();
     }
 
@@ -80,9 +80,9 @@ impl ClusterEnv for SimWorld {
         self.etcd = etcd;
     }
 
-    fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep) {
+    fn begin_step(&mut self, endpoint: EndpointId, work_id: u64, locks: bool, step: NodeStep) {
         self.with_node(endpoint, |node, env| {
-            node.start_step(env.now(), call, locks, step)
+            node.start_step(env.now(), work_id, locks, step)
         });
     }
 
@@ -96,9 +96,9 @@ impl ClusterEnv for SimWorld {
             .nodes
             .get(signer)
             .map(|it| it.read(quorate_node::paths::CA).to_owned());
-        let (cas, life) = (cas.unwrap_or_default(), self.shared.certificate_life);
+        let (cas, lifetime) = (cas.unwrap_or_default(), self.shared.certificate_life);
         let issued = self.with_node(endpoint, |node, env| {
-            node.issue_serving_certificate(&cas, env.date(), life)
+            node.issue_serving_certificate(&cas, env.date(), lifetime)
         });
         issued == Some(true)
     }

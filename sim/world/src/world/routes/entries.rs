@@ -49,7 +49,7 @@ impl SimWorld {
         }
     }
 
-    /// Sets the machines that a machine's failover agent avoids, and their provider if all of it is avoided.
+    /// Sets the machines that the agent on `machine` keeps traffic off. `provider` is set if a whole one is avoided.
     pub(in crate::world) fn set_avoidance(
         &mut self,
         machine: EndpointId,
@@ -82,8 +82,8 @@ impl SimWorld {
         let provider =
             provider.unwrap_or_else(|| panic!("{name} keeps records and is no DNS provider"));
         let settings = record_settings(&self.manifest, &mut self.listeners, resource, provider);
-        let known = self.dns_records.number(&resource.id);
-        let record = self.with_traffic(|traffic, env| match known {
+        let existing = self.dns_records.id_of(&resource.id);
+        let record = self.with_traffic(|traffic, env| match existing {
             Some(record) => {
                 traffic.configure_record(env, record, settings);
                 traffic.set_record(env, record, &endpoints);
@@ -109,8 +109,8 @@ impl SimWorld {
     pub(in crate::world) fn update_name_servers(&mut self, provider: u16) {
         let state = self.name_servers.state(provider);
         self.traffic.set_name_servers_frozen(provider, state.frozen);
-        if let Some(some) = state.some_down {
-            self.traffic.set_name_servers_down(provider, some);
+        if let Some(counts) = state.some_down {
+            self.traffic.set_name_servers_down(provider, counts);
         }
         self.with_traffic(|traffic, env| {
             traffic.set_dns_planes(env, provider, state.control, state.data);

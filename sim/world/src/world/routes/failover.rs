@@ -149,7 +149,7 @@ impl SimWorld {
         }
     }
 
-    /// A witness that cannot reach the API keeps its last view of the pods.
+    /// Gives the witnesses the ready pods of each node. A witness that cannot reach the API keeps its last view.
     fn show_pods_to_witnesses(&mut self) {
         let pods = self.kube.ready_pods_by_node();
         for witness in self.failover.witnesses().collect::<Vec<_>>() {
@@ -162,7 +162,7 @@ impl SimWorld {
     fn set_failover_alarm(&mut self) {
         let mut deadlines = self.monitor.reaction_deadlines();
         deadlines.extend(self.etcd_handover.next_attempt);
-        deadlines.extend(self.respread.next_step);
+        deadlines.extend(self.respread.next_step_at);
         if let Some(at) = self.failover.next_alarm(&self.shared, deadlines) {
             self.shared.queue.at(at, WorldEvent::PathsChanged);
         }

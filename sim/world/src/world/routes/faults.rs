@@ -21,12 +21,12 @@ pub struct AppliedFault {
     cloud_faults: Vec<CloudFaultId>,
     net_faults: Vec<NetFaultId>,
     outage: Option<OutageArea>,
-    down: Vec<ResourceId>,
+    powered_off: Vec<ResourceId>,
     paused: Vec<ResourceId>,
-    dns: Vec<DnsOutage>,
+    dns_outages: Vec<DnsOutage>,
     frozen: Vec<(EndpointId, FaultProcess)>,
     paused_name_servers: Vec<StoppedNameServers>,
-    on_machines: Vec<(EndpointId, MachineFault)>,
+    machine_faults: Vec<(EndpointId, MachineFault)>,
     interruption: Option<usize>,
     mistake: Option<Mistake>,
     /// The fault's targets and effect, for the timeline.
@@ -55,10 +55,10 @@ impl SimWorld {
         let mut plan = self.view().plan_fault(fault, rng).ok_or(error.clone())?;
         let mut applied = AppliedFault::default();
         let steps = plan.take_steps().into_iter();
-        let has_hit: Vec<bool> = steps
+        let had_effect: Vec<bool> = steps
             .map(|step| self.apply_step(step, &mut applied))
             .collect();
-        applied.label = plan.label(&has_hit).ok_or(error)?;
+        applied.label = plan.label(&had_effect).ok_or(error)?;
         self.shared
             .note(TimelineTrack::Fault, applied.label.clone());
         if let Some(area) = &applied.outage {
@@ -72,19 +72,19 @@ impl SimWorld {
 
     /// Ends a fault.
     pub fn end_fault(&mut self, applied: AppliedFault) {
-        if let Some(number) = applied.interruption {
-            self.nodes.interruptions.end(number);
+        if let Some(index) = applied.interruption {
+            self.nodes.interruptions.end(index);
         }
-        let is_persistent = !applied.cloud_faults.is_empty()
+        let needs_undo = !applied.cloud_faults.is_empty()
             || !applied.net_faults.is_empty()
-            || !applied.down.is_empty()
+            || !applied.powered_off.is_empty()
             || !applied.paused.is_empty()
-            || !applied.dns.is_empty()
+            || !applied.dns_outages.is_empty()
             || !applied.frozen.is_empty()
             || !applied.paused_name_servers.is_empty()
             || applied.mistake.is_some()
-            || !applied.on_machines.is_empty();
-        if !is_persistent {
+            || !applied.machine_faults.is_empty();
+        if !needs_undo {
             return;
         }
         self.shared
@@ -105,7 +105,7 @@ impl SimWorld {
                 self.driver.on_location_up(&mut self.shared);
             }
         }
-        for machine in applied.down {
+        for machine in applied.powered_off {
             self.with_cloud(|cloud, env| cloud.start(env, &machine));
         }
         for machine in applied.paused {
@@ -119,11 +119,11 @@ impl SimWorld {
                 self.update_name_servers(pause.provider);
             }
         }
-        for (endpoint, fault) in applied.on_machines {
+        for (endpoint, fault) in applied.machine_faults {
             self.shared.clear_machine_fault(endpoint, fault);
-            self.poll_checks();
+            self.update_polling();
         }
-        for outage in applied.dns {
+        for outage in applied.dns_outages {
             self.name_servers.end_outage(outage);
             self.update_name_servers(outage.provider);
         }
@@ -164,8 +164,8 @@ impl SimWorld {
             }
             FaultStep::Persistent(endpoint, fault) => {
                 self.shared.set_machine_fault(endpoint, fault);
-                self.poll_checks();
-                applied.on_machines.push((endpoint, fault));
+                self.update_polling();
+                applied.machine_faults.push((endpoint, fault));
             }
             FaultStep::KillPod(pod) => {
                 self.with_kube(|kube, env| kube.kill_pod(env, pod));
@@ -173,7 +173,7 @@ impl SimWorld {
             FaultStep::Dns(outage) => {
                 self.name_servers.start_outage(outage);
                 self.update_name_servers(outage.provider);
-                applied.dns.push(outage);
+                applied.dns_outages.push(outage);
             }
             FaultStep::StopNameServers(stop) => {
                 self.name_servers.stop_servers(&mut self.shared, stop);
@@ -211,7 +211,9 @@ impl SimWorld {
             _ => cloud.destroy(env, &machine),
         });
         match verb {
-            FaultVerb::NodeKill | FaultVerb::NodeStop if is_applied => applied.down.push(machine),
+            FaultVerb::NodeKill | FaultVerb::NodeStop if is_applied => {
+                applied.powered_off.push(machine)
+            }
             FaultVerb::NodePause if is_applied => applied.paused.push(machine),
             _ => {}
         }
@@ -235,8 +237,8 @@ impl SimWorld {
         }
     }
 
-    /// Polls the health checks of backends while their results can change from one instant to the next.
-    fn poll_checks(&mut self) {
+    /// Turns polling of backend health checks on or off. It is needed while results can change without an event.
+    fn update_polling(&mut self) {
         let polls = self.shared.has_unsteady_checks();
         self.with_traffic(|traffic, env| traffic.set_polling(env, polls));
     }

@@ -6,7 +6,7 @@ use crate::ids::EndpointId;
 use crate::sometimes::Sometimes;
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
-use crate::world::cluster::{add_learner, found_cluster, promote_learner};
+use crate::world::cluster::{add_learner, create_cluster, promote_learner};
 use crate::world::events::ModelEffect;
 use crate::world::nodes::NodeModels;
 use crate::world::shared::ProcessState;
@@ -37,7 +37,7 @@ impl SimWorld {
             NodeEffect::FoundsCluster {
                 heartbeat_ms,
                 election_ms,
-            } => found_cluster(self, endpoint, heartbeat_ms, election_ms),
+            } => create_cluster(self, endpoint, heartbeat_ms, election_ms),
             NodeEffect::OpensRestoredData => {
                 self.with_cluster(|cluster, env| cluster.start_restored(env, endpoint));
             }
@@ -69,15 +69,15 @@ impl SimWorld {
         }
     }
 
-    /// Runs `action` on a node, and fails the steps that it returns with a broken connection.
+    /// Runs `action` on a node. It returns the work IDs of interrupted steps, which then fail with a broken connection.
     pub(super) fn break_steps(
         &mut self,
         endpoint: EndpointId,
         action: fn(&mut SimNode, &mut dyn NodeEnv) -> Vec<u64>,
     ) {
-        for call in self.with_node(endpoint, action).into_iter().flatten() {
+        for work_id in self.with_node(endpoint, action).into_iter().flatten() {
             let broken = ApiError::new(ErrorClass::Unknown, "the connection broke");
-            let ended = ModelEffect::StepFinished(call, Box::new(Err(broken)));
+            let ended = ModelEffect::StepFinished(work_id, Box::new(Err(broken)));
             self.shared.outbox.push_back(ended);
         }
     }
@@ -92,7 +92,7 @@ impl SimWorld {
             format!("orchestrator crashes in the middle of a procedure on {label}")
         };
         self.shared.note(TimelineTrack::Fault, text);
-        self.monitor.reach(Sometimes::ProcedureInterrupted);
+        self.monitor.note_reached(Sometimes::ProcedureInterrupted);
         if reboots {
             self.with_cloud(|cloud, env| cloud.reboot(env, &id));
         } else {
@@ -204,7 +204,7 @@ impl SimWorld {
         if !self.shared.kill_process(endpoint, process) {
             return false;
         }
-        if let Some(member) = self.member_in(endpoint, process) {
+        if let Some(member) = self.member_if_etcd(endpoint, process) {
             self.with_etcd(|etcd, env| etcd.crash(env, member));
         } else if matches!(process, FaultProcess::KubeApiserver | FaultProcess::Haproxy) {
             self.with_traffic(|traffic, env| traffic.process_died(env, endpoint));
@@ -216,7 +216,7 @@ impl SimWorld {
     /// Freezes a process. Returns false if it does not exist or is not running.
     pub(in crate::world) fn freeze(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let is_frozen = self.shared.freeze(endpoint, process);
-        if is_frozen && let Some(member) = self.member_in(endpoint, process) {
+        if is_frozen && let Some(member) = self.member_if_etcd(endpoint, process) {
             self.with_etcd(|etcd, env| etcd.pause(env, member));
         }
         is_frozen
@@ -225,7 +225,7 @@ impl SimWorld {
     /// Resumes a frozen process, unless it died or its machine was powered off in the meantime.
     pub(super) fn thaw(&mut self, endpoint: EndpointId, process: FaultProcess) {
         if self.shared.thaw(endpoint, process)
-            && let Some(member) = self.member_in(endpoint, process)
+            && let Some(member) = self.member_if_etcd(endpoint, process)
         {
             self.with_etcd(|etcd, env| etcd.resume(env, member));
         }
@@ -241,7 +241,7 @@ impl SimWorld {
         if !self.shared.respawn(endpoint, process, boot) {
             return;
         }
-        if let Some(member) = self.member_in(endpoint, process) {
+        if let Some(member) = self.member_if_etcd(endpoint, process) {
             self.with_etcd(|etcd, env| etcd.start(env, member));
         } else if process == FaultProcess::Haproxy {
             self.traffic.load_balancer_restarted(endpoint);
@@ -250,7 +250,7 @@ impl SimWorld {
     }
 
     /// The machine's etcd member, if `process` is etcd.
-    fn member_in(&self, endpoint: EndpointId, process: FaultProcess) -> Option<MemberId> {
+    fn member_if_etcd(&self, endpoint: EndpointId, process: FaultProcess) -> Option<MemberId> {
         self.shared
             .member_at(endpoint)
             .filter(|_| process == FaultProcess::Etcd)

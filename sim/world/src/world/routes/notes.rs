@@ -1,5 +1,5 @@
-//! Turns notes from etcd, Kubernetes and the traffic model into timeline entries, measurements, and effects on other
-//! models.
+//! Turns notes (reports of what happened) from etcd, Kubernetes and the traffic model into timeline entries,
+//! measurements, and effects on other models.
 
 use crate::etcd::EtcdNote;
 use crate::ids::{EndpointId, ListenerId, RecordId};
@@ -23,7 +23,7 @@ impl SimWorld {
         self.shared.take_notes()
     }
 
-    /// Forgets which states of `sometimes` assertions have been reached so far.
+    /// Forgets which of the rare states that `sometimes` assertions look for have been reached so far.
     pub fn forget_reached(&mut self) {
         self.monitor.forget_reached();
     }
@@ -90,27 +90,33 @@ impl SimWorld {
 
     pub(in crate::world) fn on_traffic(&mut self, note: TrafficNote) {
         let label = |machine: EndpointId| self.shared.label(machine).to_owned();
-        let role = |role: ListenerId| self.listeners.name(role);
-        let record = |record: RecordId| self.dns_records.name(record);
+        let listener_name = |listener_name: ListenerId| self.listeners.name(listener_name);
+        let record_name = |record_name: RecordId| self.dns_records.name(record_name);
         let (track, text) = match note {
-            TrafficNote::AddressLeft { record: r, machine } => {
-                let text = format!("DNS removes {} from {}", label(machine), record(r));
+            TrafficNote::AddressLeft {
+                record: id,
+                machine,
+            } => {
+                let text = format!("DNS removes {} from {}", label(machine), record_name(id));
                 return self.shared.note_event(TimelineEvent::DnsChanged, text);
             }
-            TrafficNote::AddressEntered { record: r, machine } => {
-                let text = format!("DNS adds {} to {}", label(machine), record(r));
+            TrafficNote::AddressEntered {
+                record: id,
+                machine,
+            } => {
+                let text = format!("DNS adds {} to {}", label(machine), record_name(id));
                 return self.shared.note_event(TimelineEvent::DnsChanged, text);
             }
-            TrafficNote::AllAddressesUnhealthy { record: r } => (
+            TrafficNote::AllAddressesUnhealthy { record: id } => (
                 TimelineTrack::Entry,
                 format!(
                     "all addresses of {} are unhealthy, so DNS returns all of them",
-                    record(r)
+                    record_name(id)
                 ),
             ),
             TrafficNote::BackendDown {
                 load_balancer,
-                listener: r,
+                listener: id,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -118,12 +124,12 @@ impl SimWorld {
                     "{}: {} down for {}",
                     label(load_balancer),
                     label(machine),
-                    role(r)
+                    listener_name(id)
                 ),
             ),
             TrafficNote::BackendUp {
                 load_balancer,
-                listener: r,
+                listener: id,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -131,15 +137,19 @@ impl SimWorld {
                     "{}: {} up for {}",
                     label(load_balancer),
                     label(machine),
-                    role(r)
+                    listener_name(id)
                 ),
             ),
             TrafficNote::NoBackend {
                 load_balancer,
-                listener: r,
+                listener: id,
             } => (
                 TimelineTrack::Entry,
-                format!("{}: no backend left for {}", label(load_balancer), role(r)),
+                format!(
+                    "{}: no backend left for {}",
+                    label(load_balancer),
+                    listener_name(id)
+                ),
             ),
             TrafficNote::PopulationFails { population, cause } => {
                 let name = self.monitor.population(population);
@@ -165,12 +175,12 @@ impl SimWorld {
             KubeNote::Node { machine, ready } => {
                 self.wake_failover();
                 let node = self.shared.label(machine);
-                let (event, how) = if ready {
+                let (event, status) = if ready {
                     (TimelineEvent::NodeReady(node.to_owned()), "Ready")
                 } else {
                     (TimelineEvent::NodeNotReady(node.to_owned()), "NotReady")
                 };
-                let text = format!("node {node} {how}");
+                let text = format!("node {node} {status}");
                 self.shared.note_event(event, text);
             }
             KubeNote::Exited {

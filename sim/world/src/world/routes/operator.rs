@@ -1,4 +1,4 @@
-//! Applies the operator's actions to the orchestrator: one process stops, and the next one starts.
+//! Applies the human operator's actions to the orchestrator: one process stops, and the next one starts.
 
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
@@ -9,8 +9,8 @@ use quorate_reconcile::engine::Safeguards;
 use quorate_reconcile::seam::Event;
 
 impl SimWorld {
-    /// Gives the orchestrator its real safeguards, and an operator who can make mistakes. Call this before the first
-    /// start. `notice` is how long `quorate run` announces removals.
+    /// Gives the orchestrator its real safeguards, and a human operator who can make mistakes. Call this before the
+    /// first start. `notice` is how long `quorate run` announces a removal before it executes it.
     pub fn add_operator(&mut self, notice: Span) {
         self.driver.set_safeguards(Safeguards {
             notice,
@@ -38,7 +38,7 @@ impl SimWorld {
         self.driver.schedule_restart(&mut self.shared);
     }
 
-    /// Adopts the cluster, which is the advice that the operator gets for two copies of a state.
+    /// Runs `quorate adopt`, as Quorate advises when machines belong to two copies of a state.
     pub(super) fn adopt_cluster(&mut self) {
         self.shared.note(TimelineTrack::Engine, "quorate adopt");
         self.restart_without_journal();

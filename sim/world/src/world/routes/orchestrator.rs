@@ -74,18 +74,18 @@ impl SimWorld {
     }
 
     pub(in crate::world) fn on_control(&mut self, event: DriverTimer) {
-        let current = |start: u32| start == self.driver.starts();
+        let is_current = |start: u32| start == self.driver.starts();
         match event {
-            DriverTimer::Handover(start) if current(start) => self.force_handover(),
-            DriverTimer::Start(start) if current(start) && self.driver.engine().is_none() => {
+            DriverTimer::Handover(start) if is_current(start) => self.force_handover(),
+            DriverTimer::Start(start) if is_current(start) && self.driver.engine().is_none() => {
                 self.driver.start(&mut self.shared);
                 self.send_to_engine(Event::Start);
             }
-            DriverTimer::Wake(start) if current(start) => self.send_to_engine(Event::Wake),
-            DriverTimer::Launch(start, call) if current(start) => self.launch(call),
-            DriverTimer::Deadline(start, call) if current(start) => self.time_out(call),
-            DriverTimer::Work(number) => {
-                self.with_cluster(|cluster, env| cluster.continue_call(env, number))
+            DriverTimer::Wake(start) if is_current(start) => self.send_to_engine(Event::Wake),
+            DriverTimer::Launch(start, call) if is_current(start) => self.launch(call),
+            DriverTimer::Deadline(start, call) if is_current(start) => self.time_out(call),
+            DriverTimer::Work(work_id) => {
+                self.with_cluster(|cluster, env| cluster.continue_call(env, work_id))
             }
             DriverTimer::Snapshot => self.with_cluster(SimCluster::snapshot_if_due),
             DriverTimer::Restore => self.with_cluster(SimCluster::await_restored_api),

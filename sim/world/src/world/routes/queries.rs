@@ -101,7 +101,7 @@ impl SimWorld {
         self.view().failed_calls()
     }
 
-    /// All parameters that are drawn at random once per run.
+    /// The names and values of the run's parameters: random draws, etcd's settings and measured round trips.
     #[must_use]
     pub fn parameters(&self) -> Vec<(String, String)> {
         self.view().parameters()
@@ -119,7 +119,7 @@ impl SimWorld {
         self.view().last_pod()
     }
 
-    /// All facts that are true now. Pods after `last_old_pod` are new.
+    /// The facts about the cluster for a recording, as they are now. Pods created after `last_old_pod` count as new.
     #[must_use]
     pub fn facts(&self, obstacles: &[&Obstacle], last_old_pod: Option<PodId>) -> Vec<ClusterFact> {
         self.view().facts(&self.monitor, obstacles, last_old_pod)
@@ -158,7 +158,7 @@ impl SimWorld {
         self.view().lost_machines()
     }
 
-    /// The obstacles for requests. They change only when machines or the timeline change.
+    /// The obstacles on the path of clients' requests. They change only when machines or the timeline change.
     #[must_use]
     pub fn obstacles_of_requests(&self, lost: &BTreeSet<EndpointId>) -> Vec<Obstacle> {
         self.view().obstacles_of_requests(lost)
@@ -193,7 +193,7 @@ impl SimWorld {
     #[inline]
     #[must_use]
     pub fn engine_exit(&self) -> Option<&EngineExit> {
-        self.driver.ending()
+        self.driver.exit()
     }
 
     /// The journal so far.
@@ -217,10 +217,10 @@ impl SimWorld {
     /// The providers whose DNS records do not resolve now, because of an outage.
     #[must_use]
     pub fn lost_dns_providers(&self) -> Vec<&str> {
-        self.name_servers.lost(&self.manifest)
+        self.name_servers.lost_providers(&self.manifest)
     }
 
-    /// Whether a condition holds now.
+    /// Whether a condition that a fault can wait for is true now.
     #[must_use]
     pub fn condition_holds(&self, condition: FaultCondition) -> bool {
         let etcd = self.etcd.as_ref();

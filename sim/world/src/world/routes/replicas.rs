@@ -17,7 +17,7 @@ impl SimWorld {
             let Some(database) = self.view().database_view(workload) else {
                 continue;
             };
-            let done = match call.verb {
+            let result = match call.verb {
                 Verb::SwitchOver => self.switch_over(workload, &database, &machine),
                 Verb::Retire => self.retire(workload, &database, &machine),
                 _ if call.target == machine.replicas() => {
@@ -25,7 +25,7 @@ impl SimWorld {
                 }
                 _ => self.release_replica(workload, &database, &machine),
             };
-            outcome = done.and(outcome);
+            outcome = result.and(outcome);
         }
         outcome
     }
@@ -36,8 +36,8 @@ impl SimWorld {
         database: &DatabaseView,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
-        let mut own = database.replicas.iter().filter(|it| it.machine == *machine);
-        if !own.any(|replica| replica.state == ReplicaState::Primary) {
+        let mut local = database.replicas.iter().filter(|it| it.machine == *machine);
+        if !local.any(|replica| replica.state == ReplicaState::Primary) {
             return Ok(());
         }
         let accepts_pods = |replica: &&ReplicaView| {
@@ -51,15 +51,15 @@ impl SimWorld {
         };
         let others = database.replicas.iter().filter(|it| it.machine != *machine);
         let current = others.filter(|it| it.state == ReplicaState::Current);
-        let Some(next) = current.filter(accepts_pods).min_by_key(is_being_removed) else {
+        let Some(successor) = current.filter(accepts_pods).min_by_key(is_being_removed) else {
             return Err(busy(format!(
                 "no replica of {} can take over",
                 database.name
             )));
         };
-        let next = self.volume_of(workload, next).slot as usize;
+        let successor = self.volume_of(workload, successor).slot as usize;
         let model = &mut self.databases.get_mut(workload).model;
-        model.switch_over(self.shared.now(), next);
+        model.switch_over(self.shared.now(), successor);
         Err(busy(format!("{} switches over", database.name)))
     }
 

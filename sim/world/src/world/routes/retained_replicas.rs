@@ -1,4 +1,4 @@
-//! The orchestrator's calls about the retained volumes of database replicas: rolling back to them, and releasing them.
+//! The orchestrator's calls that roll back to, or release, the volume that a removed database replica left behind.
 
 use crate::ids::EndpointId;
 use crate::kube::WorkloadId;

@@ -44,7 +44,7 @@ pub struct WorldSettings {
     /// How long a machine may be unreachable before the orchestrator replaces it.
     pub repair_timeout: Span,
     /// The time from a crash of the orchestrator to its restart.
-    pub restart: Span,
+    pub restart_delay: Span,
 }
 
 /// The round trip between the orchestrator and any other endpoint.
@@ -67,7 +67,7 @@ impl SimWorld {
             serving: crate::serving::SimServing::default(),
             databases: WorldDatabases::default(),
             traffic: SimTraffic::new(*seed),
-            driver: SimDriver::new(task(settings), settings.restart),
+            driver: SimDriver::new(task(settings), settings.restart_delay),
             monitor: WorldMonitor::default(),
             manifest: Arc::clone(manifest),
             cluster: SimCluster::default(),
@@ -95,7 +95,7 @@ impl SimWorld {
         world
     }
 
-    /// Sets the mean service time of a pod without a limit or dependencies.
+    /// Sets the mean service time of a pod without a throughput limit or dependencies.
     pub fn set_pod_work(&mut self, mean: Span) {
         self.shared.pod_work = mean.max(Span::from_us(1));
     }

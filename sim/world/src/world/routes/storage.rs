@@ -85,7 +85,7 @@ impl SimWorld {
         let text = match note {
             StorageNote::Writable(id, true) => format!("{} is writable again", claim(id)),
             StorageNote::Writable(id, false) => {
-                self.monitor.reach(Sometimes::VolumeUnwritable);
+                self.monitor.note_reached(Sometimes::VolumeUnwritable);
                 format!("{} is not writable", claim(id))
             }
             StorageNote::Rebuilt(id, machine) => {
@@ -112,7 +112,7 @@ impl SimWorld {
             return self.volume_move_call(call, volume);
         }
         let (machine, now) = (call.target.machine(), self.shared.now());
-        let done = match call.verb {
+        let result = match call.verb {
             _ if call.target.is_of_databases() => return self.replica_call(call),
             Verb::Evict | Verb::Detach => {
                 for node in self.shared.endpoints_of(&machine) {
@@ -133,7 +133,8 @@ impl SimWorld {
             }
             other => panic!("the storage cannot {other} {}", call.target),
         };
-        done.map(|()| Reply::Done)
+        result
+            .map(|()| Reply::Done)
             .map_err(|why| ApiError::new(ErrorClass::Busy, why))
     }
 

@@ -58,8 +58,8 @@ impl SimWorld {
             }
             MoveAction::Return => {
                 match self.start_move(id, std::slice::from_ref(&moving.source.id)) {
-                    Ok(back) => {
-                        let undone = std::mem::replace(&mut moving, back);
+                    Ok(return_move) => {
+                        let undone = std::mem::replace(&mut moving, return_move);
                         (moving.state.is_return, moving.undoes) = (true, Some(Box::new(undone)));
                     }
                     Err(error) => response = error,
@@ -95,11 +95,11 @@ impl SimWorld {
         let moving = self
             .storage
             .new_move(id, target)
-            .filter(|it| self.move_node(&it.source) == MoveNode::Ready);
+            .filter(|it| self.node_state(&it.source) == MoveNode::Ready);
         moving.ok_or_else(|| refusal(ErrorClass::Invalid, "its node is not Ready, or has lost it"))
     }
 
-    fn move_node(&self, end: &MoveEnd) -> MoveNode {
+    fn node_state(&self, end: &MoveEnd) -> MoveNode {
         let node = self.view().storage_env().node(end.machine);
         match (node.is_registered, node.is_ready) {
             (false, _) => MoveNode::Gone,
@@ -115,16 +115,16 @@ impl SimWorld {
         candidates: &[ResourceId],
     ) -> MoveFacts {
         let pod = self.kube.claimant(WorkloadId(id.workload), id.slot);
-        let copy = moving.take_result();
-        let is_about_to_stop = moving.state.phase == MovePhase::Copying && copy.is_some();
+        let copy_result = moving.take_result();
+        let is_about_to_stop = moving.state.phase == MovePhase::Copying && copy_result.is_some();
         let fits = !is_about_to_stop
             || self
                 .view()
                 .volume_targets(id)
                 .contains(&moving.target.machine);
         MoveFacts {
-            source: self.move_node(&moving.source),
-            target: self.move_node(&moving.target),
+            source: self.node_state(&moving.source),
+            target: self.node_state(&moving.target),
             source_stays: candidates.contains(&moving.source.id),
             is_feasible: fits && candidates.contains(&moving.target.id),
             may_lose_target: names_machine(&self.manifest.spec.volumes.may_lose, &moving.target.id),
@@ -135,7 +135,7 @@ impl SimWorld {
                 .map(str::to_owned),
             not_ready: (!self.view().is_claimant_ready(id))
                 .then(|| "its pod is not Ready".to_owned()),
-            copy,
+            copy: copy_result,
         }
     }
 

@@ -58,9 +58,9 @@ impl SimWorld {
         endpoint: EndpointId,
         workload: WorkloadId,
     ) {
-        let number = u64::from(request.slot) << 32 | u64::from(request.generation);
+        let packed_id = u64::from(request.slot) << 32 | u64::from(request.generation);
         self.with_serving(|serving, env| {
-            serving.serve(env, number, connection, endpoint, workload.0)
+            serving.serve(env, packed_id, connection, endpoint, workload.0)
         });
     }
 }

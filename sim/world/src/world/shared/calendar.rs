@@ -6,7 +6,7 @@
 //! age of snapshots. Must not know what a scenario plans.
 
 use super::SharedState;
-use crate::timeline::long_span;
+use crate::timeline::format_span;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::hash_name;
 
@@ -18,8 +18,8 @@ const DAY_S: u64 = 86_400;
 /// How far the calendar is ahead of the clock.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Calendar {
-    /// Each entry is a clock time, and the calendar's total lead from that time on.
-    ahead: Vec<(Time, Span)>,
+    /// Each entry is a clock time, and how far the calendar is ahead from that time on.
+    offsets: Vec<(Time, Span)>,
     /// The time skipped since the last timeline entry.
     unnoted: Span,
 }
@@ -27,14 +27,14 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// The date of an instant on the clock.
     pub(crate) fn date_of(&self, at: Time) -> Time {
-        let mut skips = self.ahead.iter().rev();
+        let mut skips = self.offsets.iter().rev();
         let ahead = skips.find(|(since, _)| *since <= at);
         ahead.map_or(at, |(_, ahead)| at + *ahead)
     }
 
     fn skip(&mut self, now: Time, span: Span) {
-        let ahead = self.ahead.last().map_or(Span::ZERO, |(_, ahead)| *ahead);
-        self.ahead.push((now, ahead + span));
+        let ahead = self.offsets.last().map_or(Span::ZERO, |(_, ahead)| *ahead);
+        self.offsets.push((now, ahead + span));
         self.unnoted += span;
     }
 
@@ -46,7 +46,7 @@ impl Calendar {
         }
         let date = self.date_of(now).since(Time::ZERO).as_secs();
         let (day, hour, minute) = (date / DAY_S, date / 3_600 % 24, date / 60 % 60);
-        let skipped = long_span(skipped);
+        let skipped = format_span(skipped);
         Some(format!(
             "day {day}, {hour:02}:{minute:02}, after {skipped} without a change"
         ))
@@ -67,18 +67,18 @@ impl SharedState {
         let cas = endpoints.clone();
         let cas = cas.filter_map(|endpoint| self.ca_expiry(endpoint));
         let machines = endpoints.filter_map(|endpoint| self.machine(endpoint));
-        let ends = machines.filter_map(|machine| machine.certificates.next_expiry(date));
-        let ends = ends.chain(cas.filter(|end| *end > date));
+        let expiries = machines.filter_map(|machine| machine.certificates.next_expiry(date));
+        let expiries = expiries.chain(cas.filter(|end| *end > date));
         let opens = self.maintenance_opens();
         let opens = opens.map(|opens_s| Time::ZERO + Span::from_secs(opens_s));
-        let dates = ends.chain(opens).map(|at| at.since(date));
+        let dates = expiries.chain(opens).map(|at| at.since(date));
         dates.fold(LONGEST_SKIP, Span::min)
     }
 
     /// Lets the calendar advance while the clock stands still.
     pub(crate) fn skip_time(&mut self, span: Span) {
         assert!(span <= self.skippable(), "{span} pass over a date");
-        self.chain.add(hash_name("skip"), span.0);
+        self.hash_chain.add(hash_name("skip"), span.0);
         self.calendar.skip(self.now(), span);
     }
 }

@@ -1,6 +1,6 @@
 //! Certificate authorities (CAs) on nodes: their lifetime, and which of them a node trusts, according to its files.
 //!
-//! When a CA expires, so does every certificate that it has signed, and new connections of their owners fail.
+//! When a CA expires, so does every certificate that it has signed, and new connections with those certificates fail.
 
 use super::SharedState;
 use crate::ids::EndpointId;
@@ -24,14 +24,14 @@ pub(crate) struct NodeCas {
 }
 
 impl NodeCas {
-    pub(crate) fn of(found: &NodeTrust<'_>) -> Option<Self> {
+    pub(crate) fn of(trust: &NodeTrust<'_>) -> Option<Self> {
         let date = |name: &str| name.parse().ok().map(Time);
         Some(Self {
-            trusted: [date(found.trusted.first()?)?, date(found.trusted.last()?)?],
-            signer: date(found.signer)?,
-            next: found.next.and_then(date),
-            stage: found.stage,
-            is_control_plane: found.is_control_plane,
+            trusted: [date(trust.trusted.first()?)?, date(trust.trusted.last()?)?],
+            signer: date(trust.signer)?,
+            next: trust.next.and_then(date),
+            stage: trust.stage,
+            is_control_plane: trust.is_control_plane,
         })
     }
 
@@ -58,13 +58,13 @@ impl SharedState {
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
         let (now_s, first) = (seconds(self.date()), cas.trusted[0]);
         let end_s = seconds(first + self.ca_life);
-        let all = CertificateReport::new(seconds(first), end_s, now_s);
+        let validity = CertificateReport::new(seconds(first), end_s, now_s);
         let (issued_s, desired) = (seconds(cas.newest()), (self.ca_issued_after, now_s));
-        Some(CaReport::new(issued_s, all, cas.stage, desired))
+        Some(CaReport::new(issued_s, validity, cas.stage, desired))
     }
 
-    /// Describes a node that no longer has mutual trust with this node. Workers have no connections to each other.
-    pub(crate) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
+    /// Describes a node that no longer has mutual trust with this node. Skips pairs of workers, which never connect.
+    pub(crate) fn trust_problem(&self, endpoint: EndpointId) -> Option<String> {
         let node = |endpoint: EndpointId| {
             let machine = self.powered_machine(endpoint)?;
             Some((machine.cas?, &machine.label))

@@ -22,7 +22,7 @@ use quorate_model::call::CertificateReport;
 pub(crate) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);
 
 /// The processes with a certificate that kubeadm issues.
-const ISSUED: [FaultProcess; 2] = [FaultProcess::Etcd, FaultProcess::KubeApiserver];
+const KUBEADM_PROCESSES: [FaultProcess; 2] = [FaultProcess::Etcd, FaultProcess::KubeApiserver];
 
 /// The certificates on one machine. All times are calendar dates: see `calendar`.
 #[derive(Debug, Clone, Default)]
@@ -39,7 +39,7 @@ impl SimCertificates {
     fn issue(&mut self, now: Time, life: Span) {
         let end = now + life;
         self.issued = Some(now);
-        for process in ISSUED {
+        for process in KUBEADM_PROCESSES {
             self.expiries[process as usize] = Some(end);
         }
         self.controllers_expiry = Some(end);
@@ -74,7 +74,7 @@ impl SimCertificates {
     /// A control plane node's report about these certificates.
     fn report(&self, now: Time) -> Option<CertificateReport> {
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
-        let ends = ISSUED
+        let ends = KUBEADM_PROCESSES
             .iter()
             .filter_map(|process| self.expiries[*process as usize]);
         let (issued, first_end) = (self.issued?, ends.min()?);
@@ -91,14 +91,14 @@ impl SharedState {
     /// certificates follow from this method.
     fn expired_since(&self, endpoint: EndpointId, process: FaultProcess) -> Option<Time> {
         let certificates = &self.machine(endpoint)?.certificates;
-        let first = match (
+        let expiry = match (
             certificates.expiries[process as usize],
             self.ca_expiry(endpoint),
         ) {
             (Some(own), Some(ca)) => own.min(ca),
             (own, ca) => own.or(ca)?,
         };
-        (first <= self.date()).then_some(first)
+        (expiry <= self.date()).then_some(expiry)
     }
 
     /// Whether new connections of this process succeed.
@@ -106,26 +106,28 @@ impl SharedState {
         self.expired_since(endpoint, process).is_none()
     }
 
-    /// Whether kubelets and controllers have a connection to the machine's API server.
+    /// Whether kubelets and controllers stay connected to the machine's API server, even if its certificate expired.
     pub(crate) fn keeps_clients(&self, endpoint: EndpointId) -> bool {
         let expired = self.expired_since(endpoint, FaultProcess::KubeApiserver);
         expired.is_none_or(|since| !self.api_started_after(endpoint, since))
     }
 
-    /// Whether the machine's API server has a connection to its local etcd member.
+    /// Whether the machine's API server is still connected to its local etcd member, despite any expired certificate.
     pub(crate) fn keeps_etcd(&self, endpoint: EndpointId) -> bool {
         let Some(since) = self.expired_since(endpoint, FaultProcess::Etcd) else {
             return true;
         };
-        let member_from = self
+        let member_start = self
             .machine(endpoint)
             .and_then(|known| known.member_started_at);
         let is_older = |from: Time| self.calendar.date_of(from) <= since;
-        member_from.is_none_or(is_older) && !self.api_started_after(endpoint, since)
+        member_start.is_none_or(is_older) && !self.api_started_after(endpoint, since)
     }
 
     fn api_started_after(&self, endpoint: EndpointId, since: Time) -> bool {
-        let started = self.machine(endpoint).and_then(|machine| machine.api_from);
+        let started = self
+            .machine(endpoint)
+            .and_then(|machine| machine.api_serves_at);
         started.is_some_and(|started| self.calendar.date_of(started) > since)
     }
 

@@ -5,7 +5,7 @@
 
 use super::{ORCHESTRATOR, SharedState};
 use crate::ids::EndpointId;
-use crate::obstacle::some_names;
+use crate::obstacle::format_names;
 use quorate_manifest::time::Span;
 use quorate_model::jump_nodes::{MachineSite, RouteKind, routes};
 use std::net::Ipv4Addr;
@@ -25,15 +25,17 @@ impl SharedState {
 
     /// The routes to a private machine, each with the machine to which the orchestrator connects.
     fn routes_to(&self, target: EndpointId) -> Vec<(RouteKind, EndpointId)> {
-        let own = self.site(target);
+        let target_site = self.site(target);
         let machines = self.by_machine.values().copied();
         let public = machines.filter(|it| !self.net.endpoint(*it).behind_nat);
         let sites: Vec<_> = public.map(|it| self.site(it)).collect();
-        let all = routes(&own, &sites).into_iter();
+        let all = routes(&target_site, &sites).into_iter();
         all.filter_map(|route| {
             let first_hop = match &route.jump_node {
                 Some(jump_node) => self.find(jump_node),
-                None => Some(target).filter(|_| self.routed_networks.contains(&own.underlay)),
+                None => {
+                    Some(target).filter(|_| self.routed_networks.contains(&target_site.underlay))
+                }
             };
             Some((route.kind, first_hop?))
         })
@@ -80,7 +82,7 @@ impl SharedState {
         if hops.iter().any(is_usable) {
             return None;
         }
-        let names = some_names(hops.iter().map(|it| self.label(*it)));
+        let names = format_names(hops.iter().map(|it| self.label(*it)));
         Some(match hops.len() {
             0 => "its network has no jump node yet".to_owned(),
             1 => format!("its jump node {names} is unreachable"),

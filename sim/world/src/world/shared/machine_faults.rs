@@ -1,7 +1,7 @@
 //! Faults of machines that keep running: slow disks and CPUs, expired certificates, and pods that are cut off.
 //!
-//! Models query this module for the effects of such a fault. A machine without one costs one comparison, and no random
-//! draw depends on these faults. Must not know how a fault picks its targets.
+//! Models query this module for the effects of such a fault. For a machine without faults, a query costs one
+//! comparison. No random draw depends on these faults. Must not know how a fault picks its targets.
 
 mod disk;
 mod pods;

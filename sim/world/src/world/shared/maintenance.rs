@@ -26,7 +26,7 @@ impl SimMaintenance {
 }
 
 impl SharedState {
-    /// When the maintenance window opens. `None` if there is no window, or while it is open.
+    /// When the maintenance window opens, in calendar seconds. `None` if there is no window, or while it is open.
     pub(crate) fn maintenance_opens(&self) -> Option<u64> {
         let window = &self.maintenance.as_ref()?.window;
         window.next_opening_s(self.date().since(Time::ZERO).as_secs())

@@ -17,7 +17,7 @@ pub(crate) struct MeshEnd {
     /// The peers that the machine was configured with.
     peers: PeerTable,
     /// `peers` contains this machine with its current key.
-    knows_itself: bool,
+    has_own_key: bool,
 }
 
 impl MeshEnd {
@@ -46,7 +46,7 @@ impl SharedState {
         peers.collect()
     }
 
-    /// For each of these peers, the default relay node to which a machine's agent returns. Both are mesh addresses.
+    /// The mesh addresses of each peer and its default relay node. Empty unless the agent fails back to default relays.
     pub(crate) fn default_relays(
         &self,
         endpoint: EndpointId,
@@ -70,9 +70,9 @@ impl SharedState {
             return a == b;
         };
         // Two machines that find their own keys in the same table know each other.
-        let same = || one.mesh.peers.fingerprint() == other.mesh.peers.fingerprint();
-        let alike = one.mesh.knows_itself && other.mesh.knows_itself && same();
-        a == b || alike || (one.mesh.knows(other) && other.mesh.knows(one))
+        let same_table = || one.mesh.peers.fingerprint() == other.mesh.peers.fingerprint();
+        let share_table = one.mesh.has_own_key && other.mesh.has_own_key && same_table();
+        a == b || share_table || (one.mesh.knows(other) && other.mesh.knows(one))
     }
 
     /// Updates the key and the peers of a machine.
@@ -89,7 +89,7 @@ impl SharedState {
             self.net.set_relay_nodes(endpoint, relay_nodes);
         }
         self.machine_mut(endpoint).mesh = MeshEnd {
-            knows_itself: key.is_some() && own == key,
+            has_own_key: key.is_some() && own == key,
             key,
             peers,
         };
@@ -126,14 +126,14 @@ impl SharedState {
         let mut missing = BTreeSet::new();
         for (at, machine) in machines().enumerate() {
             let table = &machine.mesh.peers;
-            let known = tables.iter().position(|(known, _)| *known == table);
-            let known = known.unwrap_or_else(|| {
+            let index = tables.iter().position(|(index, _)| *index == table);
+            let index = index.unwrap_or_else(|| {
                 let unknown = |(_, other): &(usize, &SimMachine)| !machine.mesh.knows(other);
                 let unknown = machines().enumerate().filter(unknown);
                 tables.push((table, unknown.map(|(other, _)| other).collect()));
                 tables.len() - 1
             });
-            let others = tables[known].1.iter().filter(|other| **other != at);
+            let others = tables[index].1.iter().filter(|other| **other != at);
             missing.extend(others.map(|other| (at.min(*other), at.max(*other))));
         }
         let pairs = missing.into_iter();
@@ -163,7 +163,7 @@ pub(crate) mod tests {
             seed: Seed(seed),
             mode,
             repair_timeout: Span::from_secs(300),
-            restart: Span::from_secs(5),
+            restart_delay: Span::from_secs(5),
         })
     }
 
@@ -217,7 +217,7 @@ pub(crate) mod tests {
             let endpoints: Vec<EndpointId> = ours.iter().map(find).collect();
             let end = &mut world.shared.machine_mut(endpoints[0]).mesh;
             end.peers = forget(&end.peers, &ours[1]);
-            end.knows_itself = false;
+            end.has_own_key = false;
             let found = missing_tunnels(&mut world);
             let others = if of_all {
                 &endpoints[1..]

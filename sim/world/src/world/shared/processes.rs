@@ -43,7 +43,7 @@ const MAX_RECHECK_DELAY: Span = Span::from_secs(15);
 /// The delay before a start that is not possible now is retried.
 pub(crate) const RETRY_DELAY: Span = Span::from_secs(1);
 
-/// The states of the processes on one machine, and how often its containers died.
+/// The states of the processes on one machine, and for each container the number of deaths and the time of the last.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MachineProcesses {
     /// Indexed by [`FaultProcess`].
@@ -68,9 +68,9 @@ impl MachineProcesses {
 
     /// Records the death of a container, and returns the back-off until the kubelet restarts it.
     fn back_off(&mut self, process: FaultProcess, now: Time) -> Span {
-        let known = self.deaths.get(&process).copied();
-        let known = known.filter(|(_, last)| now.since(*last) <= BACK_OFF_MAX.times(2));
-        let deaths = known.map_or(0, |(count, _)| count);
+        let recent = self.deaths.get(&process).copied();
+        let recent = recent.filter(|(_, last)| now.since(*last) <= BACK_OFF_MAX.times(2));
+        let deaths = recent.map_or(0, |(count, _)| count);
         self.deaths.insert(process, (deaths + 1, now));
         match deaths {
             0 => Span::ZERO,
@@ -169,10 +169,10 @@ impl SharedState {
         if state.processes.state(process) != ProcessState::Dead {
             return false;
         }
-        let container = matches!(process, FaultProcess::Etcd | FaultProcess::KubeApiserver);
+        let is_container = matches!(process, FaultProcess::Etcd | FaultProcess::KubeApiserver);
         // No container restarts without the kubelet, and nothing restarts on a paused machine.
         let has_kubelet = state.processes.state(FaultProcess::Kubelet) == ProcessState::Running;
-        if !self.runs(endpoint) || container && !has_kubelet {
+        if !self.runs(endpoint) || is_container && !has_kubelet {
             self.after(RETRY_DELAY, WorldEvent::Respawn(endpoint, process, boot));
             return false;
         }
@@ -201,20 +201,20 @@ impl SharedState {
     }
 
     fn random_delay(&self, endpoint: EndpointId, (min, max): (Span, Span)) -> Span {
-        let key = mix_of(endpoint, self.now());
+        let key = stream_key(endpoint, self.now());
         let mut rng = self.seed.stream_of(key, "respawn");
         rng.between(min, max)
     }
 }
 
-fn mix_of(endpoint: EndpointId, now: Time) -> u64 {
+fn stream_key(endpoint: EndpointId, now: Time) -> u64 {
     quorate_model::random::mix(u64::from(endpoint)) ^ now.0
 }
 
 fn has_process(machine: &SimMachine, process: FaultProcess) -> bool {
     match process {
         FaultProcess::Etcd => machine.member.is_some() && machine.has_etcd_pod,
-        FaultProcess::KubeApiserver => machine.api_from.is_some(),
+        FaultProcess::KubeApiserver => machine.api_serves_at.is_some(),
         // A fault targets only machines whose role has this process.
         FaultProcess::Kubelet | FaultProcess::Haproxy => true,
         FaultProcess::NameServer => false,

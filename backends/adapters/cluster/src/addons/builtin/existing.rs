@@ -15,7 +15,7 @@ const BUILT_IN: &str = "quorate.dev/built-in";
 /// Kubernetes still honors this older annotation of a default StorageClass.
 const IS_DEFAULT_BETA: &str = "storageclass.beta.kubernetes.io/is-default-class";
 
-/// An object that exists in every installation of a project, and so identifies one.
+/// An object that exists in every installation of an upstream project, and so reveals an existing installation.
 struct Landmark {
     collection: &'static str,
     kind: &'static str,
@@ -49,7 +49,7 @@ pub(super) fn label_as_ours(object: &mut Value) {
 /// Changes the objects of an add-on so that the cluster keeps its default StorageClass.
 ///
 /// # Errors
-/// `Invalid`: the cluster has another installation of the same project. Others as for the API.
+/// `Invalid`: the cluster has another installation of the same project. Errors of the Kubernetes API keep their class.
 pub(in crate::addons) async fn respect_existing(
     client: &Client,
     builtin: Builtin,
@@ -60,6 +60,7 @@ pub(in crate::addons) async fn respect_existing(
     respect(&existing, builtin, objects)
 }
 
+/// The pure part of [`respect_existing`]. `existing` has the cluster's objects of the [`Landmark`]'s kind.
 pub(super) fn respect(
     existing: &[Value],
     builtin: Builtin,

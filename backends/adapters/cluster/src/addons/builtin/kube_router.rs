@@ -22,12 +22,12 @@ const FIREWALL_ONLY: [&str; 5] = [
 /// The volumes that kube-router would use to install its own pod network, or to read a kubeconfig.
 const UNUSED_VOLUMES: [&str; 4] = ["cni-conf-dir", "kube-router-cfg", "kubeconfig", "host-opt"];
 
-/// The bridge isolates pods from other machines in the node's network with a rule in the `filter` table. kube-router
-/// accepts all traffic that no policy forbids before that rule, so this rule is in an earlier table.
+/// Isolates bridged pods from other machines in the node's network. The bridge has such a rule in the `filter` table,
+/// but kube-router accepts traffic before that rule applies, so this rule is in the earlier `mangle` table.
 const NO_NEIGHBORS: &str = "FORWARD -t mangle ! -i quorate+ -o quorate-pods \
                             -m conntrack ! --ctstate ESTABLISHED,RELATED,DNAT -j DROP";
 
-/// `ranges` are the arguments for the addresses and ports of Services.
+/// Adapts the upstream objects. `ranges` are kube-router's arguments for the address and port ranges of Services.
 pub(super) fn adapt(
     objects: &mut Vec<Value>,
     ranges: &[String],
@@ -41,7 +41,7 @@ pub(super) fn adapt(
     }
     router["imagePullPolicy"] = json!("IfNotPresent");
     set_arguments(router, ranges);
-    // With requests, its pods would preempt others on full nodes. kube-proxy has none either.
+    // With resource requests, kube-router's pods would preempt others on full nodes. kube-proxy has none either.
     remove_field(router, "resources");
     remove_unused_volumes(&mut router["volumeMounts"]);
     let health = json!({"host": "127.0.0.1", "path": "/healthz", "port": 20_244});
@@ -73,13 +73,13 @@ fn set_arguments(router: &mut Value, ranges: &[String]) {
     let mut ours = FIREWALL_ONLY.to_vec();
     ours.extend(ranges.iter().map(String::as_str));
     let given = router["args"].as_array().into_iter().flatten();
-    let mut all: Vec<&str> = given.filter_map(Value::as_str).collect();
-    all.retain(|old| {
+    let mut args: Vec<&str> = given.filter_map(Value::as_str).collect();
+    args.retain(|old| {
         ours.iter()
             .all(|new| new.split('=').next() != old.split('=').next())
     });
-    all.extend(ours);
-    router["args"] = json!(all);
+    args.extend(ours);
+    router["args"] = json!(args);
 }
 
 fn remove_unused_volumes(list: &mut Value) {

@@ -7,7 +7,7 @@ use quorate_model::call::ApiError;
 use quorate_model::graph::builtin::PROVISIONER_TOLERATION;
 use serde_json::{Value, json};
 
-/// The name of its StorageClass.
+/// The name of the provisioner's StorageClass.
 pub(super) const CLASS: &str = "local-path";
 /// The annotation of a default StorageClass.
 pub(super) const IS_DEFAULT: &str = "storageclass.kubernetes.io/is-default-class";

@@ -16,8 +16,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 const DELETE_POLICY: &str = "helm.sh/hook-delete-policy";
-const INSTALL: [&str; 2] = ["pre-install", "post-install"];
-const UPGRADE: [&str; 2] = ["pre-upgrade", "post-upgrade"];
+const INSTALL_EVENTS: [&str; 2] = ["pre-install", "post-install"];
+const UPGRADE_EVENTS: [&str; 2] = ["pre-upgrade", "post-upgrade"];
 
 /// The existing objects that the hooks of the next revision delete and create again.
 #[derive(Default)]
@@ -35,9 +35,9 @@ impl RecreatedHooks {
         next: &RenderedChart,
     ) -> Result<Self, ApiError> {
         let events = if history.needs_install {
-            INSTALL
+            INSTALL_EVENTS
         } else {
-            UPGRADE
+            UPGRADE_EVENTS
         };
         let mut found = Self::default();
         for hook in &next.hooks {
@@ -92,8 +92,8 @@ fn loses_data(id: &ObjectId, hook: &Value, live: &Value) -> bool {
         // The object was meant to exist only while the hooks run.
         _ if lists_any(live, DELETE_POLICY, &["hook-succeeded"]) => false,
         "Namespace" | "PersistentVolume" | "PersistentVolumeClaim" | "StatefulSet" => true,
-        // The chart replaces it in every upgrade, as is common for the credentials of a migration Job.
-        _ if lists_any(hook, HOOK, &UPGRADE) => false,
+        // The chart replaces the object in every upgrade, as is common for the credentials of a migration Job.
+        _ if lists_any(hook, HOOK, &UPGRADE_EVENTS) => false,
         "Secret" => live["data"]
             .as_object()
             .into_iter()

@@ -33,7 +33,7 @@ impl ChartRemovals {
         let id = |object: &Value| ObjectId::of(object, addon.namespace());
         let mut seen: Vec<ObjectId> = next.objects.iter().map(id).collect();
         let current: Vec<String> = seen.iter().map(ToString::to_string).collect();
-        let (mut deleted, mut kept, mut users) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut deleted, mut kept, mut survivors) = (Vec::new(), Vec::new(), Vec::new());
         for (at, revision) in history.live.iter().enumerate() {
             // Helm compares the next revision only with the deployed one.
             let prunes = addon.prune && at == 0 && !history.needs_install;
@@ -49,24 +49,24 @@ impl ChartRemovals {
                 let name = id.to_string();
                 // If the next revision has the same name, only the object's API version has changed.
                 let must_keep =
-                    current.contains(&name) || may_hold_data(&id) || is_reserved(addon, &live);
+                    current.contains(&name) || may_hold_data(&id) || is_protected(addon, &live);
                 if prunes && !must_keep && may_delete(&name) {
                     deleted.push((id, live));
                 } else {
                     kept.push(id);
-                    users.push(live);
+                    survivors.push(live);
                 }
             }
         }
         for id in leftovers {
             if !deleted.is_empty() && !seen.contains(id) {
-                users.extend(api.get(id).await?);
+                survivors.extend(api.get(id).await?);
             }
         }
-        while let Some(user) = users.pop() {
-            for (id, live) in deleted.extract_if(.., |(_, live)| uses(&user, live)) {
+        while let Some(survivor) = survivors.pop() {
+            for (id, live) in deleted.extract_if(.., |(_, live)| uses(&survivor, live)) {
                 kept.push(id);
-                users.push(live);
+                survivors.push(live);
             }
         }
         let deleted = deleted.into_iter().map(|(id, _)| id).collect();
@@ -84,7 +84,7 @@ impl ChartRemovals {
 }
 
 /// Whether an object has the resource policy `keep`, or was moved to another release.
-fn is_reserved(addon: &Addon, live: &Value) -> bool {
+fn is_protected(addon: &Addon, live: &Value) -> bool {
     let annotations = &live["metadata"]["annotations"];
     let differs = |key: &str, own: &str| annotations[key].as_str().is_some_and(|it| it != own);
     annotations[POLICY] == "keep"

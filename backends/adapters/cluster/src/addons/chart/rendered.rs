@@ -33,7 +33,7 @@ impl RenderedChart {
         }
     }
 
-    /// Less exact than a dry run, because Helm may assume APIs that differ from the cluster's.
+    /// Runs `helm template`. This is less exact than a dry run, because Helm may assume other APIs than the cluster's.
     pub(in crate::addons) async fn template(
         helm: &HelmRelease,
         flags: &[&str],

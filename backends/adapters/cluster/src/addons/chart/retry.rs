@@ -1,7 +1,7 @@
 //! Updates the objects that a failed installation has created, before the installation is repeated.
 //!
-//! Without server-side apply, `helm install` adopts them as if they had not changed since the earlier attempt. It would
-//! remove no field, and would not update custom resources at all.
+//! Without server-side apply, `helm install` adopts these objects as if they had not changed since the earlier attempt.
+//! It would remove no field, and would not update custom resources at all.
 
 use super::rendered::objects_of;
 use crate::addons::apply::ObjectClient;
@@ -35,10 +35,10 @@ pub(super) async fn update_objects(
 
 /// The JSON merge patch that turns `old` into `new`.
 fn merge_patch(old: &Value, new: &Value) -> Value {
-    let Some(before) = old.as_object().filter(|_| new.is_object()) else {
+    let Some(old_fields) = old.as_object().filter(|_| new.is_object()) else {
         return new.clone();
     };
-    let keys = before
+    let keys = old_fields
         .keys()
         .chain(new.as_object().into_iter().flat_map(Map::keys));
     let changed = keys.filter(|key| old[key] != new[key]);

@@ -1,4 +1,4 @@
-//! Decides whether one object needs another. When uncertain, assumes that it does: a wrong guess only keeps an object.
+//! Decides whether one object needs another. When uncertain, assumes so: a wrong guess only prevents a deletion.
 
 use crate::addons::readiness::is_custom;
 use quorate_kubernetes::ObjectId;
@@ -73,12 +73,12 @@ fn binds(binding: &Value, account: &Value) -> bool {
 
 /// Whether a name occurs as a whole word, as in a reference, an argument or a URL. Labels and selectors do not count.
 fn mentions(value: &Value, name: &Value) -> bool {
-    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '-';
     match (value, name) {
         (Value::String(text), Value::String(name)) => {
             text.match_indices(name.as_str()).any(|(at, _)| {
-                !text[..at].ends_with(is_in_name)
-                    && !text[at + name.len()..].starts_with(is_in_name)
+                !text[..at].ends_with(is_name_char)
+                    && !text[at + name.len()..].starts_with(is_name_char)
             })
         }
         (Value::Array(items), _) => items.iter().any(|it| mentions(it, name)),

@@ -10,7 +10,7 @@ const SERVICE: &str = "/api/v1/namespaces/kube-system/services/kube-dns";
 
 /// The Deployment as kubeadm writes it.
 fn deployment(image: &str) -> Value {
-    let mut object = reference("apps/v1", "Deployment", COREDNS);
+    let mut object = object_stub("apps/v1", "Deployment", COREDNS);
     object["spec"] = json!({
         "replicas": 2,
         "selector": {"matchLabels": {"k8s-app": "kube-dns"}},
@@ -33,7 +33,7 @@ fn deployment(image: &str) -> Value {
 }
 
 fn service() -> Value {
-    let mut object = reference("v1", "Service", KUBE_DNS);
+    let mut object = object_stub("v1", "Service", KUBE_DNS);
     object["spec"] = json!({"clusterIP": "10.96.0.10", "selector": {"k8s-app": "kube-dns"}});
     object
 }

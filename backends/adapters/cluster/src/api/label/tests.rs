@@ -113,7 +113,7 @@ fn label_patch_changes_only_owned_annotations() {
     let second = annotated(&[("example.com/team", "shop")]);
     let changed = patched(&there, &label_patch(&there, &second, false, None).unwrap());
     let mut notes = changed.metadata.annotations.clone().unwrap();
-    notes.remove(OWNED);
+    notes.remove(OWNED_KEY);
     let expected = [("example.com/team", "shop"), ("theirs", "1")];
     assert_eq!(
         notes,

@@ -66,7 +66,7 @@ async fn only_a_request_that_matches_its_machine_is_approved() {
         "metadata": {"name": "a", "resourceVersion": "1"},
         "spec": {
             "signerName": "kubernetes.io/kubelet-serving", "username": "system:node:shop-w-1",
-            "groups": [NODES], "usages": ["digital signature", "server auth"],
+            "groups": [NODES_GROUP], "usages": ["digital signature", "server auth"],
         },
     });
     merge(&mut matching, &request_for("shop-w-1", NAMES));

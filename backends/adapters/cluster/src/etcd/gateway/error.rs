@@ -49,14 +49,14 @@ impl EtcdError {
 /// meanings, which etcd's messages distinguish (`api/v3rpc/rpctypes/error.go`). Returns `None` if it is unknown whether
 /// the request was executed.
 fn error_class(code: i64, message: &str) -> Option<ErrorClass> {
-    let says = |text: &str| message.contains(text);
-    if says("in sync with leader") {
+    let mentions = |text: &str| message.contains(text);
+    if mentions("in sync with leader") {
         return Some(ErrorClass::Busy);
     }
-    if says("unhealthy cluster") || says("not enough started members") {
+    if mentions("unhealthy cluster") || mentions("not enough started members") {
         return Some(ErrorClass::Refused);
     }
-    if says("no leader") || says("not capable") {
+    if mentions("no leader") || mentions("not capable") {
         return Some(ErrorClass::Retryable);
     }
     match code {

@@ -110,7 +110,7 @@ async fn download_resumes_after_each_broken_connection() {
         node.dir(&stream).join("saved").exists()
     });
     fs::remove_file(node.path("stream")).unwrap();
-    stream.length = MIN_CHUNK;
+    stream.chunk_len = MIN_CHUNK;
     let (all, end) = download(&mut stream).await;
     assert!(all == content(), "{} bytes", all.len());
     assert_eq!(end, Ok(SavedChunk::End));

@@ -1,4 +1,4 @@
-//! The objects that a backup or a restore reads, and which claims the nodes back up.
+//! Reads the Kubernetes objects that a backup or a restore needs, and selects the claims that the nodes back up.
 
 use crate::api::{Pages, is_finished};
 use crate::storage::node_lookup::HOSTNAME;
@@ -60,7 +60,10 @@ impl ClusterObjects {
     }
 
     /// The claims that the nodes back up, with their volumes. `backup_volume.sh` has the same rules.
-    pub(super) fn scheduled(&self, manifest: &Manifest) -> Vec<(String, &PersistentVolume)> {
+    pub(super) fn claims_to_back_up(
+        &self,
+        manifest: &Manifest,
+    ) -> Vec<(String, &PersistentVolume)> {
         let scheduled = self.claims.iter().filter_map(|claim| {
             let name = full_name(claim);
             let volume = self
@@ -87,7 +90,7 @@ pub(super) fn is_ephemeral(claim: &PersistentVolumeClaim) -> bool {
     claim.owner_references().iter().any(|it| it.kind == "Pod")
 }
 
-/// The node and the path of a volume that is a directory on one named node, whether it is fenced or not.
+/// The node and path of a volume that is a directory on one named node. Ignores the rule added by `binding::fenced`.
 pub(super) fn directory_of(volume: &PersistentVolume) -> Option<(&str, &str)> {
     let spec = volume.spec.as_ref()?;
     let path = spec.local.as_ref().map(|it| &it.path);

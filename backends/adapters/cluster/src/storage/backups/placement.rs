@@ -47,7 +47,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     }
 }
 
-/// A StatefulSet creates a pod only when the earlier ones are Ready. Until then, another of its pods stands in for it.
+/// Another pod of the claim's StatefulSet, as a stand-in: the claim's own pod exists only once earlier ones are Ready.
 fn sibling_pod<'a>(objects: &'a ClusterObjects, claim: &str) -> Option<&'a Pod> {
     objects
         .pods
@@ -67,7 +67,7 @@ fn nodes_for<'a>(
 ) -> Result<Vec<&'a Node>, String> {
     let mut pod = pod.clone();
     if is_sibling {
-        // Under its own name, the sibling would be unbound first, which would free its capacity for the new pod.
+        // Rename the copy, or the scheduler would unbind the sibling first and count its resources as free.
         pod.metadata.name = Some(format!("{}-next", pod.name_any()));
     }
     pod.spec.get_or_insert_default().node_name = None;
@@ -87,13 +87,13 @@ fn accepts_any_pod(node: &Node) -> bool {
     !is_cordoned(node) && taints.all(|it| it.effect == "PreferNoSchedule")
 }
 
-/// Counts the same StatefulSet's volumes on a node, and all volumes on it. Their pods may not be scheduled yet.
+/// Counts a node's volumes: those of the claim's StatefulSet, and all. Pods are not counted, as they may be pending.
 fn volume_counts(objects: &ClusterObjects, claim: &str, node: &str) -> (usize, usize) {
-    let here = objects
+    let on_node = objects
         .volumes
         .iter()
         .filter(|it| directory_of(it).is_some_and(|it| it.0 == node));
-    let claims: Vec<_> = here.filter_map(volumes::claim).collect();
+    let claims: Vec<_> = on_node.filter_map(volumes::claim).collect();
     (
         claims.iter().filter(|it| are_siblings(it, claim)).count(),
         claims.len(),

@@ -12,16 +12,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const RECORDS: &str = "/api/v1/namespaces/kube-system/configmaps";
+const CONFIG_MAPS: &str = "/api/v1/namespaces/kube-system/configmaps";
 const LABEL: &str = "quorate.dev/volume-restore";
-/// After a restore of etcd, the controller manager has to start and win its election.
+/// Long enough for the controller manager to start and win its leader election after a restore of etcd.
 const BINDING_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The claims whose PersistentVolume is being replaced.
 pub(in crate::storage) async fn restoring(
     requests: &ApiRequests,
 ) -> Result<BTreeSet<String>, ApiError> {
-    let records: Vec<ConfigMap> = requests.list(RECORDS, LABEL).await?;
+    let records: Vec<ConfigMap> = requests.list(CONFIG_MAPS, LABEL).await?;
     let claims = records
         .iter()
         .map(|it| Ok(volumes::reserved_for(&new_volume(it)?)));
@@ -51,17 +51,17 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             "metadata": {"name": name, "labels": {LABEL: "binding"}},
             "data": {"volume": json!(new).to_string(), "replaces": old.uid()},
         });
-        self.request(async |it| it.apply(RECORDS, &record).await)
+        self.request(async |it| it.apply(CONFIG_MAPS, &record).await)
             .await?;
         self.replace(new).await?;
-        self.request(async |it| it.delete(RECORDS, &name).await)
+        self.request(async |it| it.delete(CONFIG_MAPS, &name).await)
             .await
     }
 
     /// Recreates the volumes that an interrupted command has deleted.
     pub(super) async fn finish_rebinding(&self) -> Result<(), ApiError> {
         let records: Vec<ConfigMap> = self
-            .request(async |it| it.list(RECORDS, LABEL).await)
+            .request(async |it| it.list(CONFIG_MAPS, LABEL).await)
             .await?;
         for record in records {
             let new = new_volume(&record)?;
@@ -81,7 +81,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             if is_claimed && is_deleted {
                 self.replace(&new).await?;
             }
-            self.request(async |it| it.delete(RECORDS, &name).await)
+            self.request(async |it| it.delete(CONFIG_MAPS, &name).await)
                 .await?;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! The volumes of a cluster whose etcd was restored onto new machines.
+//! Recovers the volumes of a cluster whose etcd was restored onto new machines.
 
 use super::VolumeBackupClient;
 use super::objects::{DATABASE_LABEL, directory_of, full_name, is_ephemeral, is_provisioned};
@@ -28,7 +28,7 @@ pub struct RecoveredClaims {
 pub enum ClaimRecovery {
     /// The claim has the data of its last backup.
     Restored(Box<RestoredClaim>),
-    /// This node still has the claim's files, which may be newer than any backup.
+    /// The named node still has the claim's files, which may be newer than any backup.
     Kept(String),
     /// The user has deleted the claim.
     Deleted,
@@ -79,14 +79,14 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// As for the API.
     pub async fn prepare_recovery(&self) -> Result<RecoveredClaims, ApiError> {
         self.finish_rebinding().await?;
-        // Both copies of a volume that was being moved are lost.
+        // Drop the records of unfinished volume moves, because both their source and their target are lost.
         let moves = self.request(MoveRecord::list).await?;
         for record in moves {
             self.request(async |it| record.delete(it).await).await?;
         }
         let objects = self.objects().await?;
         let mut claims = RecoveredClaims::default();
-        for (claim, volume) in objects.scheduled(&self.access.manifest) {
+        for (claim, volume) in objects.claims_to_back_up(&self.access.manifest) {
             // The kubelet does not mount a `local` volume whose directory is missing. It may create a `hostPath`,
             // and a new machine may come with the empty directory of a static volume.
             let cannot_mount = is_local(volume) && is_provisioned(volume);
@@ -109,11 +109,15 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         Ok(claims)
     }
 
-    /// Restores the last backup that the cluster `uid` made of a claim. Idempotent.
+    /// Restores the claim's last backup that was made by the cluster with the given UID. Idempotent.
     ///
     /// # Errors
     /// As [`Self::restore`].
-    pub async fn recover(&self, claim: &str, uid: Option<u64>) -> Result<ClaimRecovery, ApiError> {
+    pub async fn recover(
+        &self,
+        claim: &str,
+        cluster_uid: Option<u64>,
+    ) -> Result<ClaimRecovery, ApiError> {
         self.finish_rebinding().await?;
         let objects = self.objects().await?;
         let Some((volume, (node, path))) = objects
@@ -140,7 +144,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         let request = ClaimRestore {
             claim,
             backup: None,
-            uid,
+            cluster_uid,
             node: None,
         };
         let restored = Box::pin(self.restore_in_place(&request, PodStatuses::FromBackup)).await?;

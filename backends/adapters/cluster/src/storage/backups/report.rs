@@ -1,4 +1,4 @@
-//! What a node reports about its backups, as `backup_node.sh` writes it.
+//! Parses a node's report about its backups, which `backup_node.sh` writes.
 
 use super::objects::{ClusterObjects, claim_uid};
 use quorate_manifest::manifest::Manifest;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 /// The Node annotation that contains the report.
 pub(super) const ANNOTATION: &str = "quorate.dev/volume-backups";
-/// The keys of a report that are not UIDs of claims.
+/// The report keys for the etcd backup and for a failure of the whole node. All other keys are UIDs of claims.
 pub(super) const ETCD: &str = "etcd";
 pub(super) const NODE: &str = "node";
 
@@ -26,10 +26,11 @@ pub(super) struct BackupRecord {
 
 /// A report that cannot be parsed counts as a failure of its node.
 pub(super) fn parse(text: &str) -> NodeReport {
-    serde_json::from_str(text).unwrap_or_else(|_| failed("its report cannot be read".to_owned()))
+    serde_json::from_str(text)
+        .unwrap_or_else(|_| failure_report("its report cannot be read".to_owned()))
 }
 
-fn failed(why: String) -> NodeReport {
+fn failure_report(why: String) -> NodeReport {
     let record = BackupRecord {
         error: Some(why),
         ..BackupRecord::default()
@@ -40,9 +41,9 @@ fn failed(why: String) -> NodeReport {
 /// The result of a backup that the user has started.
 #[derive(Debug)]
 pub struct BackupResult {
-    /// The claim, `etcd`, or the name of a node that has failed.
+    /// What the result is about: a claim, `etcd`, or the name of a node that has failed.
     pub subject: String,
-    /// Whether files changed during a backup that no command had prepared.
+    /// Whether files changed during the backup, although no pre-backup command had prepared the volume.
     pub changing: bool,
     /// The error, if the backup failed.
     pub error: Option<String>,
@@ -61,14 +62,15 @@ pub(super) fn results(
     };
     let (mut results, mut records) = (Vec::new(), NodeReport::new());
     for (node, output) in outputs {
-        let mut report = output.map_or_else(|error| failed(error.detail), |text| parse(&text));
+        let mut report =
+            output.map_or_else(|error| failure_report(error.detail), |text| parse(&text));
         match report.remove(NODE) {
             // The node's other records are from earlier backups.
             Some(failure) => results.push(result(node, failure)),
             None => records.append(&mut report),
         }
     }
-    let claims = objects.scheduled(manifest);
+    let claims = objects.claims_to_back_up(manifest);
     let etcd = (!claims.is_empty() || records.contains_key(ETCD)).then(|| (ETCD.to_owned(), ETCD));
     let claims = claims
         .into_iter()

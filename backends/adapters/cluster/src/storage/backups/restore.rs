@@ -21,14 +21,14 @@ use serde_json::{Value, json};
 /// The default directory of local-path-provisioner.
 const VOLUMES_DIRECTORY: &str = "/opt/local-path-provisioner";
 
-/// What to restore.
+/// A request to restore one claim from a backup.
 pub struct ClaimRestore<'a> {
     /// The claim whose backup is read, as `namespace/name`.
     pub claim: &'a str,
-    /// A prefix of a backup's ID. The default is the newest backup of the cluster `uid`.
+    /// A prefix of a backup's ID. The default is the newest backup made by the cluster `cluster_uid`.
     pub backup: Option<&'a str>,
     /// The UID of the cluster that made the backup.
-    pub uid: Option<u64>,
+    pub cluster_uid: Option<u64>,
     /// The node that gets the data, if the user has chosen one.
     pub node: Option<&'a str>,
 }
@@ -46,7 +46,7 @@ pub enum RestoreTarget<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PodStatuses {
     Current,
-    /// The statuses may be those of the lost cluster.
+    /// The statuses come from an etcd backup, and may describe the lost cluster.
     FromBackup,
 }
 
@@ -117,7 +117,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     ) -> Result<RestoredClaim, ApiError> {
         self.finish_rebinding().await?;
         let objects = self.objects().await?;
-        let uid = self
+        let volume_uid = self
             .unused_volume(&objects, request.claim, statuses)
             .await?
             .uid();
@@ -134,7 +134,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             .unused_volume(&objects, request.claim, statuses)
             .await
             .map_err(|it| leftover_error(&it.detail))?;
-        if old.uid() != uid {
+        if old.uid() != volume_uid {
             return Err(leftover_error(
                 "its PersistentVolume was replaced during the restore",
             ));
@@ -157,7 +157,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         Ok(restored)
     }
 
-    /// The volume of a claim, unless a pod may be writing to it or it is being moved.
+    /// Returns the volume of a claim. Fails if a pod may be writing to the volume, or if the volume is being moved.
     async fn unused_volume<'o>(
         &self,
         objects: &'o ClusterObjects,
@@ -206,19 +206,19 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             None => self.choose_node(objects, request.claim).await?,
         };
         let volume = objects.volume_of(request.claim);
-        let all = self.list_on(&node, request.claim).await?;
+        let snapshots = self.list_on(&node, request.claim).await?;
         let backup = choose(
-            &all,
+            &snapshots,
             request.backup,
-            request.uid,
+            request.cluster_uid,
             volume.and_then(claim_uid),
         )
         .map_err(invalid)?;
-        // Reuse the parent only of a provisioned directory: a static provisioner may discover volumes in other parents.
-        let own = volume
+        // Reuse the old parent only for a provisioned volume: a static provisioner may scan other parents for volumes.
+        let old_directory = volume
             .filter(|it| is_provisioned(it))
             .and_then(directory_of);
-        let parent = own
+        let parent = old_directory
             .and_then(|it| it.1.rsplit_once('/'))
             .map_or(VOLUMES_DIRECTORY, |it| it.0);
         let path = format!(

@@ -18,7 +18,7 @@ pub struct ResticSnapshot {
 }
 
 impl ResticSnapshot {
-    /// Parses a list, and sorts it by time.
+    /// Parses the output of `restic snapshots --json`, and sorts the snapshots by time.
     ///
     /// # Errors
     /// If it is not such a list.
@@ -61,26 +61,26 @@ impl ResticSnapshot {
             .find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
     }
 
-    /// Whether files changed during a backup that no command had prepared.
+    /// Whether files changed during the backup, although no pre-backup command had prepared the volume.
     #[must_use]
     pub fn was_changing(&self) -> bool {
         self.tags.iter().any(|it| it == "changing")
     }
 }
 
-/// Chooses the backup with the prefix `id`, or else the newest one with this cluster UID and claim UID. A newer backup
-/// may come from a rehearsal, and an older one may contain deleted data.
+/// Chooses the backup whose ID starts with `id`, or else the newest one with this cluster UID and claim UID. Backups
+/// with other UIDs are unsafe: a newer one may come from a rehearsal, and an older one may contain deleted data.
 pub(super) fn choose<'a>(
-    all: &'a [ResticSnapshot],
+    snapshots: &'a [ResticSnapshot],
     id: Option<&str>,
-    cluster: Option<u64>,
-    claim: Option<&str>,
+    cluster_uid: Option<u64>,
+    claim_uid: Option<&str>,
 ) -> Result<&'a ResticSnapshot, &'static str> {
-    if all.is_empty() {
+    if snapshots.is_empty() {
         return Err("the bucket has no backup of it");
     }
     if let Some(id) = id {
-        return match all
+        return match snapshots
             .iter()
             .filter(|it| it.id.starts_with(id))
             .collect::<Vec<_>>()[..]
@@ -92,9 +92,9 @@ pub(super) fn choose<'a>(
         };
     }
     let is_own = |it: &&ResticSnapshot| {
-        it.cluster_uid() == cluster && (claim.is_none() || it.claim_uid() == claim)
+        it.cluster_uid() == cluster_uid && (claim_uid.is_none() || it.claim_uid() == claim_uid)
     };
-    all.iter().rfind(is_own).ok_or(
+    snapshots.iter().rfind(is_own).ok_or(
         "its backups are of another cluster, or of an earlier claim with this name; list them with \
          `quorate volume backups`, and choose one with `quorate volume restore --backup ID`",
     )

@@ -14,10 +14,10 @@ use quorate_model::call::{BackupGap, BackupsView, DataView, VolumeView};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A backup is recent for two intervals and this many seconds, so one failed attempt does not raise an alert.
+/// A backup counts as recent for two backup intervals plus this margin, so one failed attempt does not raise an alert.
 const GRACE_SECONDS: u64 = 600;
-/// CloudNativePG archives its WAL between base backups, which are often weekly.
-const DATABASE_SECONDS: i64 = 8 * 86_400;
+/// The age up to which a database backup is recent. CloudNativePG archives its WAL between often weekly base backups.
+const DATABASE_MAX_AGE_S: i64 = 8 * 86_400;
 
 /// The CloudNativePG Clusters that have a recent Backup, or `None` if that is unknown.
 pub(in crate::storage) struct DatabaseBackups(Option<BTreeSet<String>>);
@@ -30,13 +30,13 @@ impl DatabaseBackups {
         if !volumes.iter().any(was_claimed) {
             return Self(None);
         }
-        let recent = |backup: &Value| {
+        let cluster_if_recent = |backup: &Value| {
             let status = &backup["status"];
             let finished: Timestamp = status["stoppedAt"].as_str()?.parse().ok()?;
             let age = Timestamp::now().as_second() - finished.as_second();
             let namespace = backup["metadata"]["namespace"].as_str()?;
             let cluster = backup["spec"]["cluster"]["name"].as_str()?;
-            (status["phase"] == "completed" && age <= DATABASE_SECONDS)
+            (status["phase"] == "completed" && age <= DATABASE_MAX_AGE_S)
                 .then(|| format!("{namespace}/{cluster}"))
         };
         let all = requests
@@ -44,7 +44,7 @@ impl DatabaseBackups {
             .await;
         Self(
             all.ok()
-                .map(|all| all.iter().flatten().filter_map(recent).collect()),
+                .map(|all| all.iter().flatten().filter_map(cluster_if_recent).collect()),
         )
     }
 
@@ -65,8 +65,8 @@ pub(in crate::storage) fn view(
     volumes: &[PersistentVolume],
     database_backups: &DatabaseBackups,
 ) -> BackupsView {
-    let backups = manifest.spec.volume_backups.as_ref();
-    let reports = backups.map(|it| NodeReports::new(nodes, it.every.0.as_secs()));
+    let settings = manifest.spec.volume_backups.as_ref();
+    let reports = settings.map(|it| NodeReports::new(nodes, it.every.0.as_secs()));
     let (databases, ephemeral) = (database_claims(pods), ephemeral_claims(pods));
     let directories = volumes
         .iter()
@@ -75,7 +75,7 @@ pub(in crate::storage) fn view(
     let mut view = BackupsView::default();
     for volume in &data.volumes {
         for claim in &volume.claims {
-            if ephemeral.contains(claim) || backups.is_some_and(|it| it.excludes(claim)) {
+            if ephemeral.contains(claim) || settings.is_some_and(|it| it.excludes(claim)) {
                 continue;
             }
             let gap = match (
@@ -143,7 +143,7 @@ struct NodeReports {
 }
 
 impl NodeReports {
-    fn new(nodes: &[Node], every_seconds: u64) -> Self {
+    fn new(nodes: &[Node], interval_seconds: u64) -> Self {
         let read = |node: &Node| {
             Some((
                 node.name_any(),
@@ -152,7 +152,7 @@ impl NodeReports {
         };
         Self {
             by_node: nodes.iter().filter_map(read).collect(),
-            max_age_seconds: 2 * every_seconds + GRACE_SECONDS,
+            max_age_seconds: 2 * interval_seconds + GRACE_SECONDS,
         }
     }
 
@@ -168,7 +168,7 @@ impl NodeReports {
             .is_some_and(|it| it.abs_diff(now) <= self.max_age_seconds)
     }
 
-    /// The last complete backup on any node. After a move, its record is on the previous node.
+    /// The last complete backup on any node. After a volume has moved, that record is still on its previous node.
     fn newest(&self, key: &str) -> Option<&BackupRecord> {
         let records = self.by_node.values().filter_map(|it| it.get(key));
         records
@@ -203,10 +203,10 @@ impl NodeReports {
     fn add_nodes(&self, view: &mut BackupsView, nodes: &[Node]) {
         for node in nodes.iter().filter(|it| node_ready(it) == Some(true)) {
             let name = node.name_any();
-            for (key, subject) in [(NODE, name.as_str()), (ETCD, ETCD)] {
+            for (key, label) in [(NODE, name.as_str()), (ETCD, ETCD)] {
                 let error = self.record(&name, key).and_then(|it| it.error.clone());
                 view.failures
-                    .extend(error.map(|why| (subject.to_owned(), why)));
+                    .extend(error.map(|why| (label.to_owned(), why)));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Reaches Ceph from the pod of Rook's operator, which has the administrator's key.
 //!
 //! Changes use the `ceph` program. It needs half a second of CPU time to start, which is too slow to run several times
-//! in each observation. So queries are sent in a batch, through the library beneath it.
+//! in each observation. So queries are sent in one batch, through Ceph's Python library.
 
 use super::rook::Rook;
 use crate::api::{ExecTarget, exec};
@@ -20,7 +20,7 @@ const CONNECT_TIMEOUT: u64 = 5;
 pub(super) struct CephCommand<'a> {
     requests: &'a ApiRequests,
     operator: &'a ExecTarget,
-    config: String,
+    config_path: String,
 }
 
 /// A read-only command.
@@ -33,7 +33,7 @@ pub(super) struct CephQuery {
 /// The response to a [`CephQuery`].
 #[derive(Deserialize)]
 pub(super) struct CephResponse {
-    /// The words of the command.
+    /// The command's name, such as `osd dump`.
     #[serde(skip)]
     prefix: String,
     code: i32,
@@ -56,7 +56,7 @@ impl CephQuery {
         }
     }
 
-    /// Sets no format, because Ceph gives the reason for a refusal only without one.
+    /// Sets no output format, because Ceph gives the reason for a refusal only in plain text.
     pub(super) fn safe_to_destroy<'i>(osds: impl Iterator<Item = &'i i64>) -> Self {
         let ids: Vec<_> = osds.map(i64::to_string).collect();
         Self {
@@ -102,7 +102,7 @@ impl<'a> CephCommand<'a> {
         Ok(Self {
             requests,
             operator: rook.operator.as_ref().ok_or_else(missing)?,
-            config: format!("/var/lib/rook/{0}/{0}.config", rook.namespace),
+            config_path: format!("/var/lib/rook/{0}/{0}.config", rook.namespace),
         })
     }
 
@@ -111,7 +111,7 @@ impl<'a> CephCommand<'a> {
         &self,
         queries: &[CephQuery],
     ) -> Result<Vec<CephResponse>, ApiError> {
-        let mut command = ["python3", "-c", QUERY_SCRIPT, &self.config]
+        let mut command = ["python3", "-c", QUERY_SCRIPT, &self.config_path]
             .map(str::to_owned)
             .to_vec();
         command.extend([CONNECT_TIMEOUT, self.response_timeout()].map(|it| it.to_string()));
@@ -137,19 +137,19 @@ impl<'a> CephCommand<'a> {
     }
 
     /// Runs `ceph` with these arguments.
-    pub(super) async fn run(&self, words: &[&str]) -> Result<(), ApiError> {
+    pub(super) async fn run(&self, arguments: &[&str]) -> Result<(), ApiError> {
         let mut command = vec!["ceph".to_owned()];
-        command.extend(words.iter().map(|word| (*word).to_owned()));
+        command.extend(arguments.iter().map(|word| (*word).to_owned()));
         command.extend([
-            format!("--conf={}", self.config),
+            format!("--conf={}", self.config_path),
             format!("--connect-timeout={CONNECT_TIMEOUT}"),
             format!("--rados-mon-op-timeout={}", self.response_timeout()),
         ]);
         let output = self.exec(command).await.map(drop);
-        output.map_err(|why| busy(format!("`ceph {}`: {}", words.join(" "), why.detail)))
+        output.map_err(|why| busy(format!("`ceph {}`: {}", arguments.join(" "), why.detail)))
     }
 
-    /// In seconds. Without this timeout, a program would wait forever for a missing manager, and stay in the pod.
+    /// In seconds. Without it, a command would wait forever for a missing manager, and keep running in the pod.
     fn response_timeout(&self) -> u64 {
         self.requests.time_left().as_secs() + 1
     }

@@ -40,8 +40,8 @@ impl Evacuation {
         let maps: Vec<ConfigMap> = requests.list(&config_maps(namespace), EVACUATING).await?;
         let record = |map: &ConfigMap| {
             let data = map.data.as_ref()?;
-            let before = serde_json::from_str(data.get("before")?).ok()?;
-            Some((data.get("node")?.clone(), before))
+            let evacuation = serde_json::from_str(data.get("before")?).ok()?;
+            Some((data.get("node")?.clone(), evacuation))
         };
         Ok(maps.iter().filter_map(record).collect())
     }
@@ -64,8 +64,8 @@ impl NodeChange<'_> {
             );
             return Err(ApiError::new(ErrorClass::Busy, message));
         }
-        let earlier = self.ceph.rook.evacuations.get(self.node);
-        let mut record = earlier.cloned().unwrap_or_default();
+        let previous_record = self.ceph.rook.evacuations.get(self.node);
+        let mut record = previous_record.cloned().unwrap_or_default();
         record.had_monitor |= !monitors.is_empty();
         for osd in state.osds_on(self.node) {
             record.osds.entry(osd.osd).or_insert(PreviousOsdState {
@@ -115,7 +115,7 @@ impl NodeChange<'_> {
         self.delete_record().await
     }
 
-    /// A removed monitor does not return, so its successor needs a free node and a quorum.
+    /// A removed monitor does not return, so its replacement needs a free node and a quorum of the other monitors.
     fn why_monitors_cannot_move(&self, state: &CephState, leaving: &[&str]) -> Option<String> {
         let rook = &self.ceph.rook;
         let running = state.quorum.quorum_names.iter();

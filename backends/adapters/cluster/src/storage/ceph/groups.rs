@@ -13,7 +13,7 @@ const INCOMPLETE: [&str; 5] = [
     "recovery_unfound",
 ];
 
-/// The OSDs of a cluster, by whether they run.
+/// The OSDs of a cluster, split into running and stopped ones.
 pub(super) struct Osds {
     up: BTreeSet<i64>,
     /// The stopped OSDs that have run before, and so may have data.
@@ -40,16 +40,17 @@ impl Osds {
         group: &PlacementGroup,
     ) -> Vec<(i64, VolumeReplicaState)> {
         let unknown = |osd: &i64| (*osd, VolumeReplicaState::Unknown);
-        // Any OSD may have the last writes.
+        // Before the group has peered, any OSD may have the last writes.
         if !group.has_peered() {
             return self.up.iter().chain(&self.down).map(unknown).collect();
         }
         // The OSD that last reported the group is down, and no other has taken over.
-        if group.is_any(&["stale"]) {
+        if group.has_any_state(&["stale"]) {
             return group.acting.iter().chain(&self.down).map(unknown).collect();
         }
         let is_complete = |osd: i64| {
-            group.acting.contains(&osd) && (!group.is_any(&INCOMPLETE) || group.is_complete_on(osd))
+            group.acting.contains(&osd)
+                && (!group.has_any_state(&INCOMPLETE) || group.is_complete_on(osd))
         };
         let complete = group.acting.iter().filter(|osd| self.up.contains(osd));
         let complete = complete.filter(|osd| is_complete(**osd)).count() as u32;

@@ -1,8 +1,8 @@
 //! Moves a monitor out of a failure domain that has two of them.
 //!
 //! The monitor is removed from Ceph's map, and Rook starts another where the CephCluster's spread constraint prefers
-//! it. Rook's own `mon.zones` cannot be added to a running cluster: its monitors have no zone, and Rook then stops
-//! replacing them (`findAvailableZone` in `pkg/operator/ceph/cluster/mon/mon.go`).
+//! it. Rook's own `mon.zones` cannot be added to a running cluster: the existing monitors have no zone, and Rook then
+//! stops replacing them (`findAvailableZone` in `pkg/operator/ceph/cluster/mon/mon.go`).
 
 use super::Ceph;
 use super::command::CephCommand;
@@ -53,12 +53,12 @@ impl Ceph {
         let stable_before = Timestamp::now().as_second() - MONITOR_COOLDOWN.as_secs() as i64;
         let mut monitors = Vec::new();
         for name in state.quorum.members() {
-            let (on, created) = (rook.monitors.get(name)?, rook.monitor_created.get(name)?);
-            let node = lookup.node(on)?;
+            let (host, created) = (rook.monitors.get(name)?, rook.monitor_created.get(name)?);
+            let node = lookup.node(host)?;
             let is_stable = state.quorum.quorum_names.iter().any(|it| it == name)
                 && created.as_second() <= stable_before
                 && rook.admits_monitor(node, lookup);
-            monitors.push(is_stable.then_some((created, name, on.as_str(), domain(node)?))?);
+            monitors.push(is_stable.then_some((created, name, host.as_str(), domain(node)?))?);
         }
         let desired = rook.desired_monitors as usize;
         if desired < 3 || monitors.len() != desired || rook.monitors.len() != desired {
@@ -71,7 +71,7 @@ impl Ceph {
         Some((name, node))
     }
 
-    /// Moves the monitor on `node`, unless it is no longer the one that should move.
+    /// Moves the monitor on `node`, unless `crowded_monitor` no longer selects it.
     ///
     /// # Errors
     /// `Busy`: Ceph does not respond.
@@ -82,7 +82,7 @@ impl Ceph {
         node: &str,
     ) -> Result<(), ApiError> {
         let crowded = self.crowded_monitor(self.state_or_busy()?, lookup);
-        if let Some((name, _)) = crowded.filter(|(_, on)| *on == node) {
+        if let Some((name, _)) = crowded.filter(|(_, host)| *host == node) {
             let ceph = CephCommand::new(requests, &self.rook)?;
             ceph.run(&["mon", "remove", name]).await?;
         }

@@ -9,8 +9,8 @@ use kube::ResourceExt as _;
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::json;
 
-/// A node annotation that names the operator pod that is deleted for this node. It is written first, so the restart is
-/// still due while that pod runs. A later machine with the same name has a new Node without the annotation.
+/// A Node annotation with the name of the operator pod that is deleted for this node. It is written before the
+/// deletion, so the restart is still due while that pod runs. A later Node of the same name has no annotation.
 const RESTARTED: &str = "quorate.dev/restarted-rook-operator";
 
 impl Ceph {
@@ -25,11 +25,11 @@ impl Ceph {
         let workers = lookup.worker_nodes().filter(|_| rook.has_had_osd);
         workers.filter(move |node| {
             let name = node.name_any();
-            let restarted = node.annotations().get(RESTARTED);
+            let deleted_pod = node.annotations().get(RESTARTED);
             lookup.is_ready(&name)
                 && !is_cordoned(node)
-                && !rook.osds.values().any(|(_, on)| *on == name)
-                && (restarted.is_none() || restarted == operator)
+                && !rook.osds.values().any(|(_, host)| *host == name)
+                && (deleted_pod.is_none() || deleted_pod == operator)
         })
     }
 

@@ -1,7 +1,7 @@
-//! The volumes in Ceph's pools, and the unused per-provider pools.
+//! Finds the volumes in Ceph's pools, and shrinks or removes unused per-provider pools.
 //!
-//! Quorate automatically creates such a pool for each provider with several workers. While it is known to be empty, it
-//! must not block the removal of a machine. In any other state, the data guard sees it.
+//! Quorate automatically creates a pool for each provider with several workers. While the pool is known to be empty, it
+//! must not block the removal of a machine. In any other state, it is reported to the data guard.
 
 use super::command::CephCommand;
 use super::responses::{CephState, PlacementGroup, Pool};
@@ -48,7 +48,7 @@ pub(super) fn volumes_in<'a>(
 pub(super) struct UnusedPool<'a> {
     pool: &'a Pool,
     provider: &'a str,
-    /// Whether every placement group has reported its size. A group that has not also shows zero bytes.
+    /// Whether every placement group has peered. Before peering, a group shows zero bytes even if it has data.
     pub(super) is_empty: bool,
     /// The OSDs that the pool's CRUSH rule can choose.
     pub(super) osds: BTreeSet<i64>,
@@ -67,12 +67,12 @@ impl<'a> UnusedPool<'a> {
         let is_unused = rook.own_pools.contains(&pool.name)
             && bytes <= EMPTY_BYTES
             && volumes_in(pool, rook, volumes).next().is_none();
-        let all = || state.map.osds.iter().map(|osd| osd.osd).collect();
+        let all_osds = || state.map.osds.iter().map(|osd| osd.osd).collect();
         is_unused.then(|| Self {
             pool,
             provider,
             is_empty: groups().all(PlacementGroup::has_peered),
-            osds: state.tree.osds_under(provider).unwrap_or_else(all),
+            osds: state.tree.osds_under(provider).unwrap_or_else(all_osds),
         })
     }
 
@@ -82,10 +82,10 @@ impl<'a> UnusedPool<'a> {
         let mut down = state.map.osds.iter().filter(|osd| !osd.is_up());
         let may_return = down.any(|it| self.osds.contains(&it.osd) && is_elsewhere(&it.osd));
         let is_lost = |group: &PlacementGroup| {
-            if group.is_any(&["stale"]) {
+            if group.has_any_state(&["stale"]) {
                 !group.acting.iter().any(is_elsewhere)
             } else {
-                group.is_any(&["unknown", "down", "incomplete"]) && !may_return
+                group.has_any_state(&["unknown", "down", "incomplete"]) && !may_return
             }
         };
         state.osds_on(node).any(|osd| self.osds.contains(&osd.osd))
@@ -108,7 +108,7 @@ impl NodeChange<'_> {
             let mut groups = state.groups_of(unused.pool);
             if unused.is_empty {
                 self.shrink(&unused, false).await?;
-            } else if groups.any(|group| group.is_any(&["peering", "activating"])) {
+            } else if groups.any(|group| group.has_any_state(&["peering", "activating"])) {
                 let message = format!("Ceph's pool {} is peering", unused.pool.name);
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }
@@ -117,7 +117,7 @@ impl NodeChange<'_> {
     }
 
     /// Removes unused pools that have lost a placement group with this node. When Rook's operator restarts for a
-    /// successor, it recreates the pools whose CephBlockPool still exists.
+    /// replacement node, it recreates the pools whose CephBlockPool still exists.
     pub(super) async fn remove_lost_pools(
         &self,
         state: &CephState,
@@ -130,15 +130,16 @@ impl NodeChange<'_> {
                 self.shrink(&unused, is_lost).await?;
             }
             if is_lost {
-                let (name, sure) = (&unused.pool.name, "--yes-i-really-really-mean-it");
-                ceph.run(&["osd", "pool", "rm", name, name, sure]).await?;
+                let (name, confirm) = (&unused.pool.name, "--yes-i-really-really-mean-it");
+                ceph.run(&["osd", "pool", "rm", name, name, confirm])
+                    .await?;
             }
         }
         Ok(())
     }
 
-    /// Reduces a pool's replicas to the number of its provider's remaining workers, and deletes it if that is under
-    /// two. A pool that already has one replica is kept, unless it is lost and Rook would recreate it.
+    /// Reduces a pool's replicas to the number of its provider's remaining workers, and deletes the pool if fewer than
+    /// two remain. A pool that already has one replica is kept, unless it is lost and Rook would recreate it.
     async fn shrink(&self, unused: &UnusedPool<'_>, is_lost: bool) -> Result<(), ApiError> {
         let (pool, namespace) = (unused.pool, &self.ceph.rook.namespace);
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");

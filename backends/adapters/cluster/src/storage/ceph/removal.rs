@@ -1,11 +1,11 @@
-//! Removes a machine that is gone from Ceph, following Rook's documentation ("Ceph OSD Management").
+//! Removes a deleted or lost machine from Ceph, following Rook's documentation ("Ceph OSD Management").
 
 use super::NodeChange;
-use super::rook::deployments;
+use super::rook::deployments_path;
 use quorate_model::call::{ApiError, ErrorClass};
 
 impl NodeChange<'_> {
-    /// Does not wait for Rook to replace a monitor, because this machine's successor may be the only node for it.
+    /// Does not wait for Rook to replace a monitor, because only this machine's replacement may be able to run one.
     ///
     /// # Errors
     /// `Busy`: Ceph does not respond, or has not noticed yet that an OSD is down.
@@ -23,13 +23,14 @@ impl NodeChange<'_> {
         }
         self.remove_lost_pools(state, &ceph).await?;
         for osd in state.osds_on(node) {
-            let (name, sure) = (format!("osd.{}", osd.osd), "--yes-i-really-mean-it");
-            ceph.run(&["osd", "purge", &name, "--force", sure]).await?;
+            let (name, confirm) = (format!("osd.{}", osd.osd), "--yes-i-really-mean-it");
+            ceph.run(&["osd", "purge", &name, "--force", confirm])
+                .await?;
         }
         if state.tree.hosts().any(|host| host.name == node) {
             ceph.run(&["osd", "crush", "rm", node]).await?;
         }
-        let deployments = deployments(&rook.namespace);
+        let deployments = deployments_path(&rook.namespace);
         for (name, _) in rook.osds.values().filter(|(_, on)| on == node) {
             self.requests.delete(&deployments, name).await?;
         }

@@ -98,11 +98,11 @@ impl OsdTree {
 
     /// The OSDs under a bucket. None if there is no bucket of this name.
     pub(super) fn osds_under(&self, bucket: &str) -> Option<BTreeSet<i64>> {
-        let mut below = vec![self.nodes.iter().find(|item| item.name == bucket)?];
+        let mut pending = vec![self.nodes.iter().find(|item| item.name == bucket)?];
         let mut seen = BTreeSet::new();
-        while let Some(item) = below.pop() {
+        while let Some(item) = pending.pop() {
             let children = self.nodes.iter();
-            below
+            pending
                 .extend(children.filter(|it| item.children.contains(&it.id) && seen.insert(it.id)));
         }
         // Buckets have negative IDs.
@@ -173,13 +173,13 @@ pub(super) struct ObjectCounts {
 
 impl PlacementGroup {
     /// Whether the group is in one of these states.
-    pub(super) fn is_any(&self, states: &[&str]) -> bool {
+    pub(super) fn has_any_state(&self, states: &[&str]) -> bool {
         self.state.split('+').any(|state| states.contains(&state))
     }
 
     /// Whether the group's OSDs have agreed on its history. Until then, its counts are meaningless.
     pub(super) fn has_peered(&self) -> bool {
-        self.is_any(&["active", "peered"])
+        self.has_any_state(&["active", "peered"])
     }
 
     pub(super) fn is_complete_on(&self, osd: i64) -> bool {

@@ -1,4 +1,4 @@
-//! What Kubernetes knows of a Ceph cluster: Rook's objects, and Quorate's records of evacuations.
+//! Reads the Kubernetes objects of a Ceph cluster: Rook's own, and Quorate's records of evacuations.
 
 use super::evacuation::Evacuation;
 use super::responses::{OsdMap, OsdTree};
@@ -29,19 +29,19 @@ pub(super) struct Rook {
     pub(super) desired_monitors: u32,
     /// Whether the placement of monitors excludes nodes with the label [`EVACUATING`].
     pub(super) avoids_evacuated_nodes: bool,
-    /// The node label by which the monitors' placement spreads them.
+    /// The topology key (a node label) of the monitors' spread constraint.
     pub(super) monitor_domain: Option<String>,
     pub(super) has_had_osd: bool,
-    /// The node of each monitor that is bound to one.
+    /// The node of each monitor that is pinned to a node, by monitor name.
     pub(super) monitors: BTreeMap<String, String>,
     /// When the Deployment of each monitor was created.
     pub(super) monitor_created: BTreeMap<String, Timestamp>,
-    /// The Deployment and the node of each OSD that is bound to one.
+    /// The Deployment name and the node of each OSD that is pinned to a node, by OSD ID.
     pub(super) osds: BTreeMap<i64, (String, String)>,
     /// The CephBlockPools that Quorate has created.
     pub(super) own_pools: BTreeSet<String>,
     /// The name of the block volume provisioner's Deployment, if it exists and has no ready pod.
-    pub(super) idle_provisioner: Option<String>,
+    pub(super) unready_provisioner: Option<String>,
     /// The evacuation records by node.
     pub(super) evacuations: BTreeMap<String, Evacuation>,
 }
@@ -81,19 +81,19 @@ impl Rook {
     pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let clusters = format!("{API}/cephclusters");
         let clusters = requests.list_custom::<RookObject>(&clusters).await?;
-        let mut all = Vec::new();
+        let mut rooks = Vec::new();
         for cluster in clusters.iter().flatten() {
             if !cluster.spec.external.enable {
-                all.push(Box::pin(Self::read_cluster(requests, cluster)).await?);
+                rooks.push(Box::pin(Self::read_cluster(requests, cluster)).await?);
             }
         }
-        Ok(all)
+        Ok(rooks)
     }
 
     async fn read_cluster(requests: &ApiRequests, cluster: &RookObject) -> Result<Self, ApiError> {
         let namespace = cluster.metadata.namespace.clone().unwrap_or_default();
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
-        let (deployments, operator) = (deployments(&namespace), format!("app={OPERATOR}"));
+        let (deployments, operator) = (deployments_path(&namespace), format!("app={OPERATOR}"));
         let (deployments, operators, pools, evacuations) = tokio::try_join!(
             requests.list::<Deployment>(&deployments, ""),
             requests.list::<Pod>("/api/v1/pods", &operator),
@@ -104,12 +104,13 @@ impl Rook {
             let all = deployments.iter();
             all.filter(move |it| label(it, "app") == Some(app))
         };
-        let monitor = |it: &Deployment| Some((label(it, "ceph_daemon_id")?.to_owned(), node(it)?));
+        let monitor =
+            |it: &Deployment| Some((label(it, "ceph_daemon_id")?.to_owned(), pinned_node(it)?));
         let monitors = || of_app("rook-ceph-mon").filter(|it| label(it, "mon_canary").is_none());
         let created = |it: &Deployment| Some((monitor(it)?.0, it.creation_timestamp()?.0));
         let osd = |it: &Deployment| {
             let id = label(it, "ceph-osd-id")?.parse().ok()?;
-            Some((id, (it.name_any(), node(it)?)))
+            Some((id, (it.name_any(), pinned_node(it)?)))
         };
         let has_capacity = cluster.status["ceph"]["capacity"]["bytesTotal"].as_u64() > Some(0);
         let has_devices = cluster.status["storage"]["deviceClasses"][0].is_object();
@@ -124,8 +125,8 @@ impl Rook {
             monitors: monitors().filter_map(monitor).collect(),
             monitor_created: monitors().filter_map(created).collect(),
             osds: of_app(OSD).filter_map(osd).collect(),
-            own_pools: pools.iter().flatten().filter_map(own_name).collect(),
-            idle_provisioner: deployments.iter().find_map(idle_provisioner),
+            own_pools: pools.iter().flatten().filter_map(name_if_own).collect(),
+            unready_provisioner: deployments.iter().find_map(unready_provisioner),
             evacuations,
             namespace,
         })
@@ -145,18 +146,17 @@ impl Rook {
 /// The regions and zones in which Quorate's Ceph has OSDs. Rook omits a region that has the same name as its zone.
 pub(crate) async fn osd_zones(client: &Client) -> Result<BTreeSet<(String, String)>, ApiError> {
     let requests = ApiRequests::new(client, READ_TIMEOUT);
-    let (all, osds) = (deployments(CEPH_NAMESPACE), format!("app={OSD}"));
+    let (path, osds) = (deployments_path(CEPH_NAMESPACE), format!("app={OSD}"));
     let location = |osd: &Deployment| {
         let zone = label(osd, "topology-location-zone")?;
         let region = label(osd, "topology-location-region").unwrap_or(zone);
         Some((region.to_owned(), zone.to_owned()))
     };
-    let osds: Vec<Deployment> = requests.list(&all, &osds).await?;
+    let osds: Vec<Deployment> = requests.list(&path, &osds).await?;
     Ok(osds.iter().filter_map(location).collect())
 }
 
-/// The path of the Deployments in a namespace.
-pub(super) fn deployments(namespace: &str) -> String {
+pub(super) fn deployments_path(namespace: &str) -> String {
     format!("/apis/apps/v1/namespaces/{namespace}/deployments")
 }
 
@@ -164,7 +164,7 @@ fn label<'a>(deployment: &'a Deployment, key: &str) -> Option<&'a str> {
     deployment.labels().get(key).map(String::as_str)
 }
 
-fn node(deployment: &Deployment) -> Option<String> {
+fn pinned_node(deployment: &Deployment) -> Option<String> {
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
     pod.node_selector.as_ref()?.get(HOSTNAME).cloned()
 }
@@ -177,17 +177,17 @@ fn running_operator(pod: &Pod) -> Option<ExecTarget> {
     })
 }
 
-fn own_name(pool: &RookObject) -> Option<String> {
+fn name_if_own(pool: &RookObject) -> Option<String> {
     let mut managers = pool.metadata.managed_fields.iter().flatten();
     let is_own = managers.any(|it| it.manager.as_deref() == Some(FIELD_MANAGER));
     pool.metadata.name.clone().filter(|_| is_own)
 }
 
-/// Matches the provisioner name of Ceph's CSI operator, and that of Rook before 1.18.
-fn idle_provisioner(deployment: &Deployment) -> Option<String> {
+/// The Deployment's name, if it is an unready RBD provisioner of Ceph's CSI operator, or of Rook before 1.18.
+fn unready_provisioner(deployment: &Deployment) -> Option<String> {
     let name = deployment.name_any();
-    let provisions =
+    let is_provisioner =
         name.ends_with(".rbd.csi.ceph.com-ctrlplugin") || name == "csi-rbdplugin-provisioner";
     let ready = deployment.status.as_ref().and_then(|it| it.ready_replicas);
-    (provisions && ready.unwrap_or(0) == 0).then_some(name)
+    (is_provisioner && ready.unwrap_or(0) == 0).then_some(name)
 }

@@ -21,11 +21,11 @@ impl Ceph {
     pub(in crate::storage) fn view(
         &self,
         lookup: &NodeLookup,
-        all: &[PersistentVolume],
+        volumes: &[PersistentVolume],
     ) -> DataView {
         let mut view = match &self.state {
-            Ok(state) => self.view_of(state, lookup, all),
-            Err(why) if self.has_had_osd(all) => {
+            Ok(state) => self.view_of(state, lookup, volumes),
+            Err(why) if self.has_had_osd(volumes) => {
                 let monitors = self.rook.monitors.values();
                 let nodes = self
                     .rook
@@ -58,15 +58,15 @@ impl Ceph {
         &self,
         state: &CephState,
         lookup: &NodeLookup,
-        all: &[PersistentVolume],
+        volumes: &[PersistentVolume],
     ) -> DataView {
         let osds = Osds::from_state(state);
-        let mut volumes = Vec::new();
+        let mut views = Vec::new();
         for pool in &state.map.pools {
-            let unused = UnusedPool::detect(pool, &self.rook, state, all);
+            let unused = UnusedPool::detect(pool, &self.rook, state, volumes);
             if unused.as_ref().is_none_or(|it| !it.is_empty) {
-                let claims = claims(pools::volumes_in(pool, &self.rook, all));
-                volumes.extend(pool_volumes(
+                let claims = claims(pools::volumes_in(pool, &self.rook, volumes));
+                views.extend(pool_volumes(
                     pool,
                     unused.as_ref(),
                     &claims,
@@ -76,7 +76,7 @@ impl Ceph {
                 ));
             }
         }
-        volumes.push(self.monitors(state, lookup, all));
+        views.push(self.monitors_view(state, lookup, volumes));
         let monitors = state.quorum.members();
         let monitors = monitors.filter_map(|name| self.rook.monitors.get(name));
         let deployed = self.rook.osds.values().map(|(_, node)| node);
@@ -88,7 +88,7 @@ impl Ceph {
             in_use: None,
         };
         DataView {
-            volumes,
+            volumes: views,
             nodes: names
                 .filter_map(|it| lookup.machine(it))
                 .map(node)
@@ -103,20 +103,20 @@ impl Ceph {
     fn details(&self, state: &CephState, lookup: &NodeLookup) -> StorageDetails {
         let crowded = self.crowded_monitor(state, lookup);
         let unscanned = self.unscanned_workers(lookup).map(|node| node.name_any());
-        let single = state.map.pools.iter().filter(|pool| pool.size == 1);
+        let unreplicated = state.map.pools.iter().filter(|pool| pool.size == 1);
         StorageDetails {
             monitor_to_move: crowded.and_then(|(_, node)| lookup.machine(node)),
             without_osd: unscanned.filter_map(|it| lookup.machine(&it)).collect(),
-            single_replica_pools: single.map(|pool| pool.name.clone()).collect(),
+            single_replica_pools: unreplicated.map(|pool| pool.name.clone()).collect(),
             ..StorageDetails::default()
         }
     }
 
-    fn monitors(
+    fn monitors_view(
         &self,
         state: &CephState,
         lookup: &NodeLookup,
-        all: &[PersistentVolume],
+        volumes: &[PersistentVolume],
     ) -> VolumeView {
         let members: BTreeSet<_> = state.quorum.members().collect();
         let replicas = self.rook.monitors.iter().filter_map(|(name, node)| {
@@ -133,7 +133,7 @@ impl Ceph {
         VolumeView {
             system: VolumeSystem::CephMonitors,
             name: "monitors".to_owned(),
-            claims: claims(all.iter().filter(is_own)),
+            claims: claims(volumes.iter().filter(is_own)),
             bytes: 0,
             desired: self.rook.desired_monitors,
             needed: quorum(members.len() as u32),
@@ -188,18 +188,19 @@ impl Ceph {
             // Peering takes seconds, and follows each change.
             let working_states = ["active", "peering", "activating"];
             let groups: Vec<_> = state.groups_of(pool).collect();
-            let idle = groups.iter();
-            let idle =
-                idle.filter(|group| !group.is_any(&working_states) || group.is_any(&["stale"]));
-            let (idle, all, needed) = (idle.count(), groups.len(), pool.min_size);
-            if idle > 0 || all == 0 {
+            let inactive = groups.iter();
+            let inactive = inactive.filter(|group| {
+                !group.has_any_state(&working_states) || group.has_any_state(&["stale"])
+            });
+            let (inactive, total, needed) = (inactive.count(), groups.len(), pool.min_size);
+            if inactive > 0 || total == 0 {
                 return Some(format!(
-                    "{idle} of {all} placement groups of the pool {CEPH_POOL} are not active: \
+                    "{inactive} of {total} placement groups of the pool {CEPH_POOL} are not active: \
                      each needs OSDs in {needed} failure domains, and {serving} OSDs are running"
                 ));
             }
         }
-        let provisioner = self.rook.idle_provisioner.as_ref();
+        let provisioner = self.rook.unready_provisioner.as_ref();
         provisioner.map(|name| format!("no pod of {name} is ready"))
     }
 }

@@ -21,12 +21,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// A primary on a lost node must not use up the time of an observation.
+/// The timeout of the query. A primary on a lost node must not use up the time of an observation.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long and how often a switchover is polled.
 const PROMOTION_TIME: Duration = Duration::from_secs(10);
 const PROMOTION_POLL: Duration = Duration::from_millis(250);
-/// Under load a replica is always a little behind. It has caught up if it is within both limits.
+/// The limits within which a replica counts as caught up. Under load, a replica is always a little behind.
 const MAX_BYTES_BEHIND: i64 = 64 << 20;
 const MAX_SECONDS_BEHIND: f64 = 5.0;
 /// The query fails on a server that is in recovery, so only a primary responds.
@@ -43,7 +43,7 @@ pub(super) struct CnpgCluster {
     spec: Spec,
     #[serde(default)]
     status: Status,
-    /// The primary's response, or the error.
+    /// The primary's response to `QUERY`, or the error.
     #[serde(skip)]
     replication: Option<Result<Replication, String>>,
 }
@@ -186,21 +186,21 @@ impl CnpgCluster {
         }
     }
 
-    pub(super) fn describe(&self, own: &[&Pod], has_operator: bool) -> DatabaseDescription {
+    pub(super) fn describe(&self, pods: &[&Pod], has_operator: bool) -> DatabaseDescription {
         let (spec, status) = (&self.spec, &self.status);
         let synchronous = match &spec.postgresql.synchronous {
             Some(it) if it.data_durability == "preferred" => 0,
             Some(it) => it.number,
             None => spec.min_sync_replicas,
         };
-        // The Service for writes follows this label, which the operator sets last.
+        // The read-write Service selects the pod with the primary label, which the operator sets last.
         let is_unlabelled = |pod: &&Pod| {
             pod.name_any() == status.primaries.current_primary && !is_labelled_primary(pod.labels())
         };
         let is_switching = status.primaries.target_primary != status.primaries.current_primary
             || status.phase == SWITCHOVER
-            || own.iter().any(is_unlabelled);
-        let spaces = spec.tablespaces.iter().map(|it| &it.storage);
+            || pods.iter().any(is_unlabelled);
+        let tablespaces = spec.tablespaces.iter().map(|it| &it.storage);
         let storage = [&spec.storage].into_iter().chain(&spec.wal_storage);
         DatabaseDescription {
             desired: spec.instances,
@@ -209,7 +209,7 @@ impl CnpgCluster {
             primary: Some(status.primaries.current_primary.clone()).filter(|it| !it.is_empty()),
             is_switching,
             lacks_readiness_probe: false,
-            templates: storage.chain(spaces).map(Storage::template).collect(),
+            templates: storage.chain(tablespaces).map(Storage::template).collect(),
         }
     }
 
@@ -250,28 +250,28 @@ impl CnpgCluster {
         let clusters = format!("{API}/namespaces/{namespace}/clusters");
         (requests.merge(&clusters, &format!("{name}/status"), fields)).await?;
         let pods = format!("/api/v1/namespaces/{namespace}/pods");
-        let labelled = label_primary(requests, &clusters, name, &pods, replica);
+        let labelling = label_primary(requests, &clusters, name, &pods, replica);
         // If this fails, the operator sets the label a few seconds later.
-        drop(tokio::time::timeout(PROMOTION_TIME, labelled).await);
+        drop(tokio::time::timeout(PROMOTION_TIME, labelling).await);
         Ok(())
     }
 }
 
-/// Adds a replica to the Service for writes as soon as it reports its promotion.
+/// Adds a replica to the read-write Service as soon as it reports its promotion.
 async fn label_primary(
     requests: &ApiRequests,
-    clusters: &str,
-    name: &str,
-    pods: &str,
+    clusters_path: &str,
+    cluster: &str,
+    pods_path: &str,
     replica: &str,
 ) -> Result<(), ApiError> {
     loop {
         tokio::time::sleep(PROMOTION_POLL).await;
-        let pod: Pod = requests.get(pods, replica).await?;
-        let CnpgCluster { status, .. } = requests.get(clusters, name).await?;
+        let pod: Pod = requests.get(pods_path, replica).await?;
+        let CnpgCluster { status, .. } = requests.get(clusters_path, cluster).await?;
         if status.primaries.is_promoted(replica) {
             let patch = primary_patch(pod.metadata.resource_version.as_deref());
-            requests.merge(pods, replica, patch).await?;
+            requests.merge(pods_path, replica, patch).await?;
             return replace_endpoint(requests, &status.primaries.write_service, &pod).await;
         }
     }

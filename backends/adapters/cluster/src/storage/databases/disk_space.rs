@@ -1,4 +1,4 @@
-//! Checks that the data of a replica fits on the disk of its successor.
+//! Checks that the data of a database replica fits on the disk of the replica that replaces it.
 //!
 //! A directory provisioner enforces no size, and the scheduler does not know about free disk space. So every node that
 //! the scheduler may choose must have enough space.
@@ -28,9 +28,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         addresses: &PublicAddresses,
     ) -> Result<(), ApiError> {
-        let chosen = databases.next_retirements(machine)?;
+        let retirements = databases.next_retirements(machine)?;
         let mut directories = Vec::new();
-        for (replica, _) in chosen.iter().filter(|(it, _)| !it.disk_nodes.is_empty()) {
+        for (replica, _) in retirements
+            .iter()
+            .filter(|(it, _)| !it.disk_nodes.is_empty())
+        {
             let paths = replica.volumes.iter().filter_map(|it| directory(it));
             directories.extend(paths.map(|path| (*replica, path)));
         }
@@ -40,7 +43,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let paths = Vec::from_iter(directories.iter().map(|(_, path)| *path)).join("\n");
         let usage = self.volume_usage(machine, paths, MEASURE_SECONDS, addresses);
         let mut usage = usage.await?.into_iter();
-        let mut needs = BTreeMap::<_, (Vec<&str>, VolumeUsage)>::new();
+        let mut demand = BTreeMap::<_, (Vec<&str>, VolumeUsage)>::new();
         for (replica, path) in directories {
             let Some(used) = usage.next().flatten() else {
                 let message = format!(
@@ -49,28 +52,30 @@ impl<R: JobRunner> ClusterAccess<R> {
                 return Err(ApiError::new(ErrorClass::Refused, message));
             };
             for node in &replica.disk_nodes {
-                let (paths, needed) = needs.entry(node).or_default();
+                let (paths, needed) = demand.entry(node).or_default();
                 paths.push(path);
                 needed.bytes += used.bytes;
                 needed.files += used.files;
             }
         }
-        let checks = needs.into_iter().map(|(node, (paths, needed))| async move {
-            let problem = match lookup.machine(node) {
-                Some(target) => {
-                    self.space_shortage(&target, paths.join("\n"), needed, addresses)
-                        .await?
-                }
-                None => Some("Quorate does not manage it".to_owned()),
-            };
-            problem.map_or(Ok(()), |problem| {
+        let checks = demand
+            .into_iter()
+            .map(|(node, (paths, needed))| async move {
+                let problem = match lookup.machine(node) {
+                    Some(target) => {
+                        self.space_shortage(&target, paths.join("\n"), needed, addresses)
+                            .await?
+                    }
+                    None => Some("Quorate does not manage it".to_owned()),
+                };
+                problem.map_or(Ok(()), |problem| {
                 let message = format!(
                     "the new replica may be scheduled to {node} and not fit there: {problem}; free \
                      up space, or cordon that node"
                 );
                 Err(ApiError::new(ErrorClass::Refused, message))
             })
-        });
+            });
         try_join_all(checks.collect::<Vec<_>>()).await.map(drop)
     }
 }

@@ -9,8 +9,8 @@ use quorate_node::node_name;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The annotation on the PersistentVolumes of a retired replica. A provisioner deletes released volumes, so the node
-/// also lists its retirements, in the value of [`DRAINED`], which is removed with the cordon.
+/// The annotation on the PersistentVolumes of a retired replica. A provisioner deletes released volumes, so the Node
+/// also lists its retirements, in the [`DRAINED`] annotation, which is removed when the node is uncordoned.
 pub(super) const RETIRED: &str = "quorate.dev/retired";
 
 /// The marker of a replica that is being removed.
@@ -60,7 +60,7 @@ pub(super) fn claim_uid(volume: &PersistentVolume) -> Option<&String> {
     volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()
 }
 
-/// Returns all markers, each with whether it is on a cordoned node or a retained volume.
+/// Returns all markers. A marker's value is true if it is on a cordoned node or on a retained volume.
 pub(super) fn retirements(
     lookup: &NodeLookup,
     volumes: &[PersistentVolume],
@@ -82,7 +82,7 @@ pub(super) const RETAINED: &str = "quorate.dev/retained";
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Retention {
-    /// The reclaim policy that the volume had before.
+    /// The reclaim policy that the volume had before it was set to `Retain`.
     pub(super) policy: Option<String>,
     /// The UID of the volume's Node. A later Node with the same name does not have the data.
     pub(super) node_uid: Option<String>,

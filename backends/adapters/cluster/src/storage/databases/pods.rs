@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 /// The waiting reasons of a container that will start by itself.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
-/// Whether a pod that is not ready has a node, and nothing in it has failed.
+/// Whether a pod, which must not be Ready, is scheduled and has no failure.
 pub(super) fn is_starting(pod: &Pod) -> bool {
     pod.status.is_some() && node_of(pod).is_some() && failure(pod).is_none()
 }
@@ -45,9 +45,9 @@ pub(super) fn has_been_ready(pod: &Pod) -> bool {
         || times.is_some_and(|(started, changed)| changed.0.as_second() > started.0.as_second() + 1)
 }
 
-fn condition<'a>(pod: &'a Pod, kind: &str) -> Option<&'a PodCondition> {
+fn condition<'a>(pod: &'a Pod, condition_type: &str) -> Option<&'a PodCondition> {
     let all = pod.status.as_ref()?.conditions.as_ref()?;
-    all.iter().find(|it| it.type_ == kind)
+    all.iter().find(|it| it.type_ == condition_type)
 }
 
 fn failure(pod: &Pod) -> Option<String> {

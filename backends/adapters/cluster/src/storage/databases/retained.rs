@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 pub(super) const VOLUMES: &str = "/api/v1/persistentvolumes";
-/// How long a provisioner gets to delete released volumes before their node is drained, and how often that is checked.
+/// How long to wait for a provisioner to delete released volumes before their node is drained, and how often to poll.
 const RECLAIM_TIME: Duration = Duration::from_secs(20);
 const RECLAIM_POLL: Duration = Duration::from_millis(500);
 
@@ -61,20 +61,20 @@ impl Databases<'_> {
         requests: &ApiRequests,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
-        let mut deleted = Vec::new();
+        let mut reclaiming = Vec::new();
         for database in &self.0 {
-            let here = (database.replicas.iter()).filter(|it| it.view.machine == *machine);
-            for replica in here.filter(|it| it.view.retained.is_some()) {
+            let on_machine = (database.replicas.iter()).filter(|it| it.view.machine == *machine);
+            for replica in on_machine.filter(|it| it.view.retained.is_some()) {
                 if let Some(reason) = database.view().why_incomplete(&|_| true) {
                     return Err(ApiError::new(ErrorClass::Busy, reason));
                 }
                 for volume in &replica.volumes {
-                    deleted.extend(restore_policy(requests, volume).await?);
+                    reclaiming.extend(restore_policy(requests, volume).await?);
                 }
             }
         }
         let reclaimed = async {
-            for name in &deleted {
+            for name in &reclaiming {
                 while requests.get::<Value>(VOLUMES, name).await.is_ok() {
                     tokio::time::sleep(RECLAIM_POLL).await;
                 }
@@ -86,7 +86,7 @@ impl Databases<'_> {
     }
 }
 
-/// Returns the name of the volume if its provisioner will now delete it.
+/// Restores the volume's reclaim policy. Returns the volume's name if its provisioner will now delete it.
 async fn restore_policy(
     requests: &ApiRequests,
     volume: &PersistentVolume,

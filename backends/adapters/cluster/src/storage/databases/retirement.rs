@@ -1,7 +1,7 @@
-//! Retires a replica: retains its volumes, and deletes its claims and its pod. Its controller then creates a successor.
+//! Retires a replica: retains its volumes, and deletes its claims and pod. The controller then creates a new replica.
 //!
-//! The markers are written first, so that the call after an interrupted one finds what is left to delete. They identify
-//! claims by UID, because the successor's claims have the same names.
+//! The markers (`Retirement` annotations) are written first, so that a repeated call finds what is left to delete. They
+//! identify claims by UID, because the claims of the new replica, the *successor*, have the same names.
 
 use super::markers::{Retirement, is_retained};
 use super::view::{Database, DatabaseReplica, Databases};
@@ -33,7 +33,7 @@ impl<'a> Databases<'a> {
             && !replicas.any(|it| it.view.volumes.contains(&volume.name_any()))
     }
 
-    /// Returns the replica of each database that is removed from a machine next, with its marker.
+    /// Returns, for each database, the next replica to remove from a machine, with its marker.
     pub(super) fn next_retirements(
         &self,
         machine: &ResourceId,
@@ -53,19 +53,25 @@ impl<'a> Databases<'a> {
         lookup: &NodeLookup<'_>,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
-        let chosen = self.next_retirements(machine)?;
-        if chosen.is_empty() {
+        let retirements = self.next_retirements(machine)?;
+        if retirements.is_empty() {
             return Ok(());
         }
         if let Some(node) = lookup.node(&node_name(machine)) {
-            let markers = chosen.iter().map(|(_, marker)| marker.clone()).collect();
+            let markers = retirements
+                .iter()
+                .map(|(_, marker)| marker.clone())
+                .collect();
             cordon(requests, node, markers).await?;
         }
-        for (replica, marker) in &chosen {
+        for (replica, marker) in &retirements {
             replica.retain(requests, lookup, marker).await?;
             replica.delete_objects(requests).await?;
         }
-        let names: Vec<_> = chosen.iter().map(|(_, it)| it.replica.as_str()).collect();
+        let names: Vec<_> = retirements
+            .iter()
+            .map(|(_, it)| it.replica.as_str())
+            .collect();
         let message = format!(
             "the PersistentVolumeClaims and the pod of {} are being deleted",
             names.join(", ")
@@ -85,9 +91,9 @@ impl<'a> Database<'a> {
             return Ok(None);
         };
         if let Some(reason) = view.reason_not_to_retire(machine) {
-            // This call is done. The second replica on this machine waits for the first one's successor.
-            let mut here = view.replicas.iter().filter(|it| it.machine == *machine);
-            let is_done = here.any(|it| it.state == ReplicaState::Retired);
+            // If a replica here is already retired, the call is done: the next one waits for that one's successor.
+            let mut on_machine = view.replicas.iter().filter(|it| it.machine == *machine);
+            let is_done = on_machine.any(|it| it.state == ReplicaState::Retired);
             return if is_done && replica.retirement.is_none() {
                 Ok(None)
             } else {

@@ -1,4 +1,4 @@
-//! Gives retained volumes back to the pod of a StatefulSet that did not become Ready with new ones.
+//! Gives a retired StatefulSet replica its old volumes back if its successor (its replacement) does not become Ready.
 //!
 //! The controller recreates a deleted claim immediately. So the old volumes are first reserved for the names of their
 //! claims: Kubernetes binds a claim to such a volume instead of provisioning a new one. The successor's volumes are
@@ -60,7 +60,7 @@ impl Databases<'_> {
 }
 
 impl<'a> Database<'a> {
-    /// Whether the volumes of a replica are retained, and can be given back.
+    /// Whether a replica's retained volumes can be given back to it. `None` if it does not count as retained.
     pub(super) fn retained(
         &self,
         replica: &DatabaseReplica<'a>,

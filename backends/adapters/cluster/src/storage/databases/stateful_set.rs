@@ -10,16 +10,16 @@ use kube::ResourceExt as _;
 use quorate_model::call::ApiError;
 
 /// The annotation with the number of pods that writes need. By setting it, the owner promises that every ready pod has
-/// all the data, and that a pod with an empty volume fills it from the others.
-const NEEDED: &str = "quorate.dev/replicas-needed";
+/// all the data, and that a pod with an empty volume copies the data from the other pods.
+const REPLICAS_NEEDED: &str = "quorate.dev/replicas-needed";
 /// The annotation that names the label of the primary's pod, as `key=value`.
 const PRIMARY_LABEL: &str = "quorate.dev/primary-label";
 
-/// Lists the StatefulSets that have the `NEEDED` annotation and more than one replica.
+/// Lists the StatefulSets that have the `REPLICAS_NEEDED` annotation and more than one replica.
 pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<StatefulSet>, ApiError> {
     let all = requests.list_custom("/apis/apps/v1/statefulsets").await?;
     let mut all: Vec<StatefulSet> = all.unwrap_or_default();
-    all.retain(|set| set.annotations().contains_key(NEEDED) && desired_replicas(set) >= 2);
+    all.retain(|set| set.annotations().contains_key(REPLICAS_NEEDED) && desired_replicas(set) >= 2);
     Ok(all)
 }
 
@@ -36,18 +36,21 @@ fn templates(set: &StatefulSet) -> impl Iterator<Item = &PersistentVolumeClaim> 
 /// Returns the pod name of a claim's replica. Claims left over from a higher replica count belong to no replica.
 pub(super) fn replica_of(set: &StatefulSet, claim: &PersistentVolumeClaim) -> Option<String> {
     let (name, set_name) = (claim.name_any(), set.name_any());
-    let (prefix, number) = name.rsplit_once('-')?;
+    let (prefix, suffix) = name.rsplit_once('-')?;
     let ordinals = set.spec.as_ref()?.ordinals.as_ref();
     let first = i64::from(ordinals.and_then(|it| it.start).unwrap_or(0));
     let mut ordinals = first..first + i64::from(desired_replicas(set));
     let is_own = templates(set).any(|it| prefix == format!("{}-{set_name}", it.name_any()))
-        && ordinals.any(|ordinal| ordinal.to_string() == number);
-    is_own.then(|| format!("{set_name}-{number}"))
+        && ordinals.any(|ordinal| ordinal.to_string() == suffix);
+    is_own.then(|| format!("{set_name}-{suffix}"))
 }
 
-pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> DatabaseDescription {
+pub(super) fn describe(set: &StatefulSet, pods: &[&Pod]) -> DatabaseDescription {
     let desired = desired_replicas(set);
-    let needed = set.annotations().get(NEEDED).and_then(|it| it.parse().ok());
+    let needed = set
+        .annotations()
+        .get(REPLICAS_NEEDED)
+        .and_then(|it| it.parse().ok());
     let needed = needed.filter(|needed| (1..=desired).contains(needed));
     let label = set.annotations().get(PRIMARY_LABEL);
     let label = label.map(|text| text.split_once('='));
@@ -55,7 +58,7 @@ pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> DatabaseDescription {
         let label = label.flatten();
         label.is_some_and(|(key, value)| pod.labels().get(key).is_some_and(|it| it == value))
     };
-    let primaries: Vec<_> = own.iter().filter(has_label).collect();
+    let primaries: Vec<_> = pods.iter().filter(has_label).collect();
     let primary = match primaries[..] {
         [pod] if !is_terminating(pod) => Some(pod.name_any()),
         _ => None,
@@ -65,7 +68,7 @@ pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> DatabaseDescription {
         Some("it is being deleted".to_owned())
     } else if needed.is_none() {
         Some(format!(
-            "its annotation {NEEDED} is not a number from 1 to {desired}"
+            "its annotation {REPLICAS_NEEDED} is not a number from 1 to {desired}"
         ))
     } else if label == Some(None) {
         Some(format!(

@@ -1,4 +1,4 @@
-//! Whether another node could take the successor of a replica: its pod, and new volumes for it.
+//! Checks whether another node could take a replica's successor (its replacement): the pod, and new volumes for it.
 
 use crate::api::milli;
 use crate::storage::local::can_access;
@@ -15,7 +15,7 @@ pub(super) const IGNORE_CLAIM_SIZE: &str = "quorate.dev/ignore-claim-size";
 
 /// A claim that a new replica gets.
 pub(super) struct ClaimTemplate {
-    /// None for the default class.
+    /// The name of the StorageClass, or `None` for the default class.
     class: Option<String>,
     millibytes: u128,
     spec: PersistentVolumeClaimSpec,
@@ -59,7 +59,7 @@ pub(super) struct Provisioning<'a> {
 }
 
 impl Provisioning<'_> {
-    /// Returns a message about a node whose system disk is smaller than the claims, if there is one.
+    /// Returns a message if the system disk of any candidate node is smaller than the claims.
     pub(super) fn why_too_small(&self) -> Option<String> {
         self.nodes.iter().find_map(|node| {
             let allocatable = node.status.as_ref()?.allocatable.as_ref()?;
@@ -77,26 +77,26 @@ impl Provisioning<'_> {
 }
 
 impl<'a> Scheduler<'a> {
-    /// Succeeds if a node other than `leaving` could take a pod like this one, with new claims in place of `claims`.
+    /// Succeeds if a node other than `old_node` could take a pod like `pod`, with new claims in place of `claims`.
     pub(super) fn place(
         &mut self,
         pod: &Pod,
-        leaving: &str,
+        old_node: &str,
         claims: &[String],
         templates: &[ClaimTemplate],
     ) -> Result<Option<Provisioning<'a>>, String> {
-        let (mut prepared, mut classes, mut millibytes) = (Vec::new(), Vec::new(), 0);
+        let (mut static_claims, mut classes, mut millibytes) = (Vec::new(), Vec::new(), 0);
         for template in templates {
             let class = self.class_of(template)?;
             if class.provisioner == NO_PROVISIONER {
-                prepared.push((class.name_any(), template));
+                static_claims.push((class.name_any(), template));
             } else {
                 classes.push(class.name_any());
                 millibytes += template.millibytes;
             }
         }
-        let mut nodes = self.nodes_for(pod, leaving, claims, &classes)?;
-        nodes.retain(|it| self.has_volumes(it, &prepared));
+        let mut nodes = self.nodes_for(pod, old_node, claims, &classes)?;
+        nodes.retain(|it| self.has_volumes(it, &static_claims));
         if nodes.is_empty() {
             return Err(
                 "no node that could run its pod has available PersistentVolumes for it".to_owned(),
@@ -143,7 +143,7 @@ impl<'a> Scheduler<'a> {
         });
         claims.iter().all(|(class, template)| {
             let found = free.iter().position(|it| template.fits(class, it));
-            found.map(|at| free.remove(at)).is_some()
+            found.map(|index| free.remove(index)).is_some()
         })
     }
 }

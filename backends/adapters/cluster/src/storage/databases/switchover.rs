@@ -15,11 +15,11 @@ use serde_json::json;
 
 /// An annotation on the claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and the time.
 const HANDED_OVER: &str = "quorate.dev/handed-over";
-/// A replica that is the primary again within this time has not handed over.
+/// If a replica is the primary again within this time after its pod was deleted, the handover has failed.
 const RETURN_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 impl Databases<'_> {
-    /// Starts the required switchovers. `is_kept` returns whether a machine's pool is still in the manifest.
+    /// Starts the required switchovers. `is_in_manifest` returns whether a machine's pool is still in the manifest.
     ///
     /// # Errors
     /// `Busy`: a switchover is in progress, or cannot start yet. `Refused`: a StatefulSet does not hand over.
@@ -28,18 +28,18 @@ impl Databases<'_> {
         requests: &ApiRequests,
         lookup: &NodeLookup<'_>,
         machine: &ResourceId,
-        is_kept: impl Fn(&ResourceId) -> bool,
+        is_in_manifest: impl Fn(&ResourceId) -> bool,
     ) -> Result<(), ApiError> {
-        let mut waits = Vec::new();
+        let mut wait_reasons = Vec::new();
         for database in &self.0 {
-            let wait = database.switch_over(requests, lookup, machine, &is_kept);
+            let wait = database.switch_over(requests, lookup, machine, &is_in_manifest);
             let name = database.workload.name();
-            waits.extend(wait.await?.map(|why| format!("{name}: {why}")));
+            wait_reasons.extend(wait.await?.map(|why| format!("{name}: {why}")));
         }
-        if waits.is_empty() {
+        if wait_reasons.is_empty() {
             Ok(())
         } else {
-            Err(ApiError::new(ErrorClass::Busy, waits.join("; ")))
+            Err(ApiError::new(ErrorClass::Busy, wait_reasons.join("; ")))
         }
     }
 }
@@ -51,7 +51,7 @@ impl Database<'_> {
         requests: &ApiRequests,
         lookup: &NodeLookup<'_>,
         machine: &ResourceId,
-        is_kept: &impl Fn(&ResourceId) -> bool,
+        is_in_manifest: &impl Fn(&ResourceId) -> bool,
     ) -> Result<Option<String>, ApiError> {
         let description = &self.description;
         let on_machine = |it: &&DatabaseReplica| it.view.machine == *machine && it.pod.is_some();
@@ -60,10 +60,10 @@ impl Database<'_> {
             |it: &&&DatabaseReplica| description.primary.as_ref() == Some(&it.view.name);
         let primary = on_machine.iter().find(is_primary);
         let Some((primary, pod)) = primary.and_then(|it| Some((it, it.pod?))) else {
-            // A drain could evict the operator before it has finished.
+            // Wait for a switchover in progress, because a drain could evict the operator before it has finished.
             let is_affected = self.replicas.iter().any(|it| it.view.machine == *machine);
-            let waits = is_affected && description.is_switching;
-            return Ok(description.unsettled.clone().filter(|_| waits));
+            let must_wait = is_affected && description.is_switching;
+            return Ok(description.unsettled.clone().filter(|_| must_wait));
         };
         if description.unsettled.is_some() {
             return Ok(description.unsettled.clone());
@@ -77,7 +77,7 @@ impl Database<'_> {
         // Prefer new and upgraded nodes, which will not be drained next, so that the primary need not move again.
         let best = candidates.max_by_key(|(view, node)| {
             (
-                is_kept(&view.machine),
+                is_in_manifest(&view.machine),
                 kubelet_version(node),
                 node.creation_timestamp(),
             )
@@ -103,12 +103,12 @@ async fn hand_over(
 ) -> Result<(), ApiError> {
     let (uid, now) = (pod.uid().unwrap_or_default(), Timestamp::now());
     if let Some(claim) = primary.claims.first() {
-        let earlier = claim.annotations().get(HANDED_OVER);
+        let last_handover = claim.annotations().get(HANDED_OVER);
         let has_returned =
-            earlier
+            last_handover
                 .and_then(|it| it.split_once(' '))
-                .is_some_and(|(deleted, at)| {
-                    deleted != uid
+                .is_some_and(|(deleted_uid, at)| {
+                    deleted_uid != uid
                         && at
                             .parse()
                             .is_ok_and(|at| now.duration_since(at) < RETURN_TIME)

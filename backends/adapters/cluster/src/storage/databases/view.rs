@@ -36,7 +36,7 @@ pub(super) struct DatabaseReplica<'a> {
     /// The other pods that mount the replica's claims, such as the pod of the Job that initializes them.
     pub(super) helpers: Vec<&'a Pod>,
     pub(super) retirement: Option<Retirement>,
-    /// The nodes on which a provisioner may create directories for the replica's successor.
+    /// The nodes on which a provisioner may create directories for the replica's successor (its replacement).
     pub(super) disk_nodes: Vec<String>,
 }
 
@@ -54,7 +54,7 @@ impl<'a> Databases<'a> {
         let mut scheduler = Scheduler::new(&responses.placement, lookup.nodes, pods, volumes);
         let has_operator = pods.iter().any(cnpg::is_working_operator);
         let markers = retirements(lookup, volumes);
-        let mut found = Vec::new();
+        let mut databases = Vec::new();
         for workload in &responses.workloads {
             let metadata = workload.metadata();
             let namespace_pods =
@@ -64,20 +64,24 @@ impl<'a> Databases<'a> {
                 (namespace_pods.iter().copied()).filter(|pod| controls(metadata, &pod.metadata));
             let own_pods: Vec<_> = own_pods.collect();
             let mut claims = workload.claims(&responses.claims);
-            let users = claims
+            let helper_pods = claims
                 .iter()
                 .flat_map(|(name, it)| helpers(name, it, &namespace_pods));
             let mut database = Database {
-                pod_problem: own_pods.iter().copied().chain(users).find_map(problem),
+                pod_problem: own_pods
+                    .iter()
+                    .copied()
+                    .chain(helper_pods)
+                    .find_map(problem),
                 workload,
                 description: workload.describe(&own_pods, has_operator),
                 replicas: Vec::new(),
             };
             let pod_of = |name: &str| own_pods.iter().copied().find(|pod| pod.name_any() == name);
-            for (marker, is_listed) in &markers {
+            for (marker, is_recorded) in &markers {
                 if Some(&marker.owner) == metadata.uid.as_ref() {
                     let replica_claims = claims.entry(marker.replica.clone()).or_default();
-                    let old: Vec<_> = replica_claims
+                    let old_claims: Vec<_> = replica_claims
                         .extract_if(.., |it| marker.has_claim(it))
                         .collect();
                     // The successor has the same name. The pod belongs to the successor once the successor has a claim.
@@ -86,8 +90,8 @@ impl<'a> Databases<'a> {
                         pod.filter(|pod| replica_claims.is_empty() && !marker.is_elsewhere(pod));
                     database.add_retiring(
                         marker,
-                        *is_listed,
-                        old,
+                        *is_recorded,
+                        old_claims,
                         pod,
                         &namespace_pods,
                         local_volumes,
@@ -102,10 +106,10 @@ impl<'a> Databases<'a> {
             database.find_volumes(lookup, volumes);
             database.find_successors(scheduler.as_mut().map_err(|it| it.to_string()));
             (database.replicas).sort_by(|a, b| a.view.name.cmp(&b.view.name));
-            found.extend(Some(database).filter(|it| !it.replicas.is_empty()));
+            databases.extend(Some(database).filter(|it| !it.replicas.is_empty()));
         }
-        found.sort_by_key(|database| database.workload.name());
-        Self(found)
+        databases.sort_by_key(|database| database.workload.name());
+        Self(databases)
     }
 
     pub(in crate::storage) fn views(&self) -> Vec<DatabaseView> {
@@ -178,11 +182,11 @@ impl<'a> Database<'a> {
         })
     }
 
-    /// Adds what remains of a replica that Quorate has started to retire (remove).
+    /// Adds what remains of a replica being retired. `is_recorded`: a cordoned node or retained volume has its marker.
     fn add_retiring(
         &mut self,
         marker: &Retirement,
-        is_listed: bool,
+        is_recorded: bool,
         claims: Vec<&'a PersistentVolumeClaim>,
         pod: Option<&'a Pod>,
         namespace_pods: &[&'a Pod],
@@ -201,7 +205,7 @@ impl<'a> Database<'a> {
             found.map_or(ReplicaState::Unknown, |it| it.view.state)
         } else if has_objects {
             ReplicaState::Retiring
-        } else if is_listed {
+        } else if is_recorded {
             ReplicaState::Retired
         } else {
             return;
@@ -224,10 +228,11 @@ impl<'a> Database<'a> {
         });
     }
 
-    fn find_volumes(&mut self, lookup: &NodeLookup, all: &'a [PersistentVolume]) {
+    fn find_volumes(&mut self, lookup: &NodeLookup, volumes: &'a [PersistentVolume]) {
         for replica in &mut self.replicas {
             let named = |name| {
-                all.iter()
+                volumes
+                    .iter()
                     .find(|it| it.metadata.name.as_ref() == Some(name))
             };
             replica.volumes = replica.view.volumes.iter().filter_map(named).collect();
@@ -238,8 +243,8 @@ impl<'a> Database<'a> {
             let own = replica.volumes.iter().filter(is_own);
             replica.view.volumes = own.map(|it| it.name_any()).collect();
         }
-        for at in 0..self.replicas.len() {
-            self.replicas[at].view.retained = self.retained(&self.replicas[at], lookup);
+        for index in 0..self.replicas.len() {
+            self.replicas[index].view.retained = self.retained(&self.replicas[index], lookup);
         }
     }
 
@@ -247,8 +252,8 @@ impl<'a> Database<'a> {
         let annotations = self.workload.metadata().annotations.as_ref();
         let ignores_size = annotations.and_then(|all| all.get(IGNORE_CLAIM_SIZE));
         let ignores_size = ignores_size.is_some_and(|it| it == "true");
-        let undecided = self.replicas.iter_mut();
-        for replica in undecided.filter(|it| it.retirement.is_none()) {
+        let replicas = self.replicas.iter_mut();
+        for replica in replicas.filter(|it| it.retirement.is_none()) {
             let claims: Vec<_> = replica.claims.iter().map(|it| it.name_any()).collect();
             let node = node_name(&replica.view.machine);
             replica.view.no_successor = match (&mut scheduler, replica.pod) {

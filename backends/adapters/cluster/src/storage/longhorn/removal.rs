@@ -18,7 +18,9 @@ impl Longhorn {
         let Some(node) = self.node(name) else {
             return Ok(());
         };
-        let was_allowed = node.evacuation().unwrap_or(node.spec.allow_scheduling);
+        let was_allowed = node
+            .saved_scheduling()
+            .unwrap_or(node.spec.allow_scheduling);
         let fields = json!({
             "metadata": {"annotations": {EVACUATED: was_allowed.to_string()}},
             "spec": {"allowScheduling": false, "evictionRequested": true},
@@ -33,7 +35,8 @@ impl Longhorn {
         name: &str,
     ) -> Result<(), ApiError> {
         let node = self.node(name);
-        let Some((node, was_allowed)) = node.and_then(|node| Some((node, node.evacuation()?)))
+        let Some((node, was_allowed)) =
+            node.and_then(|node| Some((node, node.saved_scheduling()?)))
         else {
             return Ok(());
         };
@@ -45,7 +48,7 @@ impl Longhorn {
     }
 
     /// Deletes the Longhorn node of a machine that no longer exists, and the replicas that were on it. Otherwise
-    /// Longhorn would refuse the empty disk of a successor with the same name.
+    /// Longhorn would refuse the empty disk of a replacement machine with the same name.
     pub(in crate::storage) async fn forget(
         &self,
         requests: &ApiRequests,
@@ -58,8 +61,8 @@ impl Longhorn {
         let replicas = self.replicas.iter().filter(|it| it.spec.node == name);
         for replica in replicas.filter(|replica| !replica.is_being_deleted()) {
             let replicas = replica.collection("replicas");
-            // Longhorn does not notice the loss while the volume is detached, and keeps the last replica that it
-            // considers healthy.
+            // Mark the replica as failed: Longhorn does not notice the loss while the volume is detached, and keeps the
+            // last replica that it considers healthy.
             if replica.spec.failed_at.is_empty() {
                 let now = Time(Timestamp::now());
                 let failed = json!({"spec": {"failedAt": now, "lastFailedAt": now}});
@@ -76,10 +79,13 @@ impl Longhorn {
             requests.delete(&node.collection("nodes"), name).await?;
         }
         // Finalizers keep the objects until a manager has cleaned up.
-        let is_known = |now: Self| {
+        let has_leftovers = |now: Self| {
             now.node(name).is_some() || now.replicas.iter().any(|it| it.spec.node == name)
         };
-        if Box::pin(Self::read(requests)).await?.is_some_and(is_known) {
+        if Box::pin(Self::read(requests))
+            .await?
+            .is_some_and(has_leftovers)
+        {
             let message = format!("Longhorn has not removed its node {name} yet");
             return Err(ApiError::new(ErrorClass::Busy, message));
         }

@@ -63,9 +63,9 @@ struct DiskStatus {
 
 impl LonghornNode {
     /// Returns the previous value of `allowScheduling`, if Quorate is evacuating the node.
-    pub(super) fn evacuation(&self) -> Option<bool> {
-        let before = self.metadata.annotations.as_ref()?.get(EVACUATED)?;
-        Some(before == "true")
+    pub(super) fn saved_scheduling(&self) -> Option<bool> {
+        let value = self.metadata.annotations.as_ref()?.get(EVACUATED)?;
+        Some(value == "true")
     }
 
     /// Whether the node has a Ready disk with this UUID. Another machine with the same name has a different UUID.
@@ -130,7 +130,7 @@ pub(super) struct InstanceSpec {
     pub(super) active: bool,
     #[serde(rename = "diskID")]
     pub(super) disk: String,
-    /// When the replica had received all data; empty during a rebuild.
+    /// When the replica became healthy, with all data; empty during a rebuild.
     pub(super) healthy_at: String,
     /// Like `healthy_at`, but never cleared.
     pub(super) last_healthy_at: String,

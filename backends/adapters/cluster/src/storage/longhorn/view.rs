@@ -30,13 +30,13 @@ impl Longhorn {
         persistent: &[PersistentVolume],
         pods: &[Pod],
     ) -> DataView {
-        let all = self.parts(persistent);
+        let volumes = self.volume_parts(persistent);
         let mut view = DataView {
             engine: Some(StorageEngine::Longhorn),
             unusable: self.why_unusable(pods),
             ..DataView::default()
         };
-        for parts in &all {
+        for parts in &volumes {
             let states: Vec<_> = parts
                 .replicas
                 .iter()
@@ -55,7 +55,7 @@ impl Longhorn {
                 replicas: lookup.replicas(states),
             });
         }
-        let shared = all
+        let shared = volumes
             .iter()
             .filter_map(|it| it.persistent)
             .filter(|it| is_shared(it));
@@ -65,21 +65,24 @@ impl Longhorn {
             .chain(self.nodes.iter().map(LonghornNode::name))
             .collect();
         let node = |name| {
-            let evacuating = self.node(name).and_then(LonghornNode::evacuation).is_some();
+            let evacuating = self
+                .node(name)
+                .and_then(LonghornNode::saved_scheduling)
+                .is_some();
             Some(StorageNodeView {
                 machine: lookup.machine(name)?,
                 evacuating,
-                in_use: evacuating.then(|| why_in_use(&all, name)).flatten(),
+                in_use: evacuating.then(|| why_in_use(&volumes, name)).flatten(),
             })
         };
         view.nodes = names.into_iter().filter_map(node).collect();
         view
     }
 
-    /// The volumes that are not being deleted.
-    fn parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<VolumeParts<'a>> {
+    /// Collects the related objects of each Longhorn volume that is not being deleted.
+    fn volume_parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<VolumeParts<'a>> {
         let volumes = self.volumes.iter().filter(|it| !it.is_being_deleted());
-        let bare = |volume: &'a LonghornVolume| {
+        let empty_parts = |volume: &'a LonghornVolume| {
             let parts = VolumeParts {
                 volume,
                 persistent: None,
@@ -88,15 +91,15 @@ impl Longhorn {
             };
             (volume.name(), parts)
         };
-        let mut all: BTreeMap<_, _> = volumes.map(bare).collect();
+        let mut by_name: BTreeMap<_, _> = volumes.map(empty_parts).collect();
         for volume in persistent {
             let handle = csi_source(volume, DRIVER).map(|it| it.volume_handle.as_str());
-            if let Some(parts) = handle.and_then(|handle| all.get_mut(handle)) {
+            if let Some(parts) = handle.and_then(|handle| by_name.get_mut(handle)) {
                 parts.persistent = Some(volume);
             }
         }
         for replica in &self.replicas {
-            if let Some(parts) = all.get_mut(replica.spec.volume_name.as_str())
+            if let Some(parts) = by_name.get_mut(replica.spec.volume_name.as_str())
                 && !replica.spec.node.is_empty()
                 && !replica.is_being_deleted()
             {
@@ -104,17 +107,17 @@ impl Longhorn {
             }
         }
         for engine in &self.engines {
-            if let Some(parts) = all.get_mut(engine.spec.volume_name.as_str())
+            if let Some(parts) = by_name.get_mut(engine.spec.volume_name.as_str())
                 && engine.spec.active
                 && engine.status.current_state == "running"
             {
                 parts.engine = Some(engine);
             }
         }
-        all.into_values().collect()
+        by_name.into_values().collect()
     }
 
-    /// Returns the node and the state of a replica. A running engine has the most recent state.
+    /// Returns the node and the state of a replica. If a Longhorn engine is running, its report is the most recent.
     fn replica_state<'a>(
         &self,
         parts: &VolumeParts,
@@ -165,26 +168,26 @@ impl Longhorn {
             .engine
             .and_then(|it| it.status.rebuild_status.as_ref());
         let rebuilds = rebuilds.into_iter().flat_map(BTreeMap::values);
-        let done: u64 = rebuilds
+        let rebuilt_percent: u64 = rebuilds
             .filter(|rebuild| rebuild.is_rebuilding)
             .map(|rebuild| rebuild.progress)
             .sum();
-        let percent = (missing * 100).saturating_sub(done);
+        let percent = (missing * 100).saturating_sub(rebuilt_percent);
         parts.volume.status.actual_size.saturating_mul(percent) / 100
     }
 
     /// Returns why Longhorn cannot provide a new volume. One node is enough: Longhorn adds the other replicas later.
     fn why_unusable(&self, pods: &[Pod]) -> Option<String> {
-        let runs = |app: &str| {
+        let is_running = |app: &str| {
             let is_app = |pod: &&Pod| pod.labels().get("app").is_some_and(|it| it == app);
             pods.iter().filter(is_app).any(is_ready)
         };
         let why = match () {
-            () if !runs("longhorn-manager") => "no pod of longhorn-manager is ready",
+            () if !is_running("longhorn-manager") => "no pod of longhorn-manager is ready",
             () if !self.nodes.iter().any(LonghornNode::is_schedulable) => {
                 "Longhorn has no schedulable node with a schedulable disk"
             }
-            () if !runs("csi-provisioner") => "no pod of Longhorn's csi-provisioner is ready",
+            () if !is_running("csi-provisioner") => "no pod of Longhorn's csi-provisioner is ready",
             () => return None,
         };
         Some(why.to_owned())
@@ -192,11 +195,11 @@ impl Longhorn {
 }
 
 /// Returns why a replica cannot be moved off this node.
-fn why_in_use(all: &[VolumeParts], node: &str) -> Option<String> {
+fn why_in_use(volumes: &[VolumeParts], node: &str) -> Option<String> {
     let is_here =
         |replica: &&LonghornReplica| replica.spec.node == node && replica.spec.failed_at.is_empty();
-    let mut here = all.iter().filter(|it| it.replicas.iter().any(is_here));
-    here.find_map(|parts| {
+    let mut on_node = volumes.iter().filter(|it| it.replicas.iter().any(is_here));
+    on_node.find_map(|parts| {
         let (why, name) = (parts.volume.scheduling_failure()?, parts.volume.name());
         Some(format!(
             "Longhorn cannot schedule a replica of {name}: {why}"

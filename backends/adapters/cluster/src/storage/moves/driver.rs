@@ -19,13 +19,13 @@ use quorate_node::{MoveAction, MoveFacts, MoveNode, MoveState, VolumeBinding};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A call times out after 60 s, so it starts no action after this time.
+/// The time after which a call starts no further action, because the call times out after 60 s.
 const CALL_TIME: Duration = Duration::from_secs(30);
 const REQUEST_TIME: Duration = Duration::from_secs(50);
 const POLL: Duration = Duration::from_millis(250);
 /// A container without a readiness probe is Ready until it crashes, so pods have to stay Ready for this long.
 const MIN_READY: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 10 });
-/// After this many failed final copies, a process no longer stops the pods of a group.
+/// After this many failed final copies, this process no longer stops the pods of a volume group.
 const MAX_FAILURES: usize = 3;
 
 struct MoveDriver<'a, R> {
@@ -33,18 +33,18 @@ struct MoveDriver<'a, R> {
     addresses: &'a PublicAddresses,
     candidates: Vec<ResourceId>,
     record: MoveRecord,
+    /// The result of the copy in the current phase, once it has finished.
     copy_result: Option<Result<(), String>>,
     /// The pods no longer fit on the target, or the group has changed.
     is_outdated: bool,
     /// Why the final copy failed in this call.
     failure: Option<String>,
     ready_since: Option<Instant>,
-    /// The response to return if the call runs out of time.
-    status: ApiError,
+    timeout_error: ApiError,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Moves a volume's group off the call's machine. [`Verb::Update`] only finishes a move that has already started.
+    /// Moves a volume and those grouped with it off the call's machine. [`Verb::Update`] only finishes a started move.
     ///
     /// # Errors
     /// `Busy` or `Refused`: the call has to be repeated. `Invalid`: the move has failed.
@@ -83,7 +83,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             access: self,
             addresses: &call.addresses,
             candidates,
-            status: status(&record, ErrorClass::Busy, "the copy begins"),
+            timeout_error: move_error(&record, ErrorClass::Busy, "the copy begins"),
             record,
             copy_result: None,
             is_outdated: false,
@@ -97,12 +97,12 @@ impl<R: JobRunner> ClusterAccess<R> {
                 return Ok(reply);
             }
         }
-        Err(driver.status)
+        Err(driver.timeout_error)
     }
 }
 
 impl<R: JobRunner> MoveDriver<'_, R> {
-    /// Whether the next call would have to repeat work, or pods are about to start again.
+    /// Whether to go on after the deadline: the next call would have to repeat work, or pods are about to restart.
     fn must_continue(&self) -> bool {
         self.copy_result.is_some() || self.failure.is_some() || self.ready_since.is_some()
     }
@@ -125,7 +125,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             .as_ref()
             .filter(|_| facts.binding == Some(VolumeBinding::Source))
         {
-            return Err(status(
+            return Err(move_error(
                 &self.record,
                 ErrorClass::Invalid,
                 &format!("{why}; the pods run on the old node again"),
@@ -133,7 +133,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
         }
         let ready_since = self.ready_since.take();
         match self.record.state.next_action(&facts) {
-            MoveAction::Record(state) => Box::pin(self.enter(requests, state)).await?,
+            MoveAction::Record(state) => Box::pin(self.enter_state(requests, state)).await?,
             MoveAction::RollBack(state, why) => {
                 let group = self.record.view().id();
                 self.access
@@ -144,7 +144,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
                     .or_default()
                     .push(why.clone());
                 self.failure = Some(why);
-                Box::pin(self.enter(requests, state)).await?;
+                Box::pin(self.enter_state(requests, state)).await?;
             }
             MoveAction::Bind(binding) => self.bind(requests, binding).await?,
             MoveAction::Copy => self.copy().await,
@@ -160,19 +160,28 @@ impl<R: JobRunner> MoveDriver<'_, R> {
                 }
                 sleep(POLL * 2).await;
             }
-            MoveAction::Wait(why) => return Err(status(&self.record, ErrorClass::Busy, &why)),
-            MoveAction::Fail(why) => return Err(status(&self.record, ErrorClass::Invalid, &why)),
+            MoveAction::Wait(why) => return Err(move_error(&self.record, ErrorClass::Busy, &why)),
+            MoveAction::Fail(why) => {
+                return Err(move_error(&self.record, ErrorClass::Invalid, &why));
+            }
         }
         Ok(None)
     }
 
-    async fn enter(&mut self, requests: &ApiRequests, state: MoveState) -> Result<(), ApiError> {
+    async fn enter_state(
+        &mut self,
+        requests: &ApiRequests,
+        state: MoveState,
+    ) -> Result<(), ApiError> {
         if state.phase == MovePhase::Stopping && !self.recheck_group(requests).await? {
             self.is_outdated = true;
             return Ok(());
         }
         (self.record.state, self.copy_result) = (state, None);
-        (self.status.made_progress, self.status.retry_after) = (true, None);
+        (
+            self.timeout_error.made_progress,
+            self.timeout_error.retry_after,
+        ) = (true, None);
         self.record.store(requests).await
     }
 
@@ -190,7 +199,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             let why = format!(
                 "{last}; after {MAX_FAILURES} attempts, this process does not stop the pods again"
             );
-            return Err(status(&self.record, ErrorClass::Invalid, &why));
+            return Err(move_error(&self.record, ErrorClass::Invalid, &why));
         }
         let survey = self
             .access
@@ -225,7 +234,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             }
             sleep(POLL / 2).await;
         }
-        Err(status(
+        Err(move_error(
             &self.record,
             ErrorClass::Busy,
             "Kubernetes has not bound the claims yet",
@@ -237,8 +246,8 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             Ok(CopyProgress::Done) => self.copy_result = Some(Ok(())),
             Err(error) => self.copy_result = Some(Err(error.detail)),
             Ok(CopyProgress::Running(bytes)) => {
-                let is_first = self.record.state.phase == MovePhase::Copying;
-                let text = if is_first {
+                let is_first_copy = self.record.state.phase == MovePhase::Copying;
+                let text = if is_first_copy {
                     format!(
                         "{} of {} copied",
                         bytes_text(bytes),
@@ -248,10 +257,10 @@ impl<R: JobRunner> MoveDriver<'_, R> {
                     "the pods are stopped, and the last changes are being copied".to_owned()
                 };
                 // rsync fails by itself if its connection stalls.
-                self.status = ApiError {
+                self.timeout_error = ApiError {
                     made_progress: true,
-                    retry_after: is_first.then_some(Span::ZERO),
-                    ..status(&self.record, ErrorClass::Busy, &text)
+                    retry_after: is_first_copy.then_some(Span::ZERO),
+                    ..move_error(&self.record, ErrorClass::Busy, &text)
                 };
             }
         }
@@ -259,7 +268,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
 
     async fn evict(&mut self, requests: &ApiRequests, pods: &[Pod]) -> Result<(), ApiError> {
         for pod in pods {
-            self.status = status(
+            self.timeout_error = move_error(
                 &self.record,
                 ErrorClass::Busy,
                 &format!("the pod {} is terminating", pod.name_any()),
@@ -290,19 +299,19 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             .survey_group(requests, &record.target.machine, &volumes[0])
             .await?;
         let Some(survey) = survey.filter(|it| it.group.volumes == volumes) else {
-            return Err(status(
+            return Err(move_error(
                 record,
                 ErrorClass::Busy,
                 "the volumes cannot move back until their pods exist",
             ));
         };
         let source = std::slice::from_ref(&record.source.machine);
-        let mut back = access.prepare_move(survey, source, self.addresses).await?;
+        let mut return_move = access.prepare_move(survey, source, self.addresses).await?;
         access.end_transfer(record, false, self.addresses).await;
-        back.state.is_return = true;
-        back.controllers.clone_from(&record.controllers);
-        back.undoes = Some(Box::new(record.clone()));
-        self.record = back;
+        return_move.state.is_return = true;
+        return_move.controllers.clone_from(&record.controllers);
+        return_move.undoes = Some(Box::new(record.clone()));
+        self.record = return_move;
         self.record.store(requests).await
     }
 
@@ -326,7 +335,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
         }
         let why = "the move is canceled, because a node is not Ready or the pods can no longer run on the target";
         let text = Vec::from_iter([why.to_owned()].into_iter().chain(note)).join("; ");
-        Err(status(record, ErrorClass::Busy, &text))
+        Err(move_error(record, ErrorClass::Busy, &text))
     }
 
     async fn finish(&self, requests: &ApiRequests) -> CallResult {
@@ -345,7 +354,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
     }
 }
 
-fn leftover_note(record: &MoveRecord, what: &str, side: VolumeBinding) -> String {
+fn leftover_note(record: &MoveRecord, description: &str, side: VolumeBinding) -> String {
     let end = if side == VolumeBinding::Source {
         &record.source
     } else {
@@ -353,13 +362,13 @@ fn leftover_note(record: &MoveRecord, what: &str, side: VolumeBinding) -> String
     };
     let directories = paths(&record.volumes_for(side)).replace('\n', ", ");
     format!(
-        "{what} of {} stays on {} until you delete {directories}",
+        "{description} of {} stays on {} until you delete {directories}",
         record.view().names(),
         end.machine
     )
 }
 
-fn status(record: &MoveRecord, class: ErrorClass, text: &str) -> ApiError {
+fn move_error(record: &MoveRecord, class: ErrorClass, text: &str) -> ApiError {
     ApiError::new(
         class,
         format!(

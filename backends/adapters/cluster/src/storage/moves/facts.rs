@@ -1,4 +1,4 @@
-//! Reads the facts from which the procedure decides the next action of a move.
+//! Reads the `MoveFacts` from which `MoveState::next_action` decides the next action of a move.
 
 use super::pods::{
     self, is_scheduled, pods_using, reason_not_to_evict, stops_workload, unready_sibling,
@@ -38,7 +38,7 @@ pub(super) async fn read(
     if is_superseded(record, &states) {
         return Ok(None);
     }
-    // Pods are read after volumes, so the list has every pod that could have started before the fence.
+    // Read pods after volumes, so that the list has every pod that could have started before the volumes were fenced.
     let all_pods = match pods::namespace(&record.claims) {
         Some(namespace) => {
             let params = ListParams::default().fields(&format!("metadata.namespace={namespace}"));
@@ -78,22 +78,24 @@ pub(super) async fn read(
 }
 
 fn is_superseded(record: &MoveRecord, states: &[BindingState]) -> bool {
-    let known = [
+    let expected = [
         VolumeBinding::Source,
         VolumeBinding::Fenced,
         VolumeBinding::Target,
     ]
     .map(|it| record.volumes_for(it));
-    states.iter().enumerate().any(|(at, state)| {
+    states.iter().enumerate().any(|(index, state)| {
         state
             .volume
             .as_ref()
             .is_some_and(|it| it.metadata.deletion_timestamp.is_none())
-            && !known.iter().any(|volumes| state.matches(&volumes[at]))
+            && !expected
+                .iter()
+                .any(|volumes| state.matches(&volumes[index]))
     })
 }
 
-/// Returns the volumes' current binding. A fence is effective even before the claim is bound again.
+/// Returns the volumes' current binding. A fenced volume already blocks new pods before its claim is bound again.
 fn binding(record: &MoveRecord, states: &[BindingState]) -> Option<VolumeBinding> {
     let unfenced = if record.state.phase >= MovePhase::Binding {
         VolumeBinding::Target
@@ -124,26 +126,29 @@ async fn node_state(requests: &ApiRequests, end: &MoveEnd) -> Result<MoveNode, A
 async fn eviction_obstacle(
     requests: &ApiRequests,
     record: &MoveRecord,
-    (own, all): (&[&Pod], &[Pod]),
+    (group_pods, all_pods): (&[&Pod], &[Pod]),
     permissions: &VolumeConsent,
 ) -> Option<String> {
     let group = record.view();
-    if let Some(why) = own
+    if let Some(why) = group_pods
         .iter()
         .find_map(|pod| reason_not_to_evict(pod, &record.claims))
     {
         return Some(why);
     }
-    if !record.state.is_return && stops_workload(own, all) && !group.may_interrupt(permissions) {
+    if !record.state.is_return
+        && stops_workload(group_pods, all_pods)
+        && !group.may_interrupt(permissions)
+    {
         return Some(group.permission_request());
     }
-    if let Some(pod) = unready_sibling(own, all) {
+    if let Some(pod) = unready_sibling(group_pods, all_pods) {
         return Some(format!(
             "the pod {} of the same workload has to be Ready first",
             pod.name_any()
         ));
     }
-    for pod in own {
+    for pod in group_pods {
         if !is_exempt_from_budgets(record, pod)
             && let Err(error) = try_eviction(&requests.client, pod).await
         {

@@ -70,7 +70,7 @@ impl MoveResponses {
     }
 }
 
-/// Takes the data's location from the record, because the PersistentVolumes can be missing and never name both nodes.
+/// The volumes of a move, for the data guard. Uses the record: PersistentVolumes may be missing and name only one node.
 fn protected_volumes(record: &MoveRecord, lookup: &NodeLookup<'_>) -> Vec<VolumeView> {
     let target = record.state.protects_target().then_some(&record.target);
     let mut views = Vec::new();
@@ -93,7 +93,7 @@ fn protected_volumes(record: &MoveRecord, lookup: &NodeLookup<'_>) -> Vec<Volume
 /// Groups volumes that the same pod uses. The unused volumes of a namespace also form one group, because a workload
 /// that is scaled to zero may need them together. An ephemeral volume is a group of its own.
 fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
-    let mut links: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut used_with: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for pod in pods.iter().filter(|pod| !is_finished(pod)) {
         let persistent = persistent_claims_of(pod);
         for claim in claims_of(pod) {
@@ -102,7 +102,7 @@ fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
             } else {
                 &[]
             };
-            links
+            used_with
                 .entry(claim)
                 .or_default()
                 .extend(others.iter().cloned());
@@ -120,7 +120,7 @@ fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
         }
         let mut keys = volume.claims.first().map_or_else(BTreeSet::new, |claim| {
             let namespace = || claim.split('/').take(1).map(str::to_owned).collect();
-            links.get(claim).cloned().unwrap_or_else(namespace)
+            used_with.get(claim).cloned().unwrap_or_else(namespace)
         });
         let mut group = single_volume_group(volume, &location.machine);
         let linked = groups.extract_if(.., |(other, it)| {

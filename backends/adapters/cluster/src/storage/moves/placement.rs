@@ -99,8 +99,12 @@ impl<'a> Placement<'a> {
         )?;
         let nodes = fitting.existing.into_iter();
         let nodes = nodes.filter(|node| others.iter().all(|volume| can_access(node, volume)));
-        let mut pools =
-            Vec::from_iter(fitting.planned.iter().map(|at| self.planned.1[*at].clone()));
+        let mut pools = Vec::from_iter(
+            fitting
+                .planned
+                .iter()
+                .map(|index| self.planned.1[*index].clone()),
+        );
         pools.dedup();
         Ok(VolumePlacement {
             nodes: nodes
@@ -123,7 +127,7 @@ impl<'a> Placement<'a> {
         else {
             return Some("is not a `local` or `hostPath` directory".to_owned());
         };
-        let has =
+        let has_key =
             |key: &str| volume.annotations().contains_key(key) || volume.labels().contains_key(key);
         let overlaps = |other: &&&PersistentVolume| {
             let is_nested = |it: &Path| it.starts_with(path) || path.starts_with(it);
@@ -145,7 +149,7 @@ impl<'a> Placement<'a> {
             != 1
         {
             "has no node affinity for exactly one node".to_owned()
-        } else if let Some((_, manager)) = MANAGERS.iter().find(|(key, _)| has(key)) {
+        } else if let Some((_, manager)) = MANAGERS.iter().find(|(key, _)| has_key(key)) {
             format!("is managed by {manager}, which would conflict with a new node affinity")
         } else {
             format!(
@@ -165,8 +169,8 @@ fn planned_nodes(manifest: &Manifest) -> (Vec<quorate_placement::Node>, Vec<Stri
     };
     let topology = Topology::resolve(&Arc::new(manifest.clone()), &inputs);
     let workers = topology.iter().flat_map(|it| it.with_role(Role::Worker));
-    let kinds: BTreeMap<_, _> = workers.map(|it| ((it.pool, &it.zone), it)).collect();
-    let planned = kinds.into_values().map(|node| {
+    let by_pool_and_zone: BTreeMap<_, _> = workers.map(|it| ((it.pool, &it.zone), it)).collect();
+    let planned = by_pool_and_zone.into_values().map(|node| {
         let site = NodeSite {
             machine: "new",
             ..NodeSite::of(node)

@@ -1,4 +1,4 @@
-//! The pods of a volume group: whether they may be stopped, and whether they are running again.
+//! The pods of a volume group (volumes that move together): whether they may be stopped, and whether they run again.
 
 use crate::api::{is_evictable, is_finished, is_ready, is_terminating};
 use crate::storage::databases::pods::problem;
@@ -64,7 +64,7 @@ pub(super) fn stops_workload(own: &[&Pod], all: &[Pod]) -> bool {
         .any(|pod| siblings(pod, own, all).next().is_none())
 }
 
-/// A workload without a PodDisruptionBudget could lose its quorum if a second member stopped.
+/// Returns a sibling pod that is not Ready. Without a PodDisruptionBudget, stopping a second pod could lose the quorum.
 pub(super) fn unready_sibling<'a>(own: &[&Pod], all: &'a [Pod]) -> Option<&'a Pod> {
     let serving = own.iter().filter(|pod| is_ready(pod));
     let mut others = serving.flat_map(|pod| siblings(pod, own, all));

@@ -1,4 +1,4 @@
-//! Prepares a move: finds the group, and chooses a node that can run its pods and has the disk space.
+//! Prepares a move: finds the volumes that move together, and chooses a node that can run their pods and has the space.
 
 use super::pods::{namespace, pods_using, spec_of};
 use super::record::{MoveEnd, MoveRecord, paths};
@@ -165,7 +165,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Returns `None` unless the node is Ready.
+/// Describes a machine as the source or target of a move. Returns `None` unless its node is Ready.
 fn move_end(machine: &ResourceId, nodes: &[Node]) -> Option<MoveEnd> {
     let name = node_name(machine);
     let node = nodes

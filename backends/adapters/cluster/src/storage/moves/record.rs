@@ -16,11 +16,11 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-const RECORDS: &str = "/api/v1/namespaces/kube-system/configmaps";
+const CONFIG_MAPS: &str = "/api/v1/namespaces/kube-system/configmaps";
 /// The label of a record. Its value is the phase of the move.
 const LABEL: &str = "quorate.dev/volume-move";
 const KEY: &str = "move.json";
-const SUFFIX: &str = ".moved-";
+const MOVED_SUFFIX: &str = ".moved-";
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -66,7 +66,7 @@ impl MoveRecord {
             })
         };
         requests
-            .list(RECORDS, LABEL)
+            .list(CONFIG_MAPS, LABEL)
             .await?
             .iter()
             .map(parse)
@@ -79,11 +79,11 @@ impl MoveRecord {
             "metadata": {"name": self.name(), "namespace": "kube-system", "labels": {LABEL: self.state.phase}},
             "data": {KEY: json!(self).to_string()},
         });
-        requests.apply(RECORDS, &map).await
+        requests.apply(CONFIG_MAPS, &map).await
     }
 
     pub(in crate::storage) async fn delete(&self, requests: &ApiRequests) -> Result<(), ApiError> {
-        requests.delete(RECORDS, &self.name()).await
+        requests.delete(CONFIG_MAPS, &self.name()).await
     }
 
     /// A move back uses the name of the move that it undoes, so one write replaces that record.
@@ -130,15 +130,15 @@ impl MoveRecord {
     }
 }
 
-/// A copy always goes into a new directory, so it cannot overwrite anything.
+/// Returns the directory on the target. It is always new, so a copy cannot overwrite anything.
 fn target_path(source: &str, id: u64) -> String {
     let source = source.trim_end_matches('/');
-    let earlier = source
-        .rsplit_once(SUFFIX)
+    let earlier_move = source
+        .rsplit_once(MOVED_SUFFIX)
         .filter(|(_, id)| id.parse::<u64>().is_ok());
     format!(
-        "{}{SUFFIX}{id}",
-        earlier.map_or(source, |(original, _)| original)
+        "{}{MOVED_SUFFIX}{id}",
+        earlier_move.map_or(source, |(original, _)| original)
     )
 }
 

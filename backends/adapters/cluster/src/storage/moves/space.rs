@@ -34,7 +34,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.volume_memory
             .lock()
             .usage
-            .retain(|_, (at, _)| at.elapsed() < USAGE_LIFETIME);
+            .retain(|_, (measured_at, _)| measured_at.elapsed() < USAGE_LIFETIME);
         let mut unmeasured = Vec::from_iter(groups.iter().filter(|it| is_movable(it)));
         unmeasured.retain(|it| !self.volume_memory.lock().usage.contains_key(&it.id()));
         let mut jobs = Vec::new();
@@ -150,7 +150,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Returns `None` if any part is unknown.
+/// Sums the usages. Returns `None` if any of them is unknown.
 pub(super) fn total(parts: Vec<Option<VolumeUsage>>) -> Option<VolumeUsage> {
     let add = |sum: Option<VolumeUsage>, part: Option<VolumeUsage>| {
         Some(VolumeUsage {

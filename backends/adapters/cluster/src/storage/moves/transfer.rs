@@ -80,7 +80,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         discard_copy: bool,
         addresses: &PublicAddresses,
     ) -> bool {
-        let end = |machine, action, side| {
+        let stop = |machine, action, side| {
             let job = job(record, "end the transfer of local volumes", action, side);
             tokio::time::timeout(
                 Duration::from_secs(WAIT_SECONDS),
@@ -89,8 +89,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         let action = if discard_copy { "discard" } else { "release" };
         let (_, target_result) = tokio::join!(
-            end(&record.source.machine, "release", Source),
-            end(&record.target.machine, action, Target),
+            stop(&record.source.machine, "release", Source),
+            stop(&record.target.machine, action, Target),
         );
         matches!(target_result, Ok(Ok(_)))
     }

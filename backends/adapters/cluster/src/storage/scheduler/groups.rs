@@ -16,33 +16,33 @@ pub(in crate::storage) struct FittingNodes<'a> {
 
 impl<'a> Scheduler<'a> {
     /// Returns the nodes other than `source` that can run all `pods`, ignoring their claims. If `pods` is empty,
-    /// returns the nodes that accept a default pod. `all` are the pods of the cluster.
+    /// returns the nodes that accept a default pod. `planned` are nodes that could still be created.
     pub(in crate::storage) fn nodes_for_group(
         &mut self,
-        (pods, all): (&[&Pod], &[Pod]),
+        (pods, all_pods): (&[&Pod], &[Pod]),
         source: &str,
         planned: &[quorate_placement::Node],
     ) -> Result<FittingNodes<'a>, String> {
         let mut templates = Vec::new();
         for pod in pods {
-            let subject = format!("the pod {}", pod.name_any());
-            let template = self.template_of(pod, &subject, |spec| spec.claims.clear())?;
+            let pod_label = format!("the pod {}", pod.name_any());
+            let template = self.template_of(pod, &pod_label, |spec| spec.claims.clear())?;
             templates.push(self.cluster.add_template(template));
         }
         if templates.is_empty() {
             templates.push(self.cluster.add_template(PodTemplate::default()));
         }
-        let own: Vec<_> = pods.iter().filter_map(|it| self.binding_of(it)).collect();
-        let related = all.iter().filter(|it| {
+        let bindings: Vec<_> = pods.iter().filter_map(|it| self.binding_of(it)).collect();
+        let related = all_pods.iter().filter(|it| {
             controller(it).is_some() && pods.iter().any(|pod| controller(pod) == controller(it))
         });
         let siblings = related.filter_map(|it| self.binding_of(it));
-        let siblings = siblings.filter(|it| !own.contains(it));
+        let siblings = siblings.filter(|it| !bindings.contains(it));
         let siblings: Vec<_> = siblings.map(|(_, node)| node).collect();
         let source_id = self.nodes.get(source).map(|(id, _)| *id);
         let candidates = self.candidates(source).into_iter();
         Ok(self.cluster.trial(|cluster| {
-            for (pod, node) in &own {
+            for (pod, node) in &bindings {
                 cluster.unbind(*pod, *node);
             }
             let rank_of = |cluster: &mut Cluster, node| {
@@ -51,10 +51,10 @@ impl<'a> Scheduler<'a> {
             };
             let existing =
                 best_first(candidates.filter_map(|(id, node)| Some((rank_of(cluster, id)?, node))));
-            let planned = planned.iter().enumerate().filter_map(|(at, node)| {
+            let planned = planned.iter().enumerate().filter_map(|(index, node)| {
                 cluster.trial_with_new_nodes(|cluster| {
                     let id = cluster.add_node(node.clone());
-                    Some((rank_of(cluster, id)?, at))
+                    Some((rank_of(cluster, id)?, index))
                 })
             });
             FittingNodes {
@@ -67,24 +67,28 @@ impl<'a> Scheduler<'a> {
 
 fn fits_all(cluster: &mut Cluster, templates: &[TemplateId], node: NodeId) -> bool {
     cluster.trial(|cluster| {
-        templates.iter().copied().enumerate().all(|(at, template)| {
-            let fits = cluster.fits(template, node).is_ok();
-            cluster.bind(
-                quorate_placement::Pod {
-                    template,
-                    id: usize::MAX - at,
-                },
-                node,
-            );
-            fits
-        })
+        templates
+            .iter()
+            .copied()
+            .enumerate()
+            .all(|(index, template)| {
+                let fits = cluster.fits(template, node).is_ok();
+                cluster.bind(
+                    quorate_placement::Pod {
+                        template,
+                        id: usize::MAX - index,
+                    },
+                    node,
+                );
+                fits
+            })
     })
 }
 
 type Rank = [usize; 6];
 
-/// A local volume pins its pod to a node permanently. So the rank keeps the pods of a workload apart, even if that is
-/// only a preference, and keeps the data at its provider, where copying costs nothing.
+/// Ranks a node; lower is better. A local volume pins its pod permanently, so the rank keeps a workload's pods apart,
+/// even if that is only a preference, and keeps the data at its provider, where copying costs nothing.
 fn rank(cluster: &Cluster, node: NodeId, source: Option<NodeId>, siblings: &[NodeId]) -> Rank {
     let shares = |key: &str, other: NodeId| {
         cluster.node(other).labels.get(key) == cluster.node(node).labels.get(key)

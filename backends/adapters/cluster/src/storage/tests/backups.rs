@@ -86,7 +86,7 @@ async fn restore(lab: &Lab, target: RestoreTarget<'_>) -> Result<RestoredClaim, 
     let request = ClaimRestore {
         claim: "default/db",
         backup: None,
-        uid: Some(7),
+        cluster_uid: Some(7),
         node: None,
     };
     client(lab).restore(&request, target).await

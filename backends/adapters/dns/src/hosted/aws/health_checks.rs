@@ -16,11 +16,11 @@ pub(super) fn create_request(reference: &str, target: &CheckTarget) -> XmlElemen
         CheckProtocol::Http => "HTTP",
         CheckProtocol::Https => "HTTPS",
     };
-    let request = [
+    let http_fields = [
         ("ResourcePath", &check.path),
         ("FullyQualifiedDomainName", &check.host),
     ];
-    let request = request.into_iter().filter(|_| kind != "TCP");
+    let http_fields = http_fields.into_iter().filter(|_| kind != "TCP");
     let config = element("HealthCheckConfig")
         .with_children([
             element("IPAddress").with_text(target.address),
@@ -28,7 +28,7 @@ pub(super) fn create_request(reference: &str, target: &CheckTarget) -> XmlElemen
             element("Type").with_text(kind),
         ])
         .with_children(
-            request.filter_map(|(name, text)| Some(element(name).with_text(text.as_ref()?))),
+            http_fields.filter_map(|(name, text)| Some(element(name).with_text(text.as_ref()?))),
         )
         .with_children([
             element("RequestInterval").with_text(check.interval.0.as_secs()),

@@ -10,17 +10,17 @@ use serde::Deserialize;
 const IDENTIFIER_PREFIX: &str = "quorate-";
 
 /// Converts one of our record sets to Route 53's record sets.
-pub(super) fn record_sets(set: &HostedRecordSet) -> Vec<XmlElement> {
+pub(super) fn to_elements(set: &HostedRecordSet) -> Vec<XmlElement> {
     if set.ids.is_empty() {
-        return vec![record_set(set, &set.values, None)];
+        return vec![to_element(set, &set.values, None)];
     }
     let checked = set.values.chunks(1).zip(&set.ids);
     checked
-        .map(|(value, id)| record_set(set, value, Some(id)))
+        .map(|(value, id)| to_element(set, value, Some(id)))
         .collect()
 }
 
-fn record_set(set: &HostedRecordSet, values: &[String], check: Option<&str>) -> XmlElement {
+fn to_element(set: &HostedRecordSet, values: &[String], check_id: Option<&str>) -> XmlElement {
     let records = values.iter().map(|value| {
         let value = match set.kind.as_str() {
             "TXT" => quoted(value),
@@ -34,14 +34,15 @@ fn record_set(set: &HostedRecordSet, values: &[String], check: Option<&str>) -> 
             element("Type").with_text(&set.kind),
         ])
         .with_children(
-            check.map(|id| element("SetIdentifier").with_text(format!("{IDENTIFIER_PREFIX}{id}"))),
+            check_id
+                .map(|id| element("SetIdentifier").with_text(format!("{IDENTIFIER_PREFIX}{id}"))),
         )
-        .with_children(check.map(|_| element("MultiValueAnswer").with_text(true)))
+        .with_children(check_id.map(|_| element("MultiValueAnswer").with_text(true)))
         .with_children([
             element("TTL").with_text(set.ttl_s),
             element("ResourceRecords").with_children(records),
         ])
-        .with_children(check.map(|id| element("HealthCheckId").with_text(id)))
+        .with_children(check_id.map(|id| element("HealthCheckId").with_text(id)))
 }
 
 #[derive(Deserialize)]
@@ -65,15 +66,15 @@ struct Record {
 }
 
 /// Converts a list from Route 53, which is sorted by name and type, to our record sets.
-pub(super) fn read_all(found: &[RecordSet]) -> Vec<HostedRecordSet> {
+pub(super) fn read_all(listed: &[RecordSet]) -> Vec<HostedRecordSet> {
     let mut sets: Vec<HostedRecordSet> = Vec::new();
-    for body in found {
+    for body in listed {
         let mut set = read(body);
         let identifier = body.set_identifier.as_deref();
-        let check = identifier.and_then(|text| text.strip_prefix(IDENTIFIER_PREFIX));
-        set.ids.extend(check.map(str::to_owned));
+        let check_id = identifier.and_then(|text| text.strip_prefix(IDENTIFIER_PREFIX));
+        set.ids.extend(check_id.map(str::to_owned));
         let is_part_of = |last: &&mut HostedRecordSet| {
-            check.is_some()
+            check_id.is_some()
                 && !last.ids.is_empty()
                 && (&last.name, &last.kind) == (&set.name, &set.kind)
         };

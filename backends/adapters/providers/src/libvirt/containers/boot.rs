@@ -47,7 +47,7 @@ RemainAfterExit=yes
 ExecStart=/usr/sbin/iptables-restore /etc/iptables/rules.v4
 ";
 
-/// A container shares the host's clock, so only the status is simulated: the fourth query reports it as synchronized.
+/// A fake `timedatectl`, because a container shares the host's clock. The fourth query reports it as synchronized.
 const LATE_CLOCK: &str = r#"#!/bin/sh
 case $* in *NTPSynchronized*) ;; *) exec /usr/bin/timedatectl "$@" ;; esac
 touch /var/log/clock.log

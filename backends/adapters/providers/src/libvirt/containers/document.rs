@@ -8,7 +8,7 @@ use quorate_vendor_http::xml::{XmlElement, element};
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-/// More than any role of a small cluster needs. It is a limit and reserves nothing.
+/// A container's memory limit, which reserves nothing. It is more than any node of a small cluster needs.
 const MEMORY_MIB: u32 = 4096;
 
 /// Returns the name of a network's bridge, which Linux limits to 15 characters.

@@ -20,15 +20,19 @@ pub(in crate::libvirt) fn is_filtered_by(domain: &XmlElement, filter: &str) -> b
     let devices = domain.at("devices").into_iter();
     let mut interfaces = devices.flat_map(|devices| devices.children_named("interface"));
     interfaces.any(|interface| {
-        let by = interface.at("filterref").and_then(|by| by.get("filter"));
-        by == Some(filter)
+        let filter_name = interface
+            .at("filterref")
+            .and_then(|filter_name| filter_name.get("filter"));
+        filter_name == Some(filter)
     })
 }
 
 /// All addresses that a domain uses.
 pub(in crate::libvirt) fn addresses(domain: &XmlElement) -> Vec<Ipv4Addr> {
-    let record = LibvirtMetadata::from_element(domain);
-    let recorded = record.as_ref().and_then(|record| record.get(note::ADDRESS));
+    let metadata = LibvirtMetadata::from_element(domain);
+    let recorded = metadata
+        .as_ref()
+        .and_then(|metadata| metadata.get(note::ADDRESS));
     let interfaces = domain.at("devices").into_iter();
     let interfaces = interfaces.flat_map(|devices| devices.children_named("interface"));
     let configured = interfaces
@@ -58,23 +62,24 @@ pub(super) fn size_of(domain: &XmlElement) -> Option<MachineSize> {
 /// Converts a domain to the resource that the engine observes.
 pub(in crate::libvirt) fn machine_resource(
     domain: &XmlElement,
-    record: &LibvirtMetadata,
+    metadata: &LibvirtMetadata,
     state: MachineState,
 ) -> ProviderResource {
-    let address = record.get(note::ADDRESS).and_then(|at| at.parse().ok());
+    let address = metadata.get(note::ADDRESS).and_then(|at| at.parse().ok());
     let mut fields = BTreeMap::new();
     let mut set_field = |name: &str, value: Option<String>| {
         if let Some(value) = value {
             fields.insert(name.to_owned(), value);
         }
     };
-    set_field("region", record.get(note::REGION).map(str::to_owned));
-    set_field("image", record.get(note::IMAGE).map(str::to_owned));
+    set_field("region", metadata.get(note::REGION).map(str::to_owned));
+    set_field("image", metadata.get(note::IMAGE).map(str::to_owned));
     // Two machine types may mean the same size, so only a different size counts as drift.
-    let recorded_type = record.get(note::MACHINE_TYPE);
+    let recorded_type = metadata.get(note::MACHINE_TYPE);
     let actual_size = size_of(domain);
-    let same = actual_size.is_some() && recorded_type.and_then(MachineSize::parse) == actual_size;
-    let machine_type = if same {
+    let is_same_size =
+        actual_size.is_some() && recorded_type.and_then(MachineSize::parse) == actual_size;
+    let machine_type = if is_same_size {
         recorded_type.map(str::to_owned)
     } else {
         actual_size.map(MachineSize::text)
@@ -82,15 +87,15 @@ pub(in crate::libvirt) fn machine_resource(
     set_field("machine_type", machine_type);
     let provider_id = domain.at("uuid").map(|uuid| uuid.text.clone());
     ProviderResource {
-        id: record.labels.id.clone(),
+        id: metadata.labels.id.clone(),
         kind: Kind::Machine,
         provider_id: provider_id.unwrap_or_default(),
-        fingerprint: record.labels.fingerprint,
+        fingerprint: metadata.labels.fingerprint,
         state,
         address,
         private: address,
         powered_off: false,
-        host_key: record.get(note::HOST_KEY).map(str::to_owned),
+        host_key: metadata.get(note::HOST_KEY).map(str::to_owned),
         fields,
     }
 }

@@ -6,7 +6,6 @@ use quorate_manifest::units::Bytes;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::libvirt) struct MachineSize {
     pub(in crate::libvirt) vcpus: u32,
-    /// In KiB, which is libvirt's unit.
     pub(in crate::libvirt) memory_kib: u64,
 }
 

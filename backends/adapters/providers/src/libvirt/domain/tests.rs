@@ -20,7 +20,7 @@ fn domain_spec(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
     };
     DomainSpec {
         driver,
-        record: LibvirtMetadata::new(labels)
+        metadata: LibvirtMetadata::new(labels)
             .with_note(note::ADDRESS, "10.1.2.3")
             .with_note(note::REGION, "r1")
             .with_note(note::MACHINE_TYPE, "2x4096MiB")

@@ -22,23 +22,23 @@ fn rule(action: &str, direction: &str, priority: u16, traffic: XmlElement) -> Xm
         .with_children([traffic])
 }
 
-/// Returns the rules that open a port to its CIDR blocks.
-fn open_port(open: &OpenPort, priority: u16) -> Vec<XmlElement> {
-    let to = || element(open.protocol.name()).with_attribute("dstportstart", open.port);
+/// Returns the rules that accept traffic to a port from its allowed sources.
+fn accept_rules(open: &OpenPort, priority: u16) -> Vec<XmlElement> {
+    let traffic = || element(open.protocol.name()).with_attribute("dstportstart", open.port);
     let accept = |what| rule("accept", "in", priority, what);
     if open.from.is_empty() {
-        return vec![accept(to())];
+        return vec![accept(traffic())];
     }
     let from = open.from.iter().map(|block| {
-        let from = to().with_attribute("srcipaddr", block.network());
+        let from = traffic().with_attribute("srcipaddr", block.network());
         accept(from.with_attribute("srcipmask", block.prefix_len()))
     });
     from.collect()
 }
 
 /// Returns the XML of a filter. A comment holds at most 255 characters, so each label gets its own. A region's machines
-/// share one filter, so it opens the ports of all roles; the filter on each machine does not.
-pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> String {
+/// share this filter, so it opens the ports of all roles; the filter inside each machine is stricter.
+pub(super) fn filter_document(metadata: &LibvirtMetadata, spec: &ResourceSpec) -> String {
     let ResourceSpec::Firewall {
         mesh_port,
         public_ports,
@@ -49,7 +49,7 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
     else {
         panic!("a {} is no filter", spec.kind());
     };
-    let accept = |what| rule("accept", "in", BASE_PRIORITY, what);
+    let accept = |traffic| rule("accept", "in", BASE_PRIORITY, traffic);
     let mut rules = vec![
         accept(element("udp").with_attribute("dstportstart", mesh_port)),
         accept(element("icmp")),
@@ -63,9 +63,9 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
         rule("drop", "in", DROP_PRIORITY, element("all")),
         rule("drop", "in", DROP_PRIORITY, element("all-ipv6")),
     ];
-    rules.extend(open_port(ssh, BASE_PRIORITY));
-    let pairs = record.labels.to_map().into_iter();
-    let region = record.get(note::REGION).unwrap_or_default();
+    rules.extend(accept_rules(ssh, BASE_PRIORITY));
+    let pairs = metadata.labels.to_map().into_iter();
+    let region = metadata.get(note::REGION).unwrap_or_default();
     let pairs: Vec<_> = pairs
         .chain([(note::REGION.to_owned(), region.to_owned())])
         .collect();
@@ -79,7 +79,7 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
             .attributes
             .push(("comment".to_owned(), comment));
     }
-    let public = |ports: &PortRange| {
+    let public_rules = |ports: &PortRange| {
         let to = |protocol| {
             let first = element(protocol).with_attribute("dstportstart", ports.first);
             if ports.first == ports.last {
@@ -91,19 +91,19 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
         ["tcp", "udp"].map(|protocol| rule("accept", "in", PUBLIC_PRIORITY, to(protocol)))
     };
     let roles = roles.iter().flat_map(|part| &part.ports);
-    let labels = &record.labels;
+    let labels = &metadata.labels;
     element("filter")
         .with_attribute("name", labels::object_name(&labels.id))
         .with_attribute("chain", "root")
         .with_children([element("uuid").with_text(uuid_text(uuid(&labels.owner, &labels.id)))])
         .with_children(rules)
-        .with_children(public_ports.iter().flat_map(public))
-        .with_children(roles.flat_map(|open| open_port(open, ROLE_PRIORITY)))
+        .with_children(public_ports.iter().flat_map(public_rules))
+        .with_children(roles.flat_map(|open| accept_rules(open, ROLE_PRIORITY)))
         .write()
 }
 
 /// Reads the labels from a filter's comments.
-pub(super) fn record_of(filter: &XmlElement) -> Option<LibvirtMetadata> {
+pub(super) fn metadata_of(filter: &XmlElement) -> Option<LibvirtMetadata> {
     let comments = filter
         .children_named("rule")
         .flat_map(|rule| &rule.children);
@@ -111,9 +111,9 @@ pub(super) fn record_of(filter: &XmlElement) -> Option<LibvirtMetadata> {
     let pairs: BTreeMap<_, _> = comments
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
         .collect();
-    let record = LibvirtMetadata::new(OwnershipLabels::from_map(&pairs)?);
+    let metadata = LibvirtMetadata::new(OwnershipLabels::from_map(&pairs)?);
     let region = pairs.get(note::REGION)?;
-    Some(record.with_note(note::REGION, region))
+    Some(metadata.with_note(note::REGION, region))
 }
 
 /// Returns the mesh port and the sorted public ports.
@@ -125,10 +125,10 @@ pub(super) fn ports(filter: &XmlElement) -> (Option<String>, Option<String>) {
         });
         rules
             .filter_map(move |rule| {
-                let what = rule
+                let traffic = rule
                     .at(name)
-                    .filter(|what| what.get("srcportstart").is_none())?;
-                let port = |name| what.get(name)?.parse::<u16>().ok();
+                    .filter(|traffic| traffic.get("srcportstart").is_none())?;
+                let port = |name| traffic.get(name)?.parse::<u16>().ok();
                 let first = port("dstportstart")?;
                 let last = port("dstportend").unwrap_or(first);
                 Some(PortRange { first, last })
@@ -144,13 +144,13 @@ pub(super) fn ports(filter: &XmlElement) -> (Option<String>, Option<String>) {
 }
 
 /// Returns the XML of the network that stores a firewall's spec when nwfilter is not used.
-pub(super) fn record_network_document(record: &LibvirtMetadata) -> String {
-    let labels = &record.labels;
+pub(super) fn metadata_network_xml(metadata: &LibvirtMetadata) -> String {
+    let labels = &metadata.labels;
     element("network")
         .with_children([
             element("name").with_text(labels::object_name(&labels.id)),
             element("uuid").with_text(uuid_text(uuid(&labels.owner, &labels.id))),
-            record.to_element(),
+            metadata.to_element(),
         ])
         .write()
 }
@@ -176,7 +176,7 @@ mod tests {
             fingerprint: 1,
             key: IdempotencyKey(2),
         };
-        let record = LibvirtMetadata::new(labels).with_note(note::REGION, "r1");
+        let metadata = LibvirtMetadata::new(labels).with_note(note::REGION, "r1");
         let spec = ResourceSpec::Firewall {
             region: "r1".to_owned(),
             mesh_port: 51820,
@@ -198,8 +198,8 @@ mod tests {
                 }],
             }],
         };
-        let xml = XmlElement::parse(&filter_document(&record, &spec)).unwrap();
-        assert_eq!(record_of(&xml), Some(record));
+        let xml = XmlElement::parse(&filter_document(&metadata, &spec)).unwrap();
+        assert_eq!(metadata_of(&xml), Some(metadata));
         let shown = (
             Some("51820".to_owned()),
             Some(r#"[80,443,"30000-32767"]"#.to_owned()),
@@ -226,6 +226,6 @@ mod tests {
         assert_eq!(from("6443"), Some((None, None)));
         assert_eq!(from("22"), None);
         let foreign = "<filter name='x'><rule action='drop'><all comment='a=b'/></rule></filter>";
-        assert_eq!(record_of(&XmlElement::parse(foreign).unwrap()), None);
+        assert_eq!(metadata_of(&XmlElement::parse(foreign).unwrap()), None);
     }
 }

@@ -27,14 +27,14 @@ impl<'a> DesiredMachine<'a> {
             panic!("{} is a machine", resource.id);
         };
         let id = &resource.id;
-        let bad = |message: String| Err(ApiError::new(ErrorClass::Invalid, message));
+        let invalid = |message: String| Err(ApiError::new(ErrorClass::Invalid, message));
         if existing.is_some() {
-            return bad(format!(
+            return invalid(format!(
                 "{id} is an existing machine, and libvirt only creates new ones"
             ));
         }
         let Some(size) = MachineSize::parse(machine_type) else {
-            return bad(format!(
+            return invalid(format!(
                 "{id}: `{machine_type}` is not a machine type: {TYPE_FORMAT_FIX}"
             ));
         };
@@ -49,7 +49,7 @@ impl<'a> DesiredMachine<'a> {
     }
 
     /// Returns the ID of the network or firewall in the machine's region.
-    pub(in crate::libvirt) fn region_resource(&self, kind: &str, provider: &str) -> ResourceId {
+    pub(in crate::libvirt) fn regional_id(&self, kind: &str, provider: &str) -> ResourceId {
         let cluster = self.id.as_str().split('/').next().unwrap_or_default();
         ResourceId::new(format!("{cluster}/{kind}.{provider}/{}", self.region))
     }

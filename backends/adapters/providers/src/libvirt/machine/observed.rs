@@ -13,7 +13,7 @@ use quorate_vendor_http::xml::XmlElement;
 pub(in crate::libvirt) struct LibvirtDomain {
     pub(in crate::libvirt) handle: LibvirtObject,
     pub(in crate::libvirt) xml: XmlElement,
-    pub(in crate::libvirt) record: LibvirtMetadata,
+    pub(in crate::libvirt) metadata: LibvirtMetadata,
     pub(super) power: DomainPower,
     pub(super) autostarts: bool,
 }
@@ -23,9 +23,9 @@ impl LibvirtDomain {
         session: &HypervisorSession,
         handle: LibvirtObject,
         xml: XmlElement,
-        record: LibvirtMetadata,
+        metadata: LibvirtMetadata,
     ) -> Result<Self, ApiError> {
-        let action = format!("reading {}", record.labels.id);
+        let action = format!("reading {}", metadata.labels.id);
         Ok(Self {
             power: session.power(&handle).await.map_err(error_while(&action))?,
             autostarts: session
@@ -34,11 +34,11 @@ impl LibvirtDomain {
                 .map_err(error_while(&action))?,
             handle,
             xml,
-            record,
+            metadata,
         })
     }
 
-    /// Returns whether its creation has finished and no deletion has started.
+    /// Returns whether the machine's creation has finished and no deletion has started.
     pub(in crate::libvirt) fn is_complete(&self) -> bool {
         let is_off = matches!(
             self.power,
@@ -48,7 +48,7 @@ impl LibvirtDomain {
     }
 
     pub(super) fn is_marked_unfinished(&self) -> bool {
-        self.record.get(note::UNFINISHED).is_some()
+        self.metadata.get(note::UNFINISHED).is_some()
     }
 
     pub(in crate::libvirt) fn state(&self) -> MachineState {
@@ -63,7 +63,7 @@ impl LibvirtDomain {
     pub(in crate::libvirt) fn resource(&self, state: MachineState) -> ProviderResource {
         ProviderResource {
             powered_off: state == MachineState::Stopped && self.power == DomainPower::Off,
-            ..machine_resource(&self.xml, &self.record, state)
+            ..machine_resource(&self.xml, &self.metadata, state)
         }
     }
 
@@ -76,23 +76,23 @@ impl LibvirtDomain {
         if self.is_marked_unfinished() == unfinished {
             return Ok(());
         }
-        let mut record = self.record.clone().with_note(note::UNFINISHED, true);
+        let mut metadata = self.metadata.clone().with_note(note::UNFINISHED, true);
         if !unfinished {
-            record.notes.remove(note::UNFINISHED);
+            metadata.notes.remove(note::UNFINISHED);
         }
-        let xml = with_record(&self.xml, &record);
+        let xml = with_metadata(&self.xml, &metadata);
         let defined = session.define_domain(&xml.write()).await;
-        let action = format!("updating {}", record.labels.id);
+        let action = format!("updating {}", metadata.labels.id);
         defined.map(drop).map_err(error_while(&action))
     }
 }
 
 /// Returns the domain's XML with the given metadata.
-pub(super) fn with_record(domain: &XmlElement, record: &LibvirtMetadata) -> XmlElement {
+pub(super) fn with_metadata(domain: &XmlElement, metadata: &LibvirtMetadata) -> XmlElement {
     let mut domain = domain.clone();
     let children = domain.children.iter_mut();
     for child in children.filter(|child| child.name == "metadata") {
-        *child = record.to_element();
+        *child = metadata.to_element();
     }
     domain
 }
@@ -128,10 +128,10 @@ impl LibvirtAdapter {
         let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
-        let record = LibvirtMetadata::from_element(&xml)
-            .filter(|record| record.belongs_to(&self.instance.owner, id));
-        let record = record.ok_or_else(|| name_taken(&handle.name, "domain"))?;
-        LibvirtDomain::observe(session, handle, xml, record)
+        let metadata = LibvirtMetadata::from_element(&xml)
+            .filter(|metadata| metadata.belongs_to(&self.instance.owner, id));
+        let metadata = metadata.ok_or_else(|| name_taken(&handle.name, "domain"))?;
+        LibvirtDomain::observe(session, handle, xml, metadata)
             .await
             .map(Some)
     }

@@ -48,8 +48,8 @@ impl LibvirtDomain {
         session: &HypervisorSession,
         power: DomainPower,
     ) -> Result<(), ApiError> {
-        let id = &self.record.labels.id;
-        let done = match power {
+        let id = &self.metadata.labels.id;
+        let result = match power {
             DomainPower::On => Ok(()),
             DomainPower::Changing => {
                 let detail = format!("libvirt is starting, stopping, saving or migrating {id}");
@@ -63,7 +63,7 @@ impl LibvirtDomain {
                 failed => failed,
             },
         };
-        done.map_err(error_while(&format!("starting {id}")))
+        result.map_err(error_while(&format!("starting {id}")))
     }
 
     /// Starts the domain's networks first, because libvirt refuses to start a domain whose network is stopped.

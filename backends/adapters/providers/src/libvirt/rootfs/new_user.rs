@@ -10,8 +10,8 @@ const FIRST_ID: u32 = 1000;
 
 /// Adds a user, and a group with the same name and ID.
 pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
-    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
-    if user.is_empty() || !user.chars().all(plain) {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
+    if user.is_empty() || !user.chars().all(is_allowed) {
         return Err(io::Error::other(format!(
             "`{user}` is not a valid user name"
         )));
@@ -19,12 +19,12 @@ pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
     let etc = create_dir_inside(root, Path::new("etc"))?;
     let passwd = fs::read_to_string(etc.join("passwd"))?;
     let group = fs::read_to_string(etc.join("group")).unwrap_or_default();
-    let taken = |id: u32| {
+    let is_taken = |id: u32| {
         let id = id.to_string();
         let mut lines = passwd.lines().chain(group.lines());
         lines.any(|line| line.split(':').nth(2) == Some(id.as_str()))
     };
-    let id = (FIRST_ID..).find(|id| !taken(*id));
+    let id = (FIRST_ID..).find(|id| !is_taken(*id));
     let id = id.expect("a system has few accounts");
     // No password matches the hash `*`.
     let passwd = format!("{passwd}{user}:*:{id}:{id}::/home/{user}:/bin/bash\n");

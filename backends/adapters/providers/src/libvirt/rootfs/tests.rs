@@ -68,7 +68,7 @@ async fn make_links_usr_and_copies_the_rest() {
         "old"
     );
     create(&root, &image, &rootfs_files(user)).await.unwrap();
-    assert_eq!(leftover_machines(root.parent().unwrap()).unwrap().len(), 1);
+    assert_eq!(list_machines(root.parent().unwrap()).unwrap().len(), 1);
     remove(&root).await.unwrap();
     assert!(
         !root.parent().unwrap().exists(),
@@ -92,7 +92,7 @@ async fn make_writes_nothing_through_links_of_an_image() {
     assert!(error.detail.contains("is a link"), "{}", error.detail);
     assert_eq!(fs::read_dir(&outside).unwrap().count(), 0);
     assert!(!root.exists(), "an incomplete clone has a temporary name");
-    let left = leftover_machines(root.parent().unwrap()).unwrap();
+    let left = list_machines(root.parent().unwrap()).unwrap();
     assert_eq!(left[0].0.as_str(), "shop/w/1", "leftovers are listed");
     remove(&root).await.unwrap();
     assert!(!root.parent().unwrap().exists());

@@ -68,18 +68,18 @@ impl HypervisorSession {
     /// The XML for the next start; `None` if the domain was deleted meanwhile.
     pub(in crate::libvirt) async fn domain_xml(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<Option<String>, RpcError> {
-        let arguments = object.encode_domain().u32(DOMAIN_INACTIVE);
+        let arguments = domain.encode_domain().u32(DOMAIN_INACTIVE);
         let text = self.read_text(Procedure::DomainGetXmlDesc, arguments).await;
         unless_missing(text, code::NO_DOMAIN)
     }
 
     pub(in crate::libvirt) async fn power(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<DomainPower, RpcError> {
-        let arguments = object.encode_domain().u32(0);
+        let arguments = domain.encode_domain().u32(0);
         let payload = self.read(Procedure::DomainGetState, arguments).await?;
         decode(&payload, |from| {
             Ok(DomainPower::from_state(from.i32()?, from.i32()?))
@@ -88,20 +88,20 @@ impl HypervisorSession {
 
     pub(in crate::libvirt) async fn autostarts(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<bool, RpcError> {
         let payload = self
-            .read(Procedure::DomainGetAutostart, object.encode_domain())
+            .read(Procedure::DomainGetAutostart, domain.encode_domain())
             .await?;
         Ok(decode(&payload, XdrDecoder::i32)? != 0)
     }
 
     pub(in crate::libvirt) async fn set_autostart(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
         on: bool,
     ) -> Result<(), RpcError> {
-        let arguments = object.encode_domain().i32(i32::from(on));
+        let arguments = domain.encode_domain().i32(i32::from(on));
         self.change(Procedure::DomainSetAutostart, arguments)
             .await
             .map(drop)
@@ -121,27 +121,27 @@ impl HypervisorSession {
 
     pub(in crate::libvirt) async fn start_domain(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.change(Procedure::DomainCreate, object.encode_domain())
+        self.change(Procedure::DomainCreate, domain.encode_domain())
             .await
             .map(drop)
     }
 
     pub(in crate::libvirt) async fn resume_domain(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.change(Procedure::DomainResume, object.encode_domain())
+        self.change(Procedure::DomainResume, domain.encode_domain())
             .await
             .map(drop)
     }
 
     pub(in crate::libvirt) async fn wake_domain(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.change(Procedure::DomainPmWakeup, object.encode_domain().u32(0))
+        self.change(Procedure::DomainPmWakeup, domain.encode_domain().u32(0))
             .await
             .map(drop)
     }
@@ -149,10 +149,10 @@ impl HypervisorSession {
     /// Stops a domain immediately. Succeeds if it is not running.
     pub(in crate::libvirt) async fn destroy_domain(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
     ) -> Result<(), RpcError> {
         let stopped = self
-            .change(Procedure::DomainDestroy, object.encode_domain())
+            .change(Procedure::DomainDestroy, domain.encode_domain())
             .await;
         unless_missing(stopped, code::OPERATION_INVALID).map(drop)
     }
@@ -160,11 +160,11 @@ impl HypervisorSession {
     /// Removes the definition, with `virDomainUndefineFlagsValues` as `flags`. Succeeds if the domain is already gone.
     pub(in crate::libvirt) async fn undefine_domain(
         &self,
-        object: &LibvirtObject,
+        domain: &LibvirtObject,
         flags: u32,
     ) -> Result<(), RpcError> {
-        let arguments = object.encode_domain().u32(flags);
-        let gone = self.change(Procedure::DomainUndefineFlags, arguments).await;
-        unless_missing(gone, code::NO_DOMAIN).map(drop)
+        let arguments = domain.encode_domain().u32(flags);
+        let result = self.change(Procedure::DomainUndefineFlags, arguments).await;
+        unless_missing(result, code::NO_DOMAIN).map(drop)
     }
 }

@@ -88,10 +88,10 @@ impl HypervisorSession {
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let gone = self
+        let result = self
             .change(Procedure::NetworkUndefine, object.encode())
             .await;
-        unless_missing(gone, code::NO_NETWORK).map(drop)
+        unless_missing(result, code::NO_NETWORK).map(drop)
     }
 
     /// All packet filters; `None` if the driver does not support them.
@@ -131,9 +131,9 @@ impl HypervisorSession {
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let gone = self
+        let result = self
             .change(Procedure::NwfilterUndefine, object.encode())
             .await;
-        unless_missing(gone, code::NO_NWFILTER).map(drop)
+        unless_missing(result, code::NO_NWFILTER).map(drop)
     }
 }

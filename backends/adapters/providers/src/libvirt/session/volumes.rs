@@ -22,11 +22,11 @@ impl VolumeRef {
     }
 }
 
-fn decode_volume(from: &mut XdrDecoder<'_>) -> Result<VolumeRef, XdrError> {
+fn decode_volume(decoder: &mut XdrDecoder<'_>) -> Result<VolumeRef, XdrError> {
     Ok(VolumeRef {
-        pool: from.text()?,
-        name: from.text()?,
-        key: from.text()?,
+        pool: decoder.text()?,
+        name: decoder.text()?,
+        key: decoder.text()?,
     })
 }
 
@@ -109,10 +109,10 @@ impl HypervisorSession {
         &self,
         volume_ref: &VolumeRef,
     ) -> Result<(), RpcError> {
-        let gone = self
+        let result = self
             .change(Procedure::VolDelete, volume_ref.encode().u32(0))
             .await;
-        unless_missing(gone, code::NO_STORAGE_VOL).map(drop)
+        unless_missing(result, code::NO_STORAGE_VOL).map(drop)
     }
 
     /// Writes `data` at the start of a volume.

@@ -1,10 +1,10 @@
-//! Workload identity federation: a file or a URL provides an external identity provider's token, which Google's
-//! Security Token Service exchanges for an access token. The external token changes, so it is read each time.
+//! Workload identity federation: a file or a URL provides an external identity provider's token (the subject token),
+//! which Google's Security Token Service exchanges for an access token. The subject token changes, so it is reread.
 //!
 //! Sources: RFC 8693, and AIP-4117 (external account credentials).
 
 use super::GoogleCredentials;
-use crate::google::tokens::{fetch, secret_client, token_client};
+use crate::google::tokens::{one_off_client, request_token, token_client};
 use crate::http::{ApiTimeouts, ExpiringToken, HttpRequest, TokenSource};
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -64,14 +64,14 @@ impl WorkloadIdentity {
         let mut form = vec![
             ("grant_type", GRANT.to_owned()),
             ("requested_token_type", ACCESS_TOKEN.to_owned()),
-            ("audience", credentials.text("audience")?),
+            ("audience", credentials.require("audience")?),
             (
                 "subject_token_type",
-                credentials.text("subject_token_type")?,
+                credentials.require("subject_token_type")?,
             ),
             ("scope", scopes.to_owned()),
         ];
-        if let Ok(project) = credentials.text("workforce_pool_user_project") {
+        if let Ok(project) = credentials.require("workforce_pool_user_project") {
             form.push(("options", json!({"userProject": project}).to_string()));
         }
         Ok(Self {
@@ -82,7 +82,7 @@ impl WorkloadIdentity {
         })
     }
 
-    /// Reads the external token: a whole file, or a JSON field of a file or of a response.
+    /// Reads the subject token: a whole file, or a JSON field of a file or of a response.
     async fn subject_token(&self) -> Result<Secret, ApiError> {
         let SubjectSource {
             file,
@@ -111,7 +111,7 @@ impl WorkloadIdentity {
                 ..HttpRequest::read("")
             };
             let url = url.as_deref().unwrap_or_default();
-            secret_client(url, self.secrets(), self.timeouts)?
+            one_off_client(url, self.secrets(), self.timeouts)?
                 .send(request)
                 .await?
                 .body
@@ -127,8 +127,8 @@ impl WorkloadIdentity {
         let subject = self.subject_token().await?;
         let form = self.form.iter().map(|(name, value)| (*name, &**value));
         let form: Vec<_> = form.chain([("subject_token", subject.reveal())]).collect();
-        fetch(
-            &secret_client(&self.exchange_url, vec![subject.clone()], self.timeouts)?,
+        request_token(
+            &one_off_client(&self.exchange_url, vec![subject.clone()], self.timeouts)?,
             &form,
         )
         .await

@@ -13,7 +13,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 /// The annotation of a primary's pod with the time at which an attempt to move it started.
-pub(super) const ATTEMPT: &str = "quorate.dev/switchover";
+pub(super) const ATTEMPT_KEY: &str = "quorate.dev/switchover";
 
 /// A switchover is requested only during the first seconds of an attempt.
 const REQUEST_SECONDS: u64 = 15;
@@ -23,17 +23,17 @@ const FENCE_SECONDS: u64 = 20;
 const FINISH_SECONDS: u64 = 60;
 
 /// An operator that cannot reach the instances sets a phase that starts with these words.
-const OPERATOR_IS_CUT_OFF: &str = "Instance Status Extraction Error";
+const CUT_OFF_PHASE: &str = "Instance Status Extraction Error";
 
 /// A witness's view of the machines.
 #[derive(Clone)]
 pub(super) struct View {
     pub(super) situation: Situation,
-    /// The machines that are avoided automatically.
+    /// The machines that the witnesses avoid because their network is degraded.
     pub(super) avoided: BTreeSet<Ipv4Addr>,
     /// How long any machine has been avoided.
     pub(super) incident_duration: Duration,
-    pub(super) addresses: BTreeMap<String, Ipv4Addr>,
+    pub(super) node_addresses: BTreeMap<String, Ipv4Addr>,
 }
 
 pub(super) struct Database {
@@ -76,7 +76,7 @@ impl Database {
 
     fn machine_of(&self, pod: &Pod) -> Option<Ipv4Addr> {
         self.view
-            .addresses
+            .node_addresses
             .get(pod.spec.as_ref()?.node_name.as_ref()?)
             .copied()
     }
@@ -89,7 +89,7 @@ impl Database {
     /// Returns the pod of the latest attempt, and the attempt's age in seconds. Another witness's clock may be ahead.
     fn attempt(&self) -> Option<(&Pod, u64)> {
         let attempts = self.pods.iter().filter_map(|pod| {
-            let started: Timestamp = pod.annotations().get(ATTEMPT)?.parse().ok()?;
+            let started: Timestamp = pod.annotations().get(ATTEMPT_KEY)?.parse().ok()?;
             Some((
                 pod,
                 Timestamp::now()
@@ -113,7 +113,8 @@ impl Database {
                 Stage::Idle
             };
         };
-        let is_requested = former.annotations()[ATTEMPT] == self.status("targetPrimaryTimestamp");
+        let is_requested =
+            former.annotations()[ATTEMPT_KEY] == self.status("targetPrimaryTimestamp");
         let is_late = age >= REQUEST_SECONDS;
         match (is_requested, former.metadata.name == primary.metadata.name) {
             (true, true) => Stage::Promoting { former, is_late },
@@ -202,7 +203,7 @@ impl Database {
             "another switchover or a failover is in progress".to_owned()
         } else if !self.primary().is_some_and(is_running) {
             "it is not ready, so the operator decides on a failover".to_owned()
-        } else if !SETTLED.contains(&phase) && !phase.starts_with(OPERATOR_IS_CUT_OFF) {
+        } else if !SETTLED.contains(&phase) && !phase.starts_with(CUT_OFF_PHASE) {
             format!("the Cluster's phase is \"{phase}\"")
         } else {
             return None;

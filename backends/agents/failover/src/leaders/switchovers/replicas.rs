@@ -16,7 +16,7 @@ use tokio::time::timeout;
 const STATUS_PORT: u16 = 8000;
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The requests that do not go to the API server.
+/// The requests to replicas and to their nodes' agents, which do not go through the API server.
 pub(super) trait Replicas {
     /// The status that the instance manager of a pod reports.
     async fn status(&self, pod: Ipv4Addr) -> Option<Value>;
@@ -24,7 +24,7 @@ pub(super) trait Replicas {
 }
 
 pub(super) struct LiveReplicas {
-    pub(super) own: Ipv4Addr,
+    pub(super) own_ip: Ipv4Addr,
     pub(super) fences: watch::Receiver<Fences>,
 }
 
@@ -42,7 +42,7 @@ impl Replicas for LiveReplicas {
     }
 
     async fn fences(&self, machine: Ipv4Addr) -> Option<Fences> {
-        if machine == self.own {
+        if machine == self.own_ip {
             return Some(self.fences.borrow().clone());
         }
         Some(fences::query(machine).await?.1)
@@ -81,7 +81,7 @@ pub(super) async fn successor(
             return Err(format!("{name} may still be connected to the primary"));
         }
     }
-    // An instance reads its position before the state of its receiver, so only the next status is final.
+    // An instance reads its WAL position before its WAL receiver's state, so only the next status is final.
     most_advanced(database, replicas).await
 }
 
@@ -92,13 +92,16 @@ async fn most_advanced(database: &Database, replicas: &impl Replicas) -> Result<
         let why = format!(
             "the control plane nodes cannot read the status of {name} on port {STATUS_PORT}"
         );
-        logs.extend(log_of(name, &replicas.status(*address).await.ok_or(why)?));
+        logs.extend(wal_positions(
+            name,
+            &replicas.status(*address).await.ok_or(why)?,
+        ));
     }
     let target = switchover_target(database.instances(), database.synchronous_replicas(), &logs);
     target.map(str::to_owned).map_err(|why| why.to_string())
 }
 
-fn log_of<'a>(replica: &'a str, status: &Value) -> Option<HealthyReplica<&'a str>> {
+fn wal_positions<'a>(replica: &'a str, status: &Value) -> Option<HealthyReplica<&'a str>> {
     let position = |field: &str| {
         let (high, low) = status[field].as_str()?.split_once('/')?;
         let [high, low] = [high, low].map(|it| u32::from_str_radix(it, 16).ok().map(u64::from));

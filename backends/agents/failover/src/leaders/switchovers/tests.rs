@@ -23,7 +23,7 @@ fn world(attempt_age: Option<u64>) -> Value {
     });
     if let Some(age) = attempt_age {
         let started = Timestamp::now() - Duration::from_secs(age);
-        world["pods"][0]["metadata"]["annotations"][ATTEMPT] = json!(started.to_string());
+        world["pods"][0]["metadata"]["annotations"][ATTEMPT_KEY] = json!(started.to_string());
     }
     world
 }
@@ -59,7 +59,7 @@ async fn run(world: &Value) -> (String, Vec<(String, Value)>, bool) {
             situation: Situation::default(),
             avoided: [machine(0)].into(),
             incident_duration: Duration::from_secs(900),
-            addresses: (0..3).map(|n| (format!("node-{n}"), machine(n))).collect(),
+            node_addresses: (0..3).map(|n| (format!("node-{n}"), machine(n))).collect(),
         },
     };
     let cluster = world.clone();
@@ -170,7 +170,7 @@ async fn a_switchover_reaches_the_longest_log_without_the_operator() {
     assert_eq!(run(&world).await.1, []);
 
     let earlier = json!((Timestamp::now() - Duration::from_secs(25)).to_string());
-    world["pods"][0]["metadata"]["annotations"][ATTEMPT] = earlier.clone();
+    world["pods"][0]["metadata"]["annotations"][ATTEMPT_KEY] = earlier.clone();
     world["status"]["targetPrimaryTimestamp"] = earlier;
     let (_, writes, is_fenced) = run(&world).await;
     assert!(is_fenced && writes[0].1["spec"]["holderIdentity"] == "db-2");

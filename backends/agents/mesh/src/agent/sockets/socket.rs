@@ -48,7 +48,7 @@ fn fresh_state(socket: &Socket) -> io::Result<UdpSocketState> {
 
 pub(in crate::agent) struct TunnelSocket {
     pub(super) socket: Socket,
-    /// Replaced after an error that says nothing about the socket's features.
+    /// quinn-udp's record of the socket's features. It is replaced after an error that quinn-udp may have misread.
     state: RwLock<UdpSocketState>,
 }
 
@@ -101,6 +101,7 @@ impl TunnelSocket {
             .recv(UdpSockRef::from(&self.socket), buffers, metadata)
     }
 
+    /// Sends `bytes` as datagrams of `segment` bytes. A *train* is a run of datagrams that one system call sends.
     pub(super) fn send(&self, to: PeerEndpoint, bytes: &[u8], segment: usize) -> io::Result<()> {
         let state = self.state();
         let segments = state.max_gso_segments();

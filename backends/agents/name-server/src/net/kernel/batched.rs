@@ -14,13 +14,13 @@ use std::os::fd::{AsRawFd as _, RawFd};
 pub(super) fn receive(
     socket: &UdpSocket,
     ipv6: bool,
-    into: &mut ReceivedDatagrams,
+    batch: &mut ReceivedDatagrams,
 ) -> io::Result<usize> {
     let socket = socket.as_raw_fd();
     if ipv6 {
-        IPV6.with_borrow_mut(|headers| receive_with(socket, headers, into))
+        IPV6.with_borrow_mut(|headers| receive_with(socket, headers, batch))
     } else {
-        IPV4.with_borrow_mut(|headers| receive_with(socket, headers, into))
+        IPV4.with_borrow_mut(|headers| receive_with(socket, headers, batch))
     }
 }
 
@@ -55,21 +55,21 @@ where
     let ReceivedDatagrams {
         bytes,
         slot_size,
-        heads,
+        metadata,
     } = into;
-    heads.clear();
+    metadata.clear();
     let mut slots = bytes.chunks_exact_mut(*slot_size);
     let mut buffers: [_; BATCH] = std::array::from_fn(|_| {
         let slot = slots.next().expect("there is room for a batch");
         [IoSliceMut::new(slot)]
     });
     let received = recvmmsg(socket, headers, &mut buffers, MsgFlags::empty(), None)?;
-    heads.extend(received.map(|datagram| {
+    metadata.extend(received.map(|datagram| {
         let from = datagram.address.expect("every datagram has a sender");
         let from: SocketAddr = from.into();
         (datagram.bytes, from)
     }));
-    Ok(heads.len())
+    Ok(metadata.len())
 }
 
 /// Sends the datagrams from index `first` on. Returns the number sent, which is at least one.

@@ -7,9 +7,9 @@ use std::net::UdpSocket;
 pub(super) fn receive(
     socket: &UdpSocket,
     _ipv6: bool,
-    into: &mut ReceivedDatagrams,
+    batch: &mut ReceivedDatagrams,
 ) -> io::Result<usize> {
-    into.receive_one(|buffer| socket.recv_from(buffer))
+    batch.receive_one(|buffer| socket.recv_from(buffer))
 }
 
 pub(super) fn send(socket: &UdpSocket, datagrams: &OutgoingDatagrams) {

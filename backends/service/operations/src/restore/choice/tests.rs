@@ -55,7 +55,7 @@ fn restore_refuses_while_a_quorum_is_alive() {
     assert!(why.contains("add --despite-quorum --snapshot"), "{why}");
     let request = RestoreRequest {
         despite_quorum: true,
-        snapshot: true,
+        has_snapshot: true,
         ..RestoreRequest::default()
     };
     let done = try_choose(&alive, Some(&old), &request).unwrap();
@@ -147,7 +147,7 @@ fn restore_prefers_a_machine_that_has_etcd() {
     let mut lost = surveyed(&[Some((false, None)), Some((false, Some(9)))]);
     lost[0].member = Ok(SurvivingMember::default());
     let request = RestoreRequest {
-        snapshot: true,
+        has_snapshot: true,
         ..RestoreRequest::default()
     };
     let done = try_choose(&lost, Some(&snapshot(5)), &request).unwrap();
@@ -180,8 +180,8 @@ fn restore_refuses_without_any_data() {
 #[test]
 fn advice_on_missing_data_leads_to_a_choice() {
     let (disks, file) = (surveyed(&[Some((false, None))]), snapshot(1));
-    let request = |snapshot, onto, survivor| RestoreRequest {
-        snapshot,
+    let request = |has_snapshot, onto, survivor| RestoreRequest {
+        has_snapshot,
         survivor,
         onto,
         ..RestoreRequest::default()
@@ -210,7 +210,7 @@ fn advice_on_missing_data_leads_to_a_choice() {
         ),
     ];
     let run = |request: &RestoreRequest<'_>| {
-        try_choose(&disks, request.snapshot.then_some(&file), request)
+        try_choose(&disks, request.has_snapshot.then_some(&file), request)
     };
     for (wrong, advice, right) in cases {
         let why = run(&wrong).unwrap_err();

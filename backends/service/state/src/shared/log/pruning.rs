@@ -1,9 +1,9 @@
 //! Stores snapshots of the whole file, and deletes old records.
 //!
-//! Readers do not need a record that is in a snapshot. An earlier holder may need it to find its next number taken,
-//! because it may have lost the lock by force without knowing. But that holder trusts a free number only for
-//! `LEASE_DURATION` after its last record, and later also looks for a newer snapshot. So a holder deletes nothing until
-//! it has held the lock for `TAKEOVER_DELAY`, which is longer.
+//! Readers do not need a record that is in a snapshot. But an earlier holder may have lost the lock by force without
+//! knowing, and notices only when it finds its next record number taken. That holder trusts a free number only for
+//! `LEASE_DURATION` after its last record, and later also looks for a newer snapshot. So a new holder deletes nothing
+//! until it has held the lock for `TAKEOVER_DELAY`, which is longer.
 
 use super::{SharedLog, number_of, snapshot_key};
 use crate::shared::background::BucketRequests;
@@ -16,7 +16,7 @@ pub(super) const SNAPSHOT_EVERY: u64 = 32;
 /// least 2, so that every deleted record is older than the newest snapshot.
 const SNAPSHOTS_KEPT: usize = 3;
 /// The most records that one pass deletes. This is more than are added between passes.
-const DELETED_AT_ONCE: usize = 3 * SNAPSHOT_EVERY as usize;
+const DELETES_MAX: usize = 3 * SNAPSHOT_EVERY as usize;
 
 impl SharedLog {
     /// Stores a snapshot of the whole file. If that fails, the next append tries again.
@@ -49,13 +49,13 @@ fn obsolete_keys(snapshots: &[String], records: &[String], newest: u64) -> Vec<S
     let numbers = snapshots.iter().filter_map(|key| number_of(key));
     // Later snapshots come from a process that has taken over, and that may have deleted less.
     let numbers: Vec<u64> = numbers.filter(|number| *number <= newest).collect();
-    let Some(oldest) = numbers.iter().rev().nth(SNAPSHOTS_KEPT - 1).copied() else {
+    let Some(oldest_kept) = numbers.iter().rev().nth(SNAPSHOTS_KEPT - 1).copied() else {
         return Vec::new();
     };
-    let older = |key: &&String, than: u64| number_of(key).is_some_and(|number| number < than);
-    let records = records.iter().filter(|key| older(key, oldest + 1));
-    let snapshots = snapshots.iter().filter(|key| older(key, oldest));
-    let all = records.take(DELETED_AT_ONCE).chain(snapshots);
+    let is_before = |key: &&String, limit: u64| number_of(key).is_some_and(|number| number < limit);
+    let records = records.iter().filter(|key| is_before(key, oldest_kept + 1));
+    let snapshots = snapshots.iter().filter(|key| is_before(key, oldest_kept));
+    let all = records.take(DELETES_MAX).chain(snapshots);
     all.cloned().collect()
 }
 

@@ -19,13 +19,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RELEASED: &[u8] = b"done";
 /// After a takeover that took longer than this, the process starts another term to get a full lease.
 const SLOW_TAKEOVER: Duration = Duration::from_secs(3);
-/// The most terms that one takeover starts.
+/// The most terms that one takeover starts when it is repeatedly slow.
 const TERMS_MAX: u32 = 3;
 
 /// A standby waits this long, so that other processes can take a free lock first.
 const STANDBY_DELAY: Duration = Duration::from_secs(5);
 
-const NO_CONDITIONS: &str = "the object store ignores `If-None-Match`, so two commands could change the \
+const NO_CONDITIONAL_WRITES: &str = "the object store ignores `If-None-Match`, so two commands could change the \
     cluster at the same time: use one that supports conditional writes";
 
 /// What to do if another process holds the lock.
@@ -43,7 +43,7 @@ pub(crate) enum IfHeld {
 struct HeartbeatWatch {
     term: u64,
     heartbeat: Option<Vec<u8>>,
-    since: Duration,
+    unchanged_since: Duration,
 }
 
 fn lease_key(term: u64) -> String {
@@ -58,24 +58,27 @@ impl SharedLog {
     /// Acquires the lock. If the last holder did not release it, waits until that holder has certainly stopped.
     pub(in crate::shared) async fn take(
         &mut self,
-        writer: &str,
+        writer_id: &str,
         holder: &LockHolder,
         if_held: IfHeld,
     ) -> Result<Lease, LogError> {
         if !self.requests.has_conditional_writes().await? {
-            return Err(ObjectError::Refused(NO_CONDITIONS.to_owned()).into());
+            return Err(ObjectError::Refused(NO_CONDITIONAL_WRITES.to_owned()).into());
         }
-        let (mut watch, mut terms) = (None, 0);
+        let (mut watch, mut terms_started) = (None, 0);
         loop {
             self.catch_up().await?;
             // If the last term is this process's own, it has not acted in it yet, so there is no need to wait.
-            let is_own_term = self.term.as_ref().is_some_and(|term| term.writer == writer);
+            let is_own_term = self
+                .term
+                .as_ref()
+                .is_some_and(|term| term.writer == writer_id);
             if if_held != IfHeld::Force && !is_own_term {
                 let requests_handover =
                     !holder.is_standby() && self.term.iter().any(|it| it.holder.is_standby());
                 if requests_handover {
                     self.requests
-                        .announce(&wanted_key(self.term_number()))
+                        .put_marker(&wanted_key(self.term_number()))
                         .await?;
                 }
                 let if_held = if requests_handover {
@@ -88,16 +91,16 @@ impl SharedLog {
                     sleep(STANDBY_DELAY).await;
                 }
             }
-            let sent = (self.clock)();
-            if !self.start_term(writer, holder).await? {
+            let sent_at = (self.clock)();
+            if !self.start_term(writer_id, holder).await? {
                 continue;
             }
-            terms += 1;
+            terms_started += 1;
             // The lease counts from before the first attempt, so a slow response leaves little of it.
-            if (self.clock)() > sent + SLOW_TAKEOVER && terms < TERMS_MAX {
+            if (self.clock)() > sent_at + SLOW_TAKEOVER && terms_started < TERMS_MAX {
                 continue;
             }
-            let lease = Lease::new(Arc::clone(&self.clock), sent);
+            let lease = Lease::new(Arc::clone(&self.clock), sent_at);
             if !lease.is_valid() {
                 self.release().await;
                 return Err(LogError::LeaseExpired);
@@ -107,11 +110,11 @@ impl SharedLog {
     }
 
     /// Writes the record that starts the next term. Returns false if another process has written first.
-    async fn start_term(&mut self, writer: &str, holder: &LockHolder) -> Result<bool, LogError> {
+    async fn start_term(&mut self, writer_id: &str, holder: &LockHolder) -> Result<bool, LogError> {
         let previous_term = self.term_number();
         let term = LockTerm {
             number: previous_term + 1,
-            writer: writer.to_owned(),
+            writer: writer_id.to_owned(),
             holder: holder.clone(),
         };
         let record = record::encode(&term, Some(&self.file), &self.file);
@@ -124,7 +127,11 @@ impl SharedLog {
             return Ok(false);
         }
         self.prunes_from = (self.clock)() + TAKEOVER_DELAY;
-        if let Some(other) = self.term.replace(term).filter(|term| term.writer != writer) {
+        if let Some(other) = self
+            .term
+            .replace(term)
+            .filter(|term| term.writer != writer_id)
+        {
             self.previous_holder = Some(other.holder);
         }
         if previous_term > 0 {
@@ -158,18 +165,18 @@ impl SharedLog {
                 return Ok(());
             }
             let remaining = match watch {
-                Some(known) if known.term == term.number && known.heartbeat == heartbeat => {
+                Some(seen) if seen.term == term.number && seen.heartbeat == heartbeat => {
                     // Only a read that was sent after the whole delay proves that the heartbeat has stopped.
-                    (known.since + TAKEOVER_DELAY).saturating_sub(requested_at)
+                    (seen.unchanged_since + TAKEOVER_DELAY).saturating_sub(requested_at)
                 }
-                Some(known) if known.term == term.number && if_held == IfHeld::Refuse => {
+                Some(seen) if seen.term == term.number && if_held == IfHeld::Refuse => {
                     return Err(LogError::Held(term.holder.clone()));
                 }
                 Some(_) | None => {
                     *watch = Some(HeartbeatWatch {
                         term: term.number,
                         heartbeat,
-                        since: (self.clock)(),
+                        unchanged_since: (self.clock)(),
                     });
                     TAKEOVER_DELAY
                 }
@@ -193,9 +200,9 @@ impl SharedLog {
                 sleep(HEARTBEAT_INTERVAL).await;
                 let heartbeat = heartbeat.to_string();
                 loop {
-                    let sent = clock();
+                    let sent_at = clock();
                     let response = requests.put(&key, heartbeat.as_bytes()).await;
-                    let renewed = response.is_ok() && lease.renew(sent);
+                    let renewed = response.is_ok() && lease.renew(sent_at);
                     if !lease.is_valid() {
                         return;
                     }

@@ -24,7 +24,7 @@ struct Displaced<'a> {
 pub(super) fn stranded_pods<'a>(
     view: &PodsView,
     topology: &Topology,
-    due: &NewTaints,
+    new_taints: &NewTaints,
     joining: impl Iterator<Item = &'a ResourceId>,
 ) -> BTreeMap<ResourceId, String> {
     let mut cluster = Cluster::default();
@@ -34,7 +34,7 @@ pub(super) fn stranded_pods<'a>(
         template.tolerations.retain(|it| it.seconds.is_none());
         cluster.add_template(template);
     }
-    let mut displaced = add_existing_nodes(&mut cluster, view, topology, due);
+    let mut displaced = add_existing_nodes(&mut cluster, view, topology, new_taints);
     let daemons = view.daemons.iter().filter(|it| **it < view.templates.len());
     let daemons: Vec<_> = daemons.copied().map(TemplateId).collect();
     for node in joining.filter_map(|machine| topology.node(machine)) {
@@ -78,7 +78,7 @@ fn add_existing_nodes<'a>(
     cluster: &mut Cluster,
     view: &'a PodsView,
     topology: &Topology,
-    due: &NewTaints,
+    new_taints: &NewTaints,
 ) -> Vec<Displaced<'a>> {
     let mut displaced = Vec::new();
     // Low IDs are used by the DaemonSet pods on new nodes.
@@ -87,7 +87,7 @@ fn add_existing_nodes<'a>(
         let machine = observed.machine.as_ref();
         let desired = machine.and_then(|machine| topology.node(machine));
         let is_removed = machine.is_some() && desired.is_none();
-        let taints = machine.and_then(|machine| due.get(machine));
+        let taints = machine.and_then(|machine| new_taints.get(machine));
         let mut node = Node::clone(&observed.node);
         if let Some(desired) = desired {
             let pool = &topology.manifest.spec.node_pools[desired.pool];

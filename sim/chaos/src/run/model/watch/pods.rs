@@ -9,7 +9,7 @@ use quorate_world::ids::EndpointId;
 use quorate_world::kube::{
     PodId, PodProgress, PodStatus, WebhookRefusal, WorkloadCounts, WorkloadId,
 };
-use quorate_world::obstacle::{Obstacle, ObstacleKind, some_names, spec_path};
+use quorate_world::obstacle::{Obstacle, ObstacleKind, format_names, spec_path};
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,21 +21,21 @@ struct SeenPod {
 }
 
 impl SeenPod {
-    fn works(self) -> bool {
+    fn is_serving(self) -> bool {
         self.status.progress == PodProgress::Ready && !self.is_lost
     }
 
     /// The timeline's wording, in singular and plural, for a pod that has entered this state.
-    fn change(self, worked: bool) -> Option<[&'static str; 2]> {
+    fn change_wording(self, was_serving: bool) -> Option<[&'static str; 2]> {
         Some(match self.status.progress {
-            _ if self.is_lost && worked => ["is lost with", "are lost with"],
+            _ if self.is_lost && was_serving => ["is lost with", "are lost with"],
             PodProgress::Terminating if self.is_lost => ["is evicted from", "are evicted from"],
             _ if self.is_lost => return None,
             PodProgress::Unschedulable => ["waits for a node", "wait for a node"],
             PodProgress::AwaitsVolume => ["waits for its volume on", "wait for their volumes on"],
             PodProgress::Ready => ["starts to serve on", "start to serve on"],
-            _ if !worked => return None,
-            PodProgress::Terminating => LEAVES,
+            _ if !was_serving => return None,
+            PodProgress::Terminating => LEAVE_WORDING,
             PodProgress::Starting | PodProgress::NotReady => {
                 ["is not ready on", "are not ready on"]
             }
@@ -43,7 +43,7 @@ impl SeenPod {
     }
 }
 
-const LEAVES: [&str; 2] = ["leaves", "leave"];
+const LEAVE_WORDING: [&str; 2] = ["leaves", "leave"];
 
 /// The observed pods of one workload.
 #[derive(Debug)]
@@ -51,17 +51,16 @@ pub(super) struct PodWatch {
     id: WorkloadId,
     name: String,
     path: Path,
-    needed: u32,
+    needed_pods: u32,
     needs_majority: bool,
     is_stateful: bool,
     stays_without_data: bool,
     /// The workload's counts at the last observation, and how often they had changed.
     last_counts: (WorkloadCounts, usize),
     pods: BTreeMap<PodId, SeenPod>,
-    working: u32,
-    /// The highest number of pods that have served at the same time.
-    most_working: u32,
-    /// A pod may change its state without a change of the counts.
+    serving: u32,
+    peak_serving: u32,
+    /// Some pod is starting or awaits its volume, so it may change its state without a change of the counts.
     has_transient_pods: bool,
     /// The machines of the pods that stopped serving since the workload last had all its pods.
     former_machines: BTreeSet<EndpointId>,
@@ -85,20 +84,20 @@ struct OutsideCauses {
 
 impl PodWatch {
     /// Returns `None` if the workload at this index is not deployed.
-    pub(super) fn of(world: &SimWorld, all: &[Workload], at: usize) -> Option<Self> {
-        let workload = &all[at];
+    pub(super) fn of(world: &SimWorld, workloads: &[Workload], at: usize) -> Option<Self> {
+        let workload = &workloads[at];
         let mut watch = Self {
             id: world.kube().workload(&workload.name)?,
             name: workload.name.clone(),
             path: spec_path("workloads").index(at),
-            needed: workload.needed_pods(all),
-            needs_majority: workload.quorum() == Some(workload.needed_pods(all)),
+            needed_pods: workload.needed_pods(workloads),
+            needs_majority: workload.quorum() == Some(workload.needed_pods(workloads)),
             is_stateful: workload.is_stateful(),
             stays_without_data: workload.is_stateful_set_without_data(),
             last_counts: Default::default(),
             pods: BTreeMap::new(),
-            working: 0,
-            most_working: 0,
+            serving: 0,
+            peak_serving: 0,
             has_transient_pods: false,
             former_machines: BTreeSet::new(),
             unnoticed: BTreeSet::new(),
@@ -118,9 +117,9 @@ impl PodWatch {
         has_loss_changed: bool,
     ) -> Vec<String> {
         let kube = world.kube();
-        let seen = (kube.counts(self.id), kube.series(self.id).len());
+        let counts = (kube.counts(self.id), kube.series(self.id).len());
         let is_unchanged =
-            std::mem::replace(&mut self.last_counts, seen) == seen && !has_loss_changed;
+            std::mem::replace(&mut self.last_counts, counts) == counts && !has_loss_changed;
         if is_unchanged && !self.has_transient_pods {
             return Vec::new();
         }
@@ -128,14 +127,14 @@ impl PodWatch {
             let is_lost = status.machine.is_some_and(|it| lost.contains(&it));
             (status.pod, SeenPod { status, is_lost })
         });
-        let before = std::mem::replace(&mut self.pods, pods.collect());
+        let previous = std::mem::replace(&mut self.pods, pods.collect());
         let why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
-        if is_unchanged && self.pods == before && why_pending == self.why_pending {
+        if is_unchanged && self.pods == previous && why_pending == self.why_pending {
             return Vec::new();
         }
         (self.why_pending, self.cached_causes) = (why_pending, None);
         let all = || self.pods.values();
-        self.working = all().filter(|pod| pod.works()).count() as u32;
+        self.serving = all().filter(|pod| pod.is_serving()).count() as u32;
         self.has_transient_pods = all().any(|pod| {
             let progress = pod.status.progress;
             !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
@@ -143,34 +142,43 @@ impl PodWatch {
         let unnoticed =
             all().filter(|pod| pod.is_lost && pod.status.progress == PodProgress::Ready);
         self.unnoticed = unnoticed.filter_map(|pod| pod.status.machine).collect();
-        let stopped = before
-            .iter()
-            .filter(|(id, pod)| pod.works() && !self.pods.get(id).is_some_and(|now| now.works()));
+        let stopped = previous.iter().filter(|(id, pod)| {
+            pod.is_serving() && !self.pods.get(id).is_some_and(|now| now.is_serving())
+        });
         self.former_machines
             .extend(stopped.filter_map(|(_, pod)| pod.status.machine));
-        self.most_working = self.most_working.max(self.working).min(seen.0.desired);
-        if self.working >= seen.0.desired {
+        self.peak_serving = self.peak_serving.max(self.serving).min(counts.0.desired);
+        if self.serving >= counts.0.desired {
             self.former_machines.clear();
         }
-        self.lines(world, &before)
+        self.describe_changes(world, &previous)
     }
 
-    fn lines(&self, world: &SimWorld, before: &BTreeMap<PodId, SeenPod>) -> Vec<String> {
+    fn describe_changes(
+        &self,
+        world: &SimWorld,
+        previous: &BTreeMap<PodId, SeenPod>,
+    ) -> Vec<String> {
         let mut changes: BTreeMap<[&str; 2], Vec<Option<EndpointId>>> = BTreeMap::new();
         for (id, pod) in self
             .pods
             .iter()
-            .filter(|(id, pod)| before.get(id) != Some(pod))
+            .filter(|(id, pod)| previous.get(id) != Some(pod))
         {
-            if let Some(change) = pod.change(before.get(id).is_some_and(|it| it.works())) {
+            if let Some(change) =
+                pod.change_wording(previous.get(id).is_some_and(|it| it.is_serving()))
+            {
                 changes.entry(change).or_default().push(pod.status.machine);
             }
         }
-        for (_, gone) in before
+        for (_, gone) in previous
             .iter()
-            .filter(|(id, pod)| pod.works() && !self.pods.contains_key(id))
+            .filter(|(id, pod)| pod.is_serving() && !self.pods.contains_key(id))
         {
-            changes.entry(LEAVES).or_default().push(gone.status.machine);
+            changes
+                .entry(LEAVE_WORDING)
+                .or_default()
+                .push(gone.status.machine);
         }
         let line = |([one, several], machines): ([&str; 2], Vec<Option<EndpointId>>)| {
             let pods = match machines.len() {
@@ -181,7 +189,7 @@ impl PodWatch {
                 "{pods} {}",
                 labels(world, &machines.into_iter().flatten().collect())
             );
-            let (working, desired) = (self.working, self.last_counts.0.desired);
+            let (working, desired) = (self.serving, self.last_counts.0.desired);
             format!(
                 "{}: {} ({working} of {desired} serve)",
                 self.name,
@@ -196,13 +204,13 @@ impl PodWatch {
         let needed = if self.needs_majority {
             quorum(desired)
         } else {
-            self.needed
+            self.needed_pods
         };
         needed.min(desired)
     }
 
-    pub(super) fn lacks_pods_with_data(&self) -> bool {
-        self.is_stateful && self.working < self.needed()
+    pub(super) fn is_data_unavailable(&self) -> bool {
+        self.is_stateful && self.serving < self.needed()
     }
 
     /// The obstacles that [`Self::find_obstacles`] last found.
@@ -211,7 +219,7 @@ impl PodWatch {
     }
 
     pub(super) fn find_obstacles(&mut self, world: &SimWorld) {
-        let is_short = self.working < self.needed();
+        let is_short = self.serving < self.needed();
         let causes = OutsideCauses {
             why_volume_waits: (is_short && self.is_stateful)
                 .then(|| world.why_volume_waits(&self.name))
@@ -228,8 +236,8 @@ impl PodWatch {
             Some(self.shortage(world, &causes))
         } else {
             causes.lacks_primary.then(|| Obstacle {
-                wait: "no replica has taken over".to_owned(),
-                ..self.down("its primary is gone".to_owned(), "data")
+                waiting_for: "no replica has taken over".to_owned(),
+                ..self.outage("its primary is gone".to_owned(), "data")
             })
         };
         let unnoticed = (!self.unnoticed.is_empty()).then(|| {
@@ -246,7 +254,7 @@ impl PodWatch {
         (self.obstacles, self.cached_causes) = ([down, unnoticed], Some(causes));
     }
 
-    fn down(&self, text: String, field: &str) -> Obstacle {
+    fn outage(&self, text: String, field: &str) -> Obstacle {
         Obstacle::new(
             ObstacleKind::Pods(self.name.clone()),
             text,
@@ -257,5 +265,5 @@ impl PodWatch {
 
 fn labels(world: &SimWorld, machines: &BTreeSet<EndpointId>) -> String {
     let labels: BTreeSet<&str> = machines.iter().map(|it| world.machine_label(*it)).collect();
-    some_names(labels)
+    format_names(labels)
 }

@@ -62,7 +62,7 @@ pub struct MembershipView {
     /// The etcd release of the member.
     pub version: EtcdRelease,
     /// The member that checks the change.
-    pub at: MemberId,
+    pub member: MemberId,
     /// The member's last applied configuration.
     pub config: MemberConfig,
     /// The member itself and the voters that it has been connected to for at least 5 s.

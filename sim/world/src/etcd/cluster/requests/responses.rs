@@ -11,12 +11,12 @@ impl SimEtcd {
     pub(in crate::etcd::cluster) fn respond<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
         payload: EntryPayload,
         index: LogIndex,
         old_config: MemberConfig,
     ) {
-        let process = &mut self.processes[at.index()];
+        let process = &mut self.processes[member.index()];
         let Some(position) = process
             .pending_proposals
             .iter()
@@ -24,24 +24,24 @@ impl SimEtcd {
         else {
             return; // timed out, or proposed before a restart
         };
-        let waiting = process
+        let proposal = process
             .pending_proposals
             .remove(position)
             .expect("it was just found");
         let changed = process.member.config() != old_config;
-        match (payload, waiting.token) {
+        match (payload, proposal.token) {
             (EntryPayload::Write(write), None) => {
                 self.safety.acknowledge_write(index);
                 let write = write.number();
                 env.note(EtcdNote::Completed {
                     write,
-                    member: at,
+                    member,
                     ok: true,
                 });
             }
             (EntryPayload::Change(_), Some(token)) => {
                 self.safety.acknowledge(index);
-                // Another request made the same change meanwhile, or reversed it.
+                // If nothing changed, another request made the same change meanwhile, or reversed it.
                 let outcome = if changed {
                     Ok(())
                 } else {
@@ -60,10 +60,10 @@ impl SimEtcd {
     pub(in crate::etcd::cluster) fn expire_requests<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
     ) {
         let now = env.now();
-        let process = &mut self.processes[at.index()];
+        let process = &mut self.processes[member.index()];
         if let Some((to, token, deadline)) = process.transfer {
             let done = process.member.leader() == Some(to);
             if done || deadline <= now {
@@ -76,14 +76,14 @@ impl SimEtcd {
                 env.note(EtcdNote::Responded { token, outcome });
             }
         }
-        while let Some(waiting) = process
+        while let Some(proposal) = process
             .pending_proposals
             .pop_front_if(|w| w.deadline <= now)
         {
             process
                 .parked_proposals
-                .retain(|payload| *payload != waiting.payload);
-            give_up(env, at, waiting);
+                .retain(|payload| *payload != proposal.payload);
+            report_timeout(env, member, proposal);
         }
     }
 
@@ -91,12 +91,12 @@ impl SimEtcd {
     pub(in crate::etcd::cluster) fn abandon_requests<G: EtcdEnv>(
         &mut self,
         env: &mut G,
-        at: MemberId,
+        member: MemberId,
     ) {
-        let process = &mut self.processes[at.index()];
+        let process = &mut self.processes[member.index()];
         process.parked_proposals.clear();
-        for waiting in process.pending_proposals.drain(..) {
-            give_up(env, at, waiting);
+        for proposal in process.pending_proposals.drain(..) {
+            report_timeout(env, member, proposal);
         }
         if let Some((_, token, _)) = process.transfer.take() {
             let outcome = Err(MembershipError::TimedOut);
@@ -105,13 +105,13 @@ impl SimEtcd {
     }
 }
 
-fn give_up<G: EtcdEnv>(env: &mut G, at: MemberId, waiting: PendingProposal) {
-    match (waiting.payload, waiting.token) {
+fn report_timeout<G: EtcdEnv>(env: &mut G, member: MemberId, proposal: PendingProposal) {
+    match (proposal.payload, proposal.token) {
         (EntryPayload::Write(write), _) => {
             let write = write.number();
             env.note(EtcdNote::Completed {
                 write,
-                member: at,
+                member,
                 ok: false,
             });
         }

@@ -1,4 +1,4 @@
-//! Automatic avoidance never causes an outage. These rules read the injected faults, and none of the agents' measurements.
+//! Avoidance (keeping traffic off degraded machines) causes no outage. The rules read faults, not agents' measurements.
 //!
 //! At most one provider is avoided, and only while no other is unreachable or loses 25% of its packets; no Service
 //! loses its last ready pod. The agents have 30 s to restore these two rules. The avoidance of a machine starts or ends
@@ -30,10 +30,10 @@ type Path = (EndpointId, EndpointId);
 pub(super) struct AvoidanceMemory {
     /// The rules that are broken now, each with the time at which that becomes a violation.
     pub(super) breaches: BTreeMap<String, Time>,
-    /// Some paths are worse than others.
+    /// Whether some paths are worse than others, which justifies an avoidance.
     has_cause: bool,
     /// The last time at which `has_cause` was true.
-    last_cause: Time,
+    last_cause_at: Time,
     /// The tunnels whose traffic is relayed.
     relayed: BTreeSet<Path>,
     /// The dates of each tunnel's recent switches. A machine counts as a tunnel to itself.
@@ -104,7 +104,7 @@ impl Observer<'_> {
         }
     }
 
-    /// A fault at another provider can force traffic to return early, so it restarts the count.
+    /// Checks for flapping. A fault at another provider can force traffic to return early, so it restarts the count.
     fn check_switches(&mut self, switched: Vec<Path>, faulty: &[Path]) {
         let shared = self.world.shared;
         let switches = &mut self.monitor.memory.avoidance.switches;
@@ -156,9 +156,9 @@ impl AvoidanceMemory {
     /// Returns whether a current or recent fault can explain a new avoidance.
     fn record_cause(&mut self, now: Time, has_cause: bool, is_slow: bool) -> bool {
         if self.has_cause || has_cause {
-            self.last_cause = now;
+            self.last_cause_at = now;
         }
-        let is_recent = now <= self.last_cause + AFTERMATH;
+        let is_recent = now <= self.last_cause_at + AFTERMATH;
         self.has_cause = has_cause || (is_slow && is_recent);
         is_recent
     }
@@ -212,7 +212,7 @@ fn is_loss_everywhere(shared: &SharedState, paths: &[Path]) -> bool {
         && paths.iter().all(|it| has_working_ends(shared, *it))
 }
 
-/// A provider counts as avoided if any agent names it, or if all of its machines are avoided.
+/// Reports two providers that are avoided at once: named by any agent, or with all of their machines avoided.
 fn second_provider(shared: &SharedState, agents: &SimFailover, paths: &[Path]) -> Option<String> {
     let avoided = &agents.agreed().machines;
     let mut providers: BTreeSet<_> = avoided.iter().map(|it| shared.provider_of(*it)).collect();

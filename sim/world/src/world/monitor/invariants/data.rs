@@ -72,11 +72,11 @@ impl Observer<'_> {
         }
     }
 
-    /// Checks a local volume that was bound to the other node of its move, where a pod can now start. The copy on that
-    /// node must have every write, unless the manifest permits the loss of the newer copy.
+    /// Checks a moving local volume that was just bound to its source or target node, where a pod can now start. The
+    /// copy on that node must have every write, unless the manifest permits the loss of the newer copy.
     pub(in crate::world) fn check_rebinding(&mut self, id: VolumeId, moving: &SimMove) {
         if moving.binding == VolumeBinding::Source {
-            return self.check_loss(&moving.target.id, &single(id), "the latest writes");
+            return self.check_loss(&moving.target.id, &lost_volume(id), "the latest writes");
         }
         let pod = self.world.kube.claimant(WorkloadId(id.workload), id.slot);
         if !moving.is_copy_complete() || pod.is_some_and(|it| it.machine.is_some()) {
@@ -101,7 +101,11 @@ impl Observer<'_> {
             .iter()
             .filter(|it| it.1 == endpoint)
         {
-            self.check_loss(machine, &single(*id), "the previous copy, still needed,");
+            self.check_loss(
+                machine,
+                &lost_volume(*id),
+                "the previous copy, still needed,",
+            );
         }
     }
 
@@ -140,7 +144,7 @@ impl Observer<'_> {
     }
 }
 
-fn single(id: VolumeId) -> LostData {
+fn lost_volume(id: VolumeId) -> LostData {
     LostData {
         name: volume_name(id),
         volumes: vec![id],

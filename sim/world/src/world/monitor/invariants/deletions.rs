@@ -12,7 +12,7 @@ use quorate_model::resource::{Kind, ResourceId};
 use quorate_reconcile::engine::Mode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The orchestrator queries peers in each observation, so it must know of a machine that they reach for this long.
+/// Once peers have reached a machine for this long, the orchestrator must know: each observation queries the peers.
 const SEEN_BY_PEERS: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone, Default)]
@@ -21,7 +21,7 @@ pub(in crate::world::monitor) struct DeletionMemory {
     alive_at: BTreeMap<ResourceId, Time>,
     /// Machines that are unreachable over SSH but reachable from a peer, and since when.
     in_mesh_since: BTreeMap<ResourceId, Time>,
-    /// Machines that were not desired under an accepted manifest. Only a world with an operator needs them.
+    /// Machines that were not desired under an accepted manifest. Only needed if a human operator is simulated.
     dropped: BTreeSet<ResourceId>,
 }
 
@@ -48,13 +48,13 @@ impl Observer<'_> {
         let shared = self.world.shared;
         let has_tunnel = |from, to| self.world.cloud.mesh(from).1.get(to).is_some();
         let is_up = |it: &EndpointId| shared.reaches(ORCHESTRATOR, *it);
-        let Some(own) = shared.find(machine).filter(is_up) else {
+        let Some(endpoint) = shared.find(machine).filter(is_up) else {
             return false;
         };
         let mut peers = shared.by_machine.iter().filter(|(id, _)| *id != machine);
         peers.any(|(id, peer)| {
             shared.orchestrator_reaches(*peer)
-                && shared.reaches(*peer, own)
+                && shared.reaches(*peer, endpoint)
                 && has_tunnel(id, machine)
                 && has_tunnel(machine, id)
         })
@@ -109,7 +109,7 @@ impl Observer<'_> {
         }
     }
 
-    /// Whether the provider lists a machine as failed, or as stopped if it is a spot machine or still empty.
+    /// Whether the provider lists a machine as failed, or as stopped if it is a spot machine or has no components yet.
     fn is_reported_as_failed(&self, machine: &ResourceId) -> bool {
         let observed = self.driver.engine().and_then(|it| it.observation());
         let mut listed = observed.into_iter().flat_map(|it| it.listed());

@@ -22,25 +22,25 @@ impl Observer<'_> {
             let status = etcd.status(*member);
             !status.running || status.paused
         };
-        let known = std::mem::take(&mut self.monitor.memory.down);
-        let since = |member| (member, known.get(&member).copied().unwrap_or(now));
-        self.monitor.memory.down = config.voters.filter(is_down).map(since).collect();
-        let known = std::mem::take(&mut self.monitor.memory.unhealthy);
-        let since = |member| (member, known.get(&member).copied().unwrap_or(now));
+        let previous = std::mem::take(&mut self.monitor.memory.down_since);
+        let since = |member| (member, previous.get(&member).copied().unwrap_or(now));
+        self.monitor.memory.down_since = config.voters.filter(is_down).map(since).collect();
+        let previous = std::mem::take(&mut self.monitor.memory.unhealthy_since);
+        let since = |member| (member, previous.get(&member).copied().unwrap_or(now));
         let members = config.voters.chain(config.learners);
         let unhealthy = members.filter(|member| !etcd.status(*member).healthy);
-        self.monitor.memory.unhealthy = unhealthy.map(since).collect();
+        self.monitor.memory.unhealthy_since = unhealthy.map(since).collect();
         if config.learners.len() > 1 {
             let text = format!("etcd has {} learners", config.learners.len());
             self.violate(Invariant::Guard, text);
         }
     }
 
-    /// The number of voters, and the number that the orchestrator may believe to be running.
+    /// The number of voters, and the number of voters that the orchestrator may still believe to be running.
     fn voters_as_known(&self) -> (u32, u32) {
         let voters = self.world.etcd.map(|etcd| etcd.config().voters.len());
         let voters = voters.unwrap_or_default() as u32;
-        let down = self.monitor.memory.down.values();
+        let down = self.monitor.memory.down_since.values();
         let down = down.filter(|since| self.world.shared.now().since(**since) >= DETECTION_DELAY);
         (voters, voters.saturating_sub(down.count() as u32))
     }
@@ -49,8 +49,8 @@ impl Observer<'_> {
     pub(in crate::world) fn check_restart(&mut self, member: MemberId) {
         let (voters, running) = self.voters_as_known();
         let etcd = self.world.etcd.expect("it has a member");
-        let counts = etcd.config().voters.contains(member) && etcd.status(member).healthy;
-        if counts && voters >= 3 && running == quorum(voters) {
+        let is_healthy_voter = etcd.config().voters.contains(member) && etcd.status(member).healthy;
+        if is_healthy_voter && voters >= 3 && running == quorum(voters) {
             let text = format!("{member} is restarted while {running} of {voters} voters run");
             self.violate(Invariant::Guard, text);
         }
@@ -93,9 +93,9 @@ impl Observer<'_> {
     pub(in crate::world) fn check_kubeadm_reset(&mut self, endpoint: EndpointId) {
         let (shared, etcd) = (self.world.shared, self.world.etcd);
         let voters = etcd.map(|etcd| etcd.config().voters);
-        let own = shared.member_at(endpoint).zip(voters);
+        let membership = shared.member_at(endpoint).zip(voters);
         let is_needed = |voters: MemberSet| voters.len() > 1 || self.world.etcd_data_exists();
-        if own.is_some_and(|(member, voters)| voters.contains(member) && is_needed(voters)) {
+        if membership.is_some_and(|(member, voters)| voters.contains(member) && is_needed(voters)) {
             let text = format!("{} is reset while it is a voter", shared.label(endpoint));
             self.violate(Invariant::Guard, text);
         }
@@ -129,26 +129,32 @@ impl Observer<'_> {
     fn check_quorum_after(&mut self, change: ConfigChange) {
         let Some(etcd) = self.world.etcd else { return };
         let config = etcd.config();
-        let (now, unhealthy) = (self.world.shared.now(), &self.monitor.memory.unhealthy);
+        let (now, unhealthy) = (
+            self.world.shared.now(),
+            &self.monitor.memory.unhealthy_since,
+        );
         let is_healthy = |member: &MemberId| etcd.status(*member).healthy;
         let has_just_failed = |member: &MemberId| {
             let since = unhealthy.get(member).copied().unwrap_or(now);
             now.since(since) < DETECTION_DELAY
         };
-        let after = match change {
+        let new_voters = match change {
             ConfigChange::Remove(member) => config.voters.without(member),
             ConfigChange::Promote(member) | ConfigChange::AddVoter(member) => {
                 config.voters.with(member)
             }
             ConfigChange::AddLearner(_) => config.voters,
         };
-        let had = config.voters.filter(is_healthy).count() as u32;
-        let has = after.filter(|it| is_healthy(it) || has_just_failed(it));
-        let has = has.count() as u32;
-        let had_quorum = had >= quorum(config.voters.len() as u32);
-        let has_quorum = has >= quorum(after.len() as u32);
+        let healthy_before = config.voters.filter(is_healthy).count() as u32;
+        let healthy = new_voters.filter(|it| is_healthy(it) || has_just_failed(it));
+        let healthy = healthy.count() as u32;
+        let had_quorum = healthy_before >= quorum(config.voters.len() as u32);
+        let has_quorum = healthy >= quorum(new_voters.len() as u32);
         if had_quorum && !has_quorum {
-            let text = format!("{change:?} leaves {has} of {} voters healthy", after.len());
+            let text = format!(
+                "{change:?} leaves {healthy} of {} voters healthy",
+                new_voters.len()
+            );
             self.violate(Invariant::Guard, text);
         }
     }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 impl Observer<'_> {
     /// Records how many workers a new plan must keep: the current or the desired number, whichever is smaller.
-    pub(in crate::world) fn count_workers(&mut self) {
+    pub(in crate::world) fn note_min_workers(&mut self) {
         let workers: BTreeSet<_> = self.workers().cloned().collect();
         let pools = self.driver.manifest_of_plan().spec.node_pools.iter();
         let pools = pools.filter(|pool| pool.roles == [Role::Worker]);
@@ -73,15 +73,15 @@ impl Observer<'_> {
     pub(super) fn check_deletion(&mut self, machine: &ResourceId) {
         let engine = self.driver.engine();
         let is_desired = engine.is_none_or(|engine| engine.expected().contains(machine));
-        let is_destroyed = engine.is_some_and(|engine| engine.expected().is_empty());
-        if is_desired || is_destroyed || !self.monitor.memory.workers.contains(machine) {
+        let is_destroying = engine.is_some_and(|engine| engine.expected().is_empty());
+        if is_desired || is_destroying || !self.monitor.memory.workers.contains(machine) {
             return;
         }
         let joined = self
             .workers()
             .filter(|worker| engine.is_some_and(|engine| engine.expected().contains(*worker)));
         let joined: Vec<ResourceId> = joined.cloned().collect();
-        // An old worker need not stay for a lost worker that is being recreated.
+        // A lost worker that is being recreated counts as present, so an old worker need not stay in its place.
         let ever = self.monitor.memory.ever_workers.iter();
         let desired =
             ever.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
@@ -192,7 +192,7 @@ impl Observer<'_> {
 
     /// After each step of a CA rotation on a node, any two nodes must still trust each other.
     pub(in crate::world) fn check_trust(&mut self, endpoint: EndpointId) {
-        if let Some(text) = self.world.shared.distrust(endpoint) {
+        if let Some(text) = self.world.shared.trust_problem(endpoint) {
             self.violate(Invariant::Plan, text);
         }
     }

@@ -46,20 +46,20 @@ impl Observer<'_> {
         let mut providers = self.driver.manifest_of_plan().spec.providers.iter();
         let is_foreign =
             providers.any(|it| it.name == **provider && it.uses_existing_subnets(region));
-        let is_destroyed =
+        let is_destroying =
             self.driver.mode() == Mode::Destroy && self.world.cloud.has(provider, &call.target);
-        if is_foreign && !is_destroyed {
+        if is_foreign && !is_destroying {
             let (verb, network) = (call.verb, &call.target);
             let text = format!("{region} has existing subnets, and Quorate calls {verb} {network}");
             self.violate(Invariant::Owned, text);
         }
     }
 
-    /// A host that the manifest lists is never reset, even if its number has changed.
+    /// A static host that the manifest lists is never reset, even if its number in its pool has changed.
     pub(super) fn check_reset(&mut self, machine: &ResourceId) {
-        let is_destroyed = self.driver.mode() == Mode::Destroy;
+        let is_destroying = self.driver.mode() == Mode::Destroy;
         let desired = &self.monitor.memory.hosts;
-        if !is_destroyed
+        if !is_destroying
             && self
                 .host_address(machine)
                 .is_some_and(|at| desired.contains(at))
@@ -75,13 +75,13 @@ impl Observer<'_> {
             return;
         };
         let mut machines = self.world.shared.by_machine.keys();
-        let left = machines.find(|id| {
+        let removed = machines.find(|id| {
             !engine.expected().contains(*id)
                 && self.host_address(id).is_some()
                 && self.world.cloud.installed(id).next().is_some()
         });
-        if let Some(left) = left.map(label) {
-            let text = format!("{left} has left the manifest, and was not reset");
+        if let Some(removed) = removed.map(label) {
+            let text = format!("{removed} has left the manifest, and was not reset");
             self.violate(Invariant::Owned, text);
         }
     }

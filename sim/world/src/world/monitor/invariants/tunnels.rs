@@ -28,10 +28,10 @@ impl Observer<'_> {
             return;
         };
         // Static hosts that were reset are no longer part of the cluster.
-        let ours = &engine.journal_state().prepared;
+        let prepared = &engine.journal_state().prepared;
         let machines = self.world.shared.by_machine.iter();
         let endpoints: Vec<EndpointId> = machines
-            .filter(|(machine, _)| ours.contains(*machine))
+            .filter(|(machine, _)| prepared.contains(*machine))
             .map(|(_, endpoint)| *endpoint)
             .filter(|endpoint| self.world.shared.orchestrator_reaches(*endpoint))
             .collect();

@@ -34,9 +34,9 @@ impl SharedState {
         let Some(factor) = machine.factor(factor) else {
             return normal_time;
         };
-        let takes = normal_time.times(factor);
-        machine.disk.log_until = now + takes;
-        takes
+        let duration = normal_time.times(factor);
+        machine.disk.log_until = now + duration;
+        duration
     }
 
     /// How long a member sends nothing, because it is writing its log to a slow disk.
@@ -57,9 +57,9 @@ impl SharedState {
         let mut wait = Span::ZERO;
         for (at, machine) in &mut self.machine_faults.0 {
             if let Some(factor) = machine.factor(factor) {
-                let own = machine.disk.database.apply(now, normal_time.times(factor));
+                let delay = machine.disk.database.apply(now, normal_time.times(factor));
                 if *at == endpoint {
-                    wait = own;
+                    wait = delay;
                 }
             }
         }

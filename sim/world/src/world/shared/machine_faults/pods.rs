@@ -1,8 +1,8 @@
 //! Pods that are cut off: a machine's network plugin (CNI) no longer routes packets to its pods, or from them to other
 //! machines. The machine's own network works, so its node stays Ready.
 //!
-//! As a result, kube-proxy sends each new connection to a node port to any of the ready pods, including those that do
-//! not respond. Example: Reddit, 2023-03-14.
+//! kube-proxy therefore still routes new node port connections to all ready pods, including those that do not respond.
+//! Example: Reddit, 2023-03-14.
 
 use super::MachineFault;
 use crate::ids::EndpointId;
@@ -15,13 +15,13 @@ impl SharedState {
         self.machine_faults.is_empty() || !self.machine_faults.has(node, MachineFault::NoForwarding)
     }
 
-    /// Whether packets from one node reach a pod on another, or on itself.
+    /// Whether packets from `node` reach the pods on `pod_node`, which may be the same node.
     #[inline(always)]
-    pub(crate) fn reaches_pod(&self, node: EndpointId, pod: EndpointId) -> bool {
+    pub(crate) fn reaches_pod(&self, node: EndpointId, pod_node: EndpointId) -> bool {
         let cut = |at| {
             self.machine_faults.has(at, MachineFault::PodsCutOff) || !self.forwards_packets(at)
         };
-        self.machine_faults.is_empty() || node == pod || !(cut(node) || cut(pod))
+        self.machine_faults.is_empty() || node == pod_node || !(cut(node) || cut(pod_node))
     }
 
     /// Like `reaches_pod`, but the underlying network must also carry packets in both directions.

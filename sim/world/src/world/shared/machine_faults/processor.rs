@@ -39,12 +39,12 @@ impl SharedState {
         if self.machine_faults.is_empty() {
             Span::ZERO
         } else {
-            self.slowed_work(endpoint, work)
+            self.slowdown(endpoint, work)
         }
     }
 
     #[inline(never)]
-    fn slowed_work(&self, endpoint: EndpointId, work: Span) -> Span {
+    fn slowdown(&self, endpoint: EndpointId, work: Span) -> Span {
         let machine = self.machine_faults.0.get(&endpoint);
         let factor = machine.and_then(|machine| machine.factor(factor));
         factor.map_or(Span::ZERO, |factor| work.times(factor - 1))

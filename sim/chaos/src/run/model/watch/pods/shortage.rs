@@ -6,40 +6,41 @@ use quorate_world::obstacle::Obstacle;
 use quorate_world::world::SimWorld;
 
 impl PodWatch {
-    fn what_happened(&self, world: &SimWorld) -> String {
-        let (desired, needed, ran) = (self.last_counts.0.desired, self.needed(), self.most_working);
-        let left = labels(world, &self.former_machines);
+    fn describe_loss(&self, world: &SimWorld) -> String {
+        let (desired, needed, peak) =
+            (self.last_counts.0.desired, self.needed(), self.peak_serving);
+        let machines = labels(world, &self.former_machines);
         let purpose = if self.needs_majority {
             " for a majority"
         } else {
             ""
         };
         let needs = format!("it needs {needed} of its {desired} pods{purpose}");
-        match (desired, needed, left.is_empty()) {
+        match (desired, needed, machines.is_empty()) {
             (1, _, true) => "its only pod has not started".to_owned(),
-            (1, _, false) => format!("its only pod was on {left}"),
+            (1, _, false) => format!("its only pod was on {machines}"),
             (_, _, true) => format!("{needs}, but too few have started"),
-            (_, 1, false) if ran < desired => {
-                format!("only {ran} of its {desired} pods ran, on {left}")
+            (_, 1, false) if peak < desired => {
+                format!("only {peak} of its {desired} pods ran, on {machines}")
             }
-            (_, 1, false) => format!("all its {desired} pods were on {left}"),
-            (_, _, false) => format!("{needs}, but those on {left} are gone"),
+            (_, 1, false) => format!("all its {desired} pods were on {machines}"),
+            (_, _, false) => format!("{needs}, but those on {machines} are gone"),
         }
     }
 
     pub(super) fn shortage(&self, world: &SimWorld, causes: &OutsideCauses) -> Obstacle {
         let (desired, needed) = (self.last_counts.0.desired, self.needed());
-        let text = self.what_happened(world);
+        let text = self.describe_loss(world);
         if let Some(refusal) = &causes.refusal {
-            let what = if refusal.is_deadlock {
+            let state = if refusal.is_deadlock {
                 "is down and refuses new pods, including its own"
             } else {
                 "was down and has refused its new pods"
             };
             return Obstacle {
-                wait: format!("the webhook {} {what}", refusal.webhook),
+                waiting_for: format!("the webhook {} {state}", refusal.webhook),
                 is_persistent: refusal.is_deadlock,
-                ..self.down(text, "replicas")
+                ..self.outage(text, "replicas")
             };
         }
         let count = |progress| {
@@ -80,12 +81,12 @@ impl PodWatch {
             None
         };
         Obstacle {
-            wait: match why {
+            waiting_for: match why {
                 Some(why) => format!("{wait}: {why}"),
                 None => wait.to_owned(),
             },
             is_persistent,
-            ..self.down(text, field)
+            ..self.outage(text, field)
         }
     }
 }
