@@ -154,7 +154,7 @@ fn certificate_expiry(certificates: CertificateReport) -> Option<String> {
 
 /// A build without the calendar module cannot format the time.
 #[cfg(not(any(feature = "live", feature = "reports")))]
-fn certificates_end(_: CertificateReport) -> Option<String> {
+fn certificate_expiry(_: CertificateReport) -> Option<String> {
     None
 }
 

@@ -170,9 +170,7 @@ impl SwarmWorld {
         if has_operation && has_existing_subnets(number) {
             next_manifests.extend(existing_subnets::with_other_addresses(&topology.manifest));
         }
-        next_manifests.retain(|_, next_manifests| {
-            data_fit::can_move_data(&topology.manifest, next_manifests)
-        });
+        next_manifests.retain(|_, next| data_fit::can_move_data(&topology.manifest, next));
         Ok(Self {
             number,
             manifest_path: path.to_owned(),

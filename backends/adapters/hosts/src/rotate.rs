@@ -72,6 +72,7 @@ pub struct Rotation {
     new_key: Option<MeshKey>,
     /// Peers that have the new key.
     announced: BTreeSet<ResourceId>,
+    /// Peers that could not be given the new key, with the reason.
     outdated_peers: BTreeMap<ResourceId, ApiError>,
     /// Peers that have not responded in this phase yet.
     pending: BTreeSet<ResourceId>,
@@ -94,6 +95,7 @@ impl Rotation {
             old_key,
             new_key: None,
             announced: peers,
+            /// Peers that could not be given the new key, with the reason.
             outdated_peers: BTreeMap::new(),
             pending: BTreeSet::new(),
             error: None,

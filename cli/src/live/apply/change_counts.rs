@@ -138,7 +138,7 @@ impl ChangeCounts {
 
 fn format_count(kind: Kind, count: usize) -> String {
     match (kind, count) {
-        (Kind::Links, _) => format!("{kind} of {}", self::format_count(Kind::Machine, count)),
+        (Kind::Links, _) => format!("{kind} of {}", format_count(Kind::Machine, count)),
         (_, 1) => format!("1 {kind}"),
         (Kind::ApiProxy, _) => format!("{count} API proxies"),
         _ => format!("{count} {kind}s"),

@@ -24,7 +24,7 @@ impl PlanCheck<'_> {
             .observed
             .cluster()
             .map_or(&[][..], |view| &view.members);
-        let is_member = members.iter().any(|is_member| is_member.machine == machine);
+        let is_member = members.iter().any(|member| member.machine == machine);
         if is_member && step.change != Some(MemberChange::Restart(machine.clone())) {
             self.report(at, format!("{title} bypasses the quorum guard"));
         }

@@ -35,8 +35,8 @@ impl FileUse {
         if name == ROUND_TRIPS {
             return Self::RoundTrips;
         }
-        if let Some(looks_like_table) = DataTable::of_file(&name) {
-            return Self::Table(looks_like_table);
+        if let Some(table) = DataTable::of_file(&name) {
+            return Self::Table(table);
         }
         let looks_like_table = OTHER_EXTENSIONS.iter().any(|end| name.ends_with(end));
         let stem = name.split('.').next().unwrap_or_default();

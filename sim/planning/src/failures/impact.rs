@@ -14,7 +14,7 @@ use serde::Serialize;
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Fate")]
 pub enum ImpactLevel {
-    /// All of it.
+    /// It works as before.
     #[serde(rename = "stays")]
     Unaffected,
     /// It works, but with reduced redundancy or fewer pods than desired.

@@ -99,8 +99,6 @@ pub struct ClientOutage {
     pub failed: u64,
 }
 
-impl ClientOutage {}
-
 /// A marked time, and the first request after it that succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct RecoveryMark {

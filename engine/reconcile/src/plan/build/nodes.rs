@@ -174,10 +174,7 @@ impl PlanBuilder<'_> {
     ) -> Option<StepRef> {
         let id = &resource.id;
         let is_kubernetes = match &resource.spec {
-            ResourceSpec::Host {
-                kubernetes: is_kubernetes,
-                ..
-            } => !is_kubernetes.is_empty(),
+            ResourceSpec::Host { kubernetes, .. } => !kubernetes.is_empty(),
             spec => matches!(spec.kind(), Kind::ControlPlane | Kind::Worker),
         };
         let installed = match self.condition(&id.machine()) {

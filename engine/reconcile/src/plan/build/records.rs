@@ -178,7 +178,7 @@ impl PlanBuilder<'_> {
             .iter()
             .map(|(provider, old)| self.still_delegated(provider, old));
         let why = "is kept while the old name servers still send clients to it";
-        reasons.any(|reasons| reasons.is_some()).then_some(why)
+        reasons.any(|reason| reason.is_some()).then_some(why)
     }
 
     /// Waits until resolvers no longer cache the address of a load balancer, after its records have been changed or
