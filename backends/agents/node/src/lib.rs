@@ -25,7 +25,7 @@ pub struct MeshRunArgs {
     /// The MTU of the interface
     #[arg(long, value_name = "BYTES", default_value_t = 1420)]
     pub mtu: u16,
-    /// Number of threads [default: the number of CPUs]
+    /// Number of threads [default: half of the CPUs, at most 8]
     #[arg(long, value_name = "N",
           value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1024))]
     pub threads: Option<usize>,
