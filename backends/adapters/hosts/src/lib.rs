@@ -249,44 +249,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         };
         self.shares.forget_replaced(&machine, &remote.destination);
         match call.verb {
-            Verb::Probe => {
-                let parts = [
-                    ACCESS,
-                    FAILOVER_LIB,
-                    HAPROXY_LIB,
-                    UPDATES,
-                    PROBE_HOST_SETTINGS,
-                    PROBE,
-                ];
-                let standbys = self
-                    .standbys
-                    .iter()
-                    .map(StandbySetup::expected_identity)
-                    .collect();
-                let job = MachineJob::reading("observe the machine", &parts, LIMIT)
-                    .with("Q_UPDATES", self.desired_updates().to_owned())
-                    .with("Q_STANDBY", standbys);
-                self.program_sources.forget(&machine);
-                let output = remote.run(job).await?;
-                let mut report = probe::parse_probe(&output.stdout, &remote.owner);
-                if report.marked {
-                    self.shares.observe(&remote, &output.stdout, &mut report);
-                    self.program_sources.observe(&remote, &output.stdout);
-                    report.software.agents = self.agent_versions(&output).await;
-                    report.software.uses_relays = output.value("detour").is_some();
-                    let now = SystemTime::now();
-                    report.certificates = certificates::parse_certificates(&output.stdout, now);
-                    report.is_renewing = output.value("renewal").is_some();
-                    report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
-                    let issued_after = self.cas_issued_after;
-                    report.cas = cas::parse_cas(&output.stdout, issued_after, now);
-                    report.maintenance = self.maintenance_report(&output.stdout);
-                    if let Some(source) = &self.host_settings {
-                        *report.host_settings = source.report(&machine, &output.stdout);
-                    }
-                }
-                Ok(Reply::Machine(report))
-            }
+            Verb::Probe => self.probe(&machine, &remote).await,
             Verb::Create | Verb::Update => Ok(self
                 .install(call, &remote)
                 .await?
@@ -313,6 +276,45 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Verb::SwitchOver
             | Verb::Retire => Err(unsupported_call(call)),
         }
+    }
+
+    async fn probe(&self, machine: &ResourceId, remote: &RemoteMachine<'_, R>) -> CallResult {
+        let parts = [
+            ACCESS,
+            FAILOVER_LIB,
+            HAPROXY_LIB,
+            UPDATES,
+            PROBE_HOST_SETTINGS,
+            PROBE,
+        ];
+        let standbys = self
+            .standbys
+            .iter()
+            .map(StandbySetup::expected_identity)
+            .collect();
+        let job = MachineJob::reading("observe the machine", &parts, LIMIT)
+            .with("Q_UPDATES", self.desired_updates().to_owned())
+            .with("Q_STANDBY", standbys);
+        self.program_sources.forget(machine);
+        let output = remote.run(job).await?;
+        let mut report = probe::parse_probe(&output.stdout, &remote.owner);
+        if report.marked {
+            self.shares.observe(remote, &output.stdout, &mut report);
+            self.program_sources.observe(remote, &output.stdout);
+            report.software.agents = self.agent_versions(&output).await;
+            report.software.uses_relays = output.value("detour").is_some();
+            let now = SystemTime::now();
+            report.certificates = certificates::parse_certificates(&output.stdout, now);
+            report.is_renewing = output.value("renewal").is_some();
+            report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
+            let issued_after = self.cas_issued_after;
+            report.cas = cas::parse_cas(&output.stdout, issued_after, now);
+            report.maintenance = self.maintenance_report(&output.stdout);
+            if let Some(source) = &self.host_settings {
+                *report.host_settings = source.report(machine, &output.stdout);
+            }
+        }
+        Ok(Reply::Machine(report))
     }
 
     /// Returns the UID of the cluster that owns a machine, or `None` if no cluster with this name owns it.

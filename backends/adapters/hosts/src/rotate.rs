@@ -95,7 +95,6 @@ impl Rotation {
             old_key,
             new_key: None,
             announced: peers,
-            /// Peers that could not be given the new key, with the reason.
             outdated_peers: BTreeMap::new(),
             pending: BTreeSet::new(),
             error: None,

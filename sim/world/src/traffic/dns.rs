@@ -67,7 +67,7 @@ struct CheckedAddress {
 }
 
 impl CheckedAddress {
-    fn to_ref(&self, record: RecordId) -> AddressRef {
+    fn to_ref(self, record: RecordId) -> AddressRef {
         AddressRef {
             record,
             machine: self.machine,

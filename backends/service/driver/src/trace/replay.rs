@@ -172,12 +172,9 @@ impl RunReplay<'_> {
             }
             chain = next_checksum(chain, Time(line.at), &line.event, &effects);
             if line.chain != format!("{chain:016x}") {
-                return differs(
-                    &format!("checksum {}", line.chain),
-                    &format!(
-                        "checksum {chain:016x}: the line was changed, or a call has other data"
-                    ),
-                );
+                let cause = "the line was changed, or a call has other data";
+                let replayed = format!("checksum {chain:016x}: {cause}");
+                return differs(&format!("checksum {}", line.chain), &replayed);
             }
             for entry in journal_entries(&effects) {
                 if self.journal.get(cursor) != Some(entry) {

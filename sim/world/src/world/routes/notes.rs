@@ -90,33 +90,29 @@ impl SimWorld {
 
     pub(in crate::world) fn on_traffic(&mut self, note: TrafficNote) {
         let label = |machine: EndpointId| self.shared.label(machine).to_owned();
-        let listener_name = |listener_name: ListenerId| self.listeners.name(listener_name);
-        let record_name = |record_name: RecordId| self.dns_records.name(record_name);
+        let listener_name = |id: ListenerId| self.listeners.name(id);
+        let record_name = |id: RecordId| self.dns_records.name(id);
         let (track, text) = match note {
-            TrafficNote::AddressLeft {
-                record: id,
-                machine,
-            } => {
-                let text = format!("DNS removes {} from {}", label(machine), record_name(id));
+            TrafficNote::AddressLeft { record, machine } => {
+                let (machine, record) = (label(machine), record_name(record));
+                let text = format!("DNS removes {machine} from {record}");
                 return self.shared.note_event(TimelineEvent::DnsChanged, text);
             }
-            TrafficNote::AddressEntered {
-                record: id,
-                machine,
-            } => {
-                let text = format!("DNS adds {} to {}", label(machine), record_name(id));
+            TrafficNote::AddressEntered { record, machine } => {
+                let (machine, record) = (label(machine), record_name(record));
+                let text = format!("DNS adds {machine} to {record}");
                 return self.shared.note_event(TimelineEvent::DnsChanged, text);
             }
-            TrafficNote::AllAddressesUnhealthy { record: id } => (
+            TrafficNote::AllAddressesUnhealthy { record } => (
                 TimelineTrack::Entry,
                 format!(
                     "all addresses of {} are unhealthy, so DNS returns all of them",
-                    record_name(id)
+                    record_name(record)
                 ),
             ),
             TrafficNote::BackendDown {
                 load_balancer,
-                listener: id,
+                listener,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -124,12 +120,12 @@ impl SimWorld {
                     "{}: {} down for {}",
                     label(load_balancer),
                     label(machine),
-                    listener_name(id)
+                    listener_name(listener)
                 ),
             ),
             TrafficNote::BackendUp {
                 load_balancer,
-                listener: id,
+                listener,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -137,18 +133,18 @@ impl SimWorld {
                     "{}: {} up for {}",
                     label(load_balancer),
                     label(machine),
-                    listener_name(id)
+                    listener_name(listener)
                 ),
             ),
             TrafficNote::NoBackend {
                 load_balancer,
-                listener: id,
+                listener,
             } => (
                 TimelineTrack::Entry,
                 format!(
                     "{}: no backend left for {}",
                     label(load_balancer),
-                    listener_name(id)
+                    listener_name(listener)
                 ),
             ),
             TrafficNote::PopulationFails { population, cause } => {
