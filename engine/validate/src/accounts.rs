@@ -131,37 +131,24 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const AWS_REGIONS: &str = "/spec/providers/1/regions";
+    const AWS_REGIONS: &str = "providers/1/regions";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let subnets = json!({"subnets": ["subnet-0a000000000000001"]});
         let mut cases = vec![
+            case("field-not-supported", "providers/0/osLogin", true).with_error(),
+            case("field-not-supported", "nodePools/0/secureBoot", true),
             case(
                 "field-not-supported",
-                "/spec/providers/0/osLogin",
-                json!(true),
-            )
-            .with_error(),
-            case(
-                "field-not-supported",
-                "/spec/nodePools/0/secureBoot",
-                json!(true),
-            ),
-            case(
-                "field-not-supported",
-                "/spec/providers/4/tags",
+                "providers/4/tags",
                 json!({"team": "shop"}),
             ),
             case(
                 "field-not-supported",
-                "/spec/providers/0/regions",
+                "providers/0/regions",
                 json!({"fsn1": {}}),
             ),
-            case(
-                "profile-with-credentials",
-                "/spec/providers/1/profile",
-                json!("prod"),
-            ),
+            case("profile-with-credentials", "providers/1/profile", "prod"),
             case(
                 "region-settings-unused",
                 AWS_REGIONS,
@@ -174,12 +161,7 @@ pub(crate) mod tests {
                 json!({"ap-south-1": subnets}),
             )
             .with_warning(),
-            case(
-                "subnets-missing",
-                "/spec/nodePools/5/publicAddress",
-                json!(false),
-            )
-            .with_error(),
+            case("subnets-missing", "nodePools/5/publicAddress", false).with_error(),
         ];
         cases.extend(super::tags::tests::cases());
         cases.extend(super::resource_ids::tests::cases());

@@ -142,7 +142,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const AT: &str = "/spec/addons";
+    const AT: &str = "addons";
 
     fn chart(field: &str, value: &str) -> Value {
         let mut chart = json!({"repository": "oci://x.example", "name": "c", "version": "1.2.3"});

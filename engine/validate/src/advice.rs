@@ -4,7 +4,7 @@
 //! starts with `=` is the whole advice. An edit sets a path below `spec` to JSON, to text, or with `@PATH` to a value
 //! of the example manifest; `null` removes the field. A line without edits is for advice that requires no change.
 
-use super::rule_cases::{RuleCase, all_cases, case, edit, shipped_manifest};
+use super::rule_cases::{RuleCase, all_cases, case, edit, pointer, shipped_manifest};
 use super::validate;
 use quorate_manifest::diagnostic::{Finding, Severity};
 use serde_json::{Value, json};
@@ -24,80 +24,61 @@ fn advice_key(finding: &Finding) -> (&'static str, String) {
 }
 
 fn apply_edits(mut document: Value, edits: &str, example: &Value) -> Value {
-    let pointer = |path: &str| {
-        if path.starts_with('/') {
-            path.to_owned()
-        } else {
-            format!("/spec/{path}")
-        }
-    };
     for (path, text) in edits.split("; ").filter_map(|it| it.split_once('=')) {
         let value = match text.strip_prefix('@') {
             Some(from) => example.pointer(&pointer(from)).expect("it exists").clone(),
             None => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
         };
-        edit(&mut document, &pointer(path), value);
+        edit(&mut document, path, value);
     }
     document
 }
 
 /// Errors that get different advice than the regular cases of their rules.
 fn variants() -> Vec<RuleCase> {
-    let two_providers = || case("two-providers-give-one", "/spec/nodePools/2", Value::Null);
+    let two_providers = || case("two-providers-give-one", "nodePools/2", Value::Null);
     vec![
         two_providers(),
-        two_providers().and_set("/spec/nodePools/0/count", json!(4)),
-        case("majority-in-one-location", "/spec/nodePools/1", Value::Null)
-            .and_set("/spec/nodePools/1", Value::Null),
-        case(
-            "majority-in-one-location",
-            "/spec/resilience/survive",
-            json!("zone"),
-        )
-        .and_set("/spec/nodePools/0/count", json!(2)),
-        case(
-            "dns-check-invalid",
-            "/spec/dns/1/healthCheck/byProvider",
-            json!(true),
-        ),
-        case("dns-check-invalid", "/spec/dns/1/provider", json!("aws")).and_set(
-            "/spec/dns/1/healthCheck",
+        two_providers().and_set("nodePools/0/count", 4),
+        case("majority-in-one-location", "nodePools/1", Value::Null)
+            .and_set("nodePools/1", Value::Null),
+        case("majority-in-one-location", "resilience/survive", "zone")
+            .and_set("nodePools/0/count", 2),
+        case("dns-check-invalid", "dns/1/healthCheck/byProvider", true),
+        case("dns-check-invalid", "dns/1/provider", "aws").and_set(
+            "dns/1/healthCheck",
             json!({"byProvider": true, "interval": "5s"}),
         ),
-        case(
-            "dns-without-health-check",
-            "/spec/dns/1/healthCheck",
-            Value::Null,
-        )
-        .and_set("/spec/providers/3/type", json!("rfc2136"))
-        .and_set("/spec/providers/3/endpoint", json!("ns1.example.com:53")),
+        case("dns-without-health-check", "dns/1/healthCheck", Value::Null)
+            .and_set("providers/3/type", "rfc2136")
+            .and_set("providers/3/endpoint", "ns1.example.com:53"),
         case(
             "etcd-election-ratio",
-            "/spec/kubernetes/etcd",
+            "kubernetes/etcd",
             json!({"heartbeat": "6s", "election": "10s"}),
         ),
         case(
             "load-balancer-over-udp",
-            "/spec/loadBalancers/1/roles/0/protocol",
-            json!("udp"),
+            "loadBalancers/1/roles/0/protocol",
+            "udp",
         )
-        .and_set("/spec/loadBalancers/1/roles/0/proxyProtocol", json!(true)),
-        case("role-without-targets", "/spec/nodePools/4/count", json!(0)).and_set(
-            "/spec/loadBalancers/1/roles/0/targetPools",
+        .and_set("loadBalancers/1/roles/0/proxyProtocol", true),
+        case("role-without-targets", "nodePools/4/count", 0).and_set(
+            "loadBalancers/1/roles/0/targetPools",
             json!(["workers-htz"]),
         ),
         case(
             "setting-refused",
-            "/spec/kubernetes/kubelet",
+            "kubernetes/kubelet",
             json!({"evictionSoft": {"memory.available": "1Gi"}}),
         ),
-        case("name-not-a-dns-label", "/spec/workloads/0/name", json!("_")),
+        case("name-not-a-dns-label", "workloads/0/name", "_"),
         case(
             "unused-provider",
-            "/spec/providers/-",
+            "providers/-",
             json!({"name": "do", "type": "digitalocean"}),
         ),
-        case("unknown-load-balancer", "/spec/loadBalancers", json!([])),
+        case("unknown-load-balancer", "loadBalancers", json!([])),
     ]
 }
 
@@ -131,7 +112,7 @@ fn refused_arguments() -> impl Iterator<Item = RuleCase> {
         ("scheduler", "kubeconfig"),
     ];
     let make_case = |code, (component, name): (&str, &str)| {
-        let path = format!("/spec/kubernetes/{component}");
+        let path = format!("kubernetes/{component}");
         case(code, &path, json!({"extraArgs": {name: "1"}}))
     };
     let removed = removed.map(|it| make_case("argument-removed", it));

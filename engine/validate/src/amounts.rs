@@ -46,22 +46,21 @@ fn check_unit(path: &Path, amount: Bytes, is_error: bool, found: &mut Vec<Findin
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let disk = "/spec/nodePools/4/disks/0/size";
-        let request = "/spec/workloads/0/requests/memory";
+        let disk = "nodePools/4/disks/0/size";
+        let request = "workloads/0/requests/memory";
         vec![
-            case("unit-missing", disk, json!(200))
+            case("unit-missing", disk, 200)
                 .with("volume-exceeds-disks")
                 .with_error(),
-            case("unit-missing", disk, json!("200k"))
+            case("unit-missing", disk, "200k")
                 .with("volume-exceeds-disks")
                 .with_error(),
-            case("unit-missing", request, json!(512)).with_warning(),
-            case("unit-missing", "/spec/workloads/1/data/size", json!(100)).with_warning(),
-            RuleCase::clean(request, json!("1M")),
-            RuleCase::clean(request, json!("0")),
+            case("unit-missing", request, 512).with_warning(),
+            case("unit-missing", "workloads/1/data/size", 100).with_warning(),
+            RuleCase::clean(request, "1M"),
+            RuleCase::clean(request, "0"),
         ]
     }
 

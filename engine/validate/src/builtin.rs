@@ -56,24 +56,22 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const POLICY: &str = "/spec/kubernetes/networkPolicy";
-    const METRICS: &str = "/spec/kubernetes/metricsServer";
+    const POLICY: &str = "kubernetes/networkPolicy";
+    const METRICS: &str = "kubernetes/metricsServer";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
             RuleCase::clean(POLICY, json!({}))
                 .and_set(METRICS, json!({}))
-                .and_set("/spec/kubernetes/localStorage", json!({})),
+                .and_set("kubernetes/localStorage", json!({})),
             case("network-policy-twice", POLICY, json!({}))
-                .and_set("/spec/kubernetes/cni/name", json!("calico")),
+                .and_set("kubernetes/cni/name", "calico"),
             case("metrics-server-unsupported", METRICS, json!({}))
-                .and_set("/spec/kubernetes/version", json!("1.33.5"))
+                .and_set("kubernetes/version", "1.33.5")
                 .with("kubernetes-version-unsupported")
                 .with("cluster-dns-on-one-node"),
-            case("metrics-server-unverified", METRICS, json!({})).and_set(
-                "/spec/kubernetes/kubelet",
-                json!({"serverTLSBootstrap": false}),
-            ),
+            case("metrics-server-unverified", METRICS, json!({}))
+                .and_set("kubernetes/kubelet", json!({"serverTLSBootstrap": false})),
         ]
     }
 

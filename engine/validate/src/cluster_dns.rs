@@ -26,12 +26,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let path = "/spec/kubernetes/version";
+        let path = "kubernetes/version";
         vec![
-            case("cluster-dns-on-one-node", path, json!("1.34.9"))
+            case("cluster-dns-on-one-node", path, "1.34.9")
                 .with("kubernetes-version-unsupported")
                 .with_warning(),
         ]

@@ -44,7 +44,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const AT: &str = "/spec/distances";
+    const AT: &str = "distances";
 
     fn row(a: &str, b: &str, rtt: &str) -> Value {
         let place = |region| json!({"type": "hetzner", "region": region});

@@ -208,43 +208,35 @@ pub(crate) mod tests {
             })
         };
         vec![
-            case("ttl-out-of-bounds", "/spec/dns/0/ttl", json!("0s")),
-            case("ttl-out-of-bounds", "/spec/dns/0/ttl", json!("1500ms")),
-            case("ttl-out-of-bounds", "/spec/dns/0/ttl", json!("8d")).with("dns-slower-than-rto"),
-            case("ttl-below-minimum", "/spec/dns/0/ttl", json!("30s")),
-            case(
-                "dns-without-health-check",
-                "/spec/dns/1/healthCheck",
-                Value::Null,
-            ),
+            case("ttl-out-of-bounds", "dns/0/ttl", "0s"),
+            case("ttl-out-of-bounds", "dns/0/ttl", "1500ms"),
+            case("ttl-out-of-bounds", "dns/0/ttl", "8d").with("dns-slower-than-rto"),
+            case("ttl-below-minimum", "dns/0/ttl", "30s"),
+            case("dns-without-health-check", "dns/1/healthCheck", Value::Null),
             case(
                 "dns-check-invalid",
-                "/spec/dns/1/healthCheck",
+                "dns/1/healthCheck",
                 check("10s", 0, "2s"),
             ),
             case(
                 "dns-check-invalid",
-                "/spec/dns/1/healthCheck",
+                "dns/1/healthCheck",
                 check("1s", 3, "2s"),
             ),
-            case(
-                "dns-check-ignored",
-                "/spec/providers/3/type",
-                json!("rfc2136"),
-            )
-            .and_set("/spec/providers/3/endpoint", json!("ns1.example.com"))
-            .with_warning(),
-            case("dns-slower-than-rto", "/spec/dns/1/ttl", json!("871s")),
-            case("dns-slower-than-rto", "/spec/dns/1/ttl", json!("7d")),
-            case("dns-slower-than-rto", "/spec/resilience/rto", json!("89s")),
-            case("dns-shares-fate", "/spec/dns/1/provider", json!("aws")),
+            case("dns-check-ignored", "providers/3/type", "rfc2136")
+                .and_set("providers/3/endpoint", "ns1.example.com")
+                .with_warning(),
+            case("dns-slower-than-rto", "dns/1/ttl", "871s"),
+            case("dns-slower-than-rto", "dns/1/ttl", "7d"),
+            case("dns-slower-than-rto", "resilience/rto", "89s"),
+            case("dns-shares-fate", "dns/1/provider", "aws"),
             case(
                 "dns-shares-fate",
-                "/spec/providers/3/failureGroups",
+                "providers/3/failureGroups",
                 json!(["backbone"]),
             )
-            .and_set("/spec/providers/1/failureGroups", json!(["backbone"])),
-            case("load-balancer-without-name", "/spec/dns/1", Value::Null),
+            .and_set("providers/1/failureGroups", json!(["backbone"])),
+            case("load-balancer-without-name", "dns/1", Value::Null),
         ]
     }
 

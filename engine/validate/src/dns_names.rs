@@ -77,32 +77,32 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let (hostname, other) = ("/spec/dns/1/hostname", "/spec/dns/1/alternativeNames/0");
-        let (kind, endpoint) = ("/spec/providers/3/type", "/spec/providers/3/endpoint");
+        let (hostname, other) = ("dns/1/hostname", "dns/1/alternativeNames/0");
+        let (kind, endpoint) = ("providers/3/type", "providers/3/endpoint");
         vec![
-            case("duplicate-dns-name", other, json!("api.shop")),
-            case("duplicate-dns-name", other, json!("example.com")).and_set(hostname, json!("@")),
-            case("bad-dns-name", "/spec/dns/0/hostname", json!("api shop")),
-            case("bad-dns-name", hostname, json!("")),
-            case("dns-wildcard", other, json!("*.shop"))
-                .and_set(kind, json!("builtin"))
-                .and_set(endpoint, json!("/etc/quorate/dns"))
+            case("duplicate-dns-name", other, "api.shop"),
+            case("duplicate-dns-name", other, "example.com").and_set(hostname, "@"),
+            case("bad-dns-name", "dns/0/hostname", "api shop"),
+            case("bad-dns-name", hostname, ""),
+            case("dns-wildcard", other, "*.shop")
+                .and_set(kind, "builtin")
+                .and_set(endpoint, "/etc/quorate/dns")
                 .with_error(),
-            case("dns-wildcard", hostname, json!("*"))
-                .and_set(kind, json!("rfc2136"))
-                .and_set(endpoint, json!("ns1.example.com"))
+            case("dns-wildcard", hostname, "*")
+                .and_set(kind, "rfc2136")
+                .and_set(endpoint, "ns1.example.com")
                 .with("dns-check-ignored")
                 .with_error(),
-            RuleCase::clean(other, json!("*.shop")),
-            RuleCase::clean(other, json!("api.shop"))
+            RuleCase::clean(other, "*.shop"),
+            RuleCase::clean(other, "api.shop")
                 .and_set(
-                    "/spec/providers/-",
+                    "providers/-",
                     json!({"name": "names", "type": "cloudflare", "credentials": {"env": "DNS"}}),
                 )
-                .and_set("/spec/dns/1/provider", json!("names")),
-            RuleCase::clean(hostname, json!("@")),
-            RuleCase::clean(hostname, json!("example.com")),
-            RuleCase::clean(hostname, json!("shop.example.com")),
+                .and_set("dns/1/provider", "names"),
+            RuleCase::clean(hostname, "@"),
+            RuleCase::clean(hostname, "example.com"),
+            RuleCase::clean(hostname, "shop.example.com"),
         ]
     }
 

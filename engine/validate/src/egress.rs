@@ -59,7 +59,7 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let (at, proxy) = ("/spec/egress", "http://proxy.example.com:3128/");
+        let (at, proxy) = ("egress", "http://proxy.example.com:3128/");
         let wrong = |egress| case("proxy-malformed", at, egress).with_error();
         vec![
             wrong(json!({"proxy": "proxy.example.com:3128"})),

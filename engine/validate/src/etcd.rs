@@ -234,8 +234,12 @@ pub(crate) mod tests {
     use quorate_manifest::units::Duration;
     use serde_json::json;
 
-    const ETCD: &str = "/spec/kubernetes/etcd";
-    const AWS: &str = "/spec/nodePools/1/region";
+    const ETCD: &str = "kubernetes/etcd";
+    const AWS: &str = "nodePools/1/region";
+
+    fn timing(heartbeat: &str, election: &str) -> serde_json::Value {
+        json!({"heartbeat": heartbeat, "election": election})
+    }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let all = version_and_timing().into_iter();
@@ -243,45 +247,32 @@ pub(crate) mod tests {
     }
 
     fn version_and_timing() -> Vec<RuleCase> {
-        let etcd =
-            |heartbeat: &str, election: &str| json!({"heartbeat": heartbeat, "election": election});
+        let version = |code, version: &str| case(code, ETCD, json!({"version": version}));
         vec![
-            case("etcd-timing-not-whole", ETCD, etcd("0s", "1s")),
-            case("etcd-timing-not-whole", ETCD, etcd("1500us", "1s")),
-            case("etcd-election-ratio", ETCD, etcd("200ms", "999ms")),
-            case("etcd-election-too-long", ETCD, etcd("1s", "50001ms")),
-            case("etcd-heartbeat-below-rtt", ETCD, etcd("1ms", "1s")),
-            case("etcd-election-below-rtt", ETCD, etcd("10ms", "60ms")),
-            case("etcd-election-below-rtt", AWS, json!("us-west-2"))
-                .and_set(ETCD, etcd("100ms", "1s"))
+            case("etcd-timing-not-whole", ETCD, timing("0s", "1s")),
+            case("etcd-timing-not-whole", ETCD, timing("1500us", "1s")),
+            case("etcd-election-ratio", ETCD, timing("200ms", "999ms")),
+            case("etcd-election-too-long", ETCD, timing("1s", "50001ms")),
+            case("etcd-heartbeat-below-rtt", ETCD, timing("1ms", "1s")),
+            case("etcd-election-below-rtt", ETCD, timing("10ms", "60ms")),
+            case("etcd-election-below-rtt", AWS, "us-west-2")
+                .and_set(ETCD, timing("100ms", "1s"))
                 .with("etcd-members-far-apart"),
-            case("etcd-timing-solved", AWS, json!("us-west-2")).with("etcd-members-far-apart"),
-            case("etcd-timing-solved", AWS, json!("ap-southeast-2")).with("etcd-members-far-apart"),
-            case("etcd-members-far-apart", AWS, json!("us-east-1"))
-                .and_set(ETCD, etcd("150ms", "1500ms")),
-            case("etcd-version-form", ETCD, json!({"version": "3.6"})),
-            case("etcd-version-too-old", ETCD, json!({"version": "3.5.10"})).with_error(),
-            case("etcd-version-too-old", ETCD, json!({"version": "3.5.30"}))
-                .and_set("/spec/kubernetes/version", json!("1.36.1"))
+            case("etcd-timing-solved", AWS, "us-west-2").with("etcd-members-far-apart"),
+            case("etcd-timing-solved", AWS, "ap-southeast-2").with("etcd-members-far-apart"),
+            case("etcd-members-far-apart", AWS, "us-east-1")
+                .and_set(ETCD, timing("150ms", "1500ms")),
+            version("etcd-version-form", "3.6"),
+            version("etcd-version-too-old", "3.5.10").with_error(),
+            version("etcd-version-too-old", "3.5.30")
+                .and_set("kubernetes/version", "1.36.1")
                 .with_error(),
-            case(
-                "etcd-version-unsupported",
-                ETCD,
-                json!({"version": "3.4.30"}),
-            )
-            .and_set("/spec/kubernetes/version", json!("1.30.1"))
-            .with("kubernetes-version-unsupported")
-            .with("cluster-dns-on-one-node"),
-            case(
-                "etcd-version-unsupported",
-                ETCD,
-                json!({"version": "4.0.0"}),
-            ),
-            case(
-                "etcd-adds-only-when-whole",
-                ETCD,
-                json!({"version": "3.6.10"}),
-            ),
+            version("etcd-version-unsupported", "3.4.30")
+                .and_set("kubernetes/version", "1.30.1")
+                .with("kubernetes-version-unsupported")
+                .with("cluster-dns-on-one-node"),
+            version("etcd-version-unsupported", "4.0.0"),
+            version("etcd-adds-only-when-whole", "3.6.10"),
         ]
     }
 
@@ -293,8 +284,8 @@ pub(crate) mod tests {
     #[test]
     fn etcd_settings_accept_their_bounds() {
         assert_codes(vec![
-            RuleCase::clean(ETCD, etcd_json("200ms", "1s")),
-            RuleCase::clean(ETCD, etcd_json("10s", "50s")),
+            RuleCase::clean(ETCD, timing("200ms", "1s")),
+            RuleCase::clean(ETCD, timing("10s", "50s")),
             RuleCase::clean(ETCD, json!({"version": "v3.6.11"})),
             RuleCase::clean(ETCD, json!({"version": "3.7.0"})),
             RuleCase::clean(ETCD, json!({"heartbeat": "150ms"})),
@@ -331,9 +322,5 @@ pub(crate) mod tests {
             finding.expect("it is too short").fix,
             "set heartbeat to `150ms` and election to `1500ms`, or remove both"
         );
-    }
-
-    fn etcd_json(heartbeat: &str, election: &str) -> serde_json::Value {
-        json!({"heartbeat": heartbeat, "election": election})
     }
 }

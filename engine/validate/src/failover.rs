@@ -97,7 +97,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const FAILOVER: &str = "/spec/failover";
+    const FAILOVER: &str = "failover";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let alone = json!({
@@ -106,7 +106,7 @@ pub(crate) mod tests {
             "nodePools": [{"name": "own", "provider": "own", "roles": [], "hosts": [{"address": "192.0.2.1"}]}],
         });
         vec![
-            case("provider-avoided", "/spec/providers/0/avoid", json!(true)),
+            case("provider-avoided", "providers/0/avoid", true),
             case(
                 "failover-without-witnesses",
                 FAILOVER,
@@ -114,10 +114,9 @@ pub(crate) mod tests {
             ),
             case("failover-without-witnesses", "/spec", alone).with_error(),
             case("failover-too-many-machines", FAILOVER, json!({}))
-                .and_set("/spec/nodePools/5/autoscale/max", json!(241))
+                .and_set("nodePools/5/autoscale/max", 241)
                 .with_error(),
-            case("port-clash", FAILOVER, json!({}))
-                .and_set("/spec/loadBalancers/1/roles/0/port", json!(7445)),
+            case("port-clash", FAILOVER, json!({})).and_set("loadBalancers/1/roles/0/port", 7445),
         ]
     }
 

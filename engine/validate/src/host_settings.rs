@@ -205,11 +205,12 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let at = |field: &str| format!("/spec/nodePools/0/{field}");
+        let at = |field: &str| format!("nodePools/0/{field}");
         let invalid = |code, field: &str, value| case(code, &at(field), value).with_error();
         let file = |path: &str| json!({"path": path, "content": ""});
         let text = |path: &str, content: &str| json!([{"path": path, "content": content}]);
         let sshd = |content| text("/etc/ssh/sshd_config.d/cis.conf", content);
+        let owned = |files| invalid(OWNED, "files", files);
         let no_forwarding = "# CIS\r\n-net/ipv4/ip_forward=0\r\n";
         vec![
             invalid(INVALID, "packages", json!(["htop jq"])),
@@ -227,31 +228,19 @@ pub(crate) mod tests {
                 "files",
                 json!([{"path": "/a", "from": "a", "mode": "u+x"}]),
             ),
-            invalid(
-                OWNED,
-                "files",
-                json!([file("/var/lib/etcd/member/snap/db")]),
-            ),
-            invalid(OWNED, "files", json!([file("/etc/hosts")])),
-            invalid(
-                OWNED,
-                "files",
-                text("/etc/kubernetes/quorate/encryption.yaml", ""),
-            ),
-            invalid(OWNED, "files", text("/etc/kubernetes/pki", "")),
-            invalid(
-                OWNED,
-                "files",
-                text("/etc/sysctl.d/99-cis.conf", no_forwarding),
-            ),
-            invalid(OWNED, "files", sshd("PermitRootLogin\tNo")),
+            owned(json!([file("/var/lib/etcd/member/snap/db")])),
+            owned(json!([file("/etc/hosts")])),
+            owned(text("/etc/kubernetes/quorate/encryption.yaml", "")),
+            owned(text("/etc/kubernetes/pki", "")),
+            owned(text("/etc/sysctl.d/99-cis.conf", no_forwarding)),
+            owned(sshd("PermitRootLogin\tNo")),
             RuleCase::clean(
                 &at("files"),
                 text("/etc/sysctl.d/10-cis.conf", no_forwarding),
             ),
             RuleCase::clean(&at("files"), sshd("#PermitRootLogin no")),
             RuleCase::clean(&at("files"), sshd("PermitRootLogin no"))
-                .and_set("/spec/ssh", json!({"user": "admin"})),
+                .and_set("ssh", json!({"user": "admin"})),
             RuleCase::clean(&at("files"), json!([file("/etc/hosts.allow")]))
                 .and_set(&at("packages"), json!(["g++"]))
                 .and_set(

@@ -171,7 +171,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const AT: &str = "/spec/kubernetes/kubelet";
+    const AT: &str = "kubernetes/kubelet";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let refused = |settings| case("setting-refused", AT, settings).with_error();
@@ -187,7 +187,7 @@ pub(crate) mod tests {
             refused(json!({"maxParallelImagePulls": 3, "serializeImagePulls": true})),
             refused(json!({"enforceNodeAllocatable": ["pods", "kube-reserved"]})),
             refused(json!({"evictionSoft": memory})),
-            case("setting-refused", "/spec/kubernetes/kubeProxy", mode).with_error(),
+            case("setting-refused", "kubernetes/kubeProxy", mode).with_error(),
             case("setting-ignored", AT, json!({"max-pods": 30})).with_warning(),
             case(
                 "eviction-defaults-lost",

@@ -227,45 +227,35 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let path = "/spec/kubernetes/version";
+        let path = "kubernetes/version";
         let archive = json!({"archive": {"url": "https://example.com/k.tar", "sha256": "AB12"}});
+        let no_packages =
+            |version: &str| case("kubernetes-version-without-packages", path, version);
         let key_id = json!({"repository": {"fingerprint": "234654DA9A296436"}});
         vec![
             case(
                 "mirror-url-invalid",
-                "/spec/kubernetes/packages",
+                "kubernetes/packages",
                 json!({"binaries": {"url": "mirror"}}),
             )
             .with_error(),
-            case("checksum-malformed", "/spec/kubernetes/packages", archive).with_error(),
-            case("checksum-malformed", "/spec/kubernetes/packages", key_id).with_error(),
-            case("kubernetes-version-form", path, json!("1.35")),
-            case("needs-kubernetes", "/spec/kubernetes", Value::Null)
+            case("checksum-malformed", "kubernetes/packages", archive).with_error(),
+            case("checksum-malformed", "kubernetes/packages", key_id).with_error(),
+            case("kubernetes-version-form", path, "1.35"),
+            case("needs-kubernetes", "kubernetes", Value::Null)
                 .with("roles-without-kubernetes")
                 .with_error(),
-            case("kubernetes-version-form", path, json!("latest")),
-            case(
-                "kubernetes-version-without-packages",
-                path,
-                json!("v1.35.2+k3s1"),
-            ),
-            case(
-                "kubernetes-version-without-packages",
-                path,
-                json!("1.35.2-1.1"),
-            ),
-            case(
-                "kubernetes-version-without-packages",
-                path,
-                json!("1.35.02"),
-            ),
-            RuleCase::clean(path, json!("1.36.0-rc.1"))
-                .and_set("/spec/kubernetes/packages", json!({"directory": "rc"})),
-            case("kubernetes-version-unsupported", path, json!("1.34.9"))
+            case("kubernetes-version-form", path, "latest"),
+            no_packages("v1.35.2+k3s1"),
+            no_packages("1.35.2-1.1"),
+            no_packages("1.35.02"),
+            RuleCase::clean(path, "1.36.0-rc.1")
+                .and_set("kubernetes/packages", json!({"directory": "rc"})),
+            case("kubernetes-version-unsupported", path, "1.34.9")
                 .with("cluster-dns-on-one-node")
                 .with_warning(),
-            case("kubernetes-version-unsupported", path, json!("1.38.0")).with_warning(),
-            case("kubernetes-version-unsupported", path, json!("v2.0.0")).with_error(),
+            case("kubernetes-version-unsupported", path, "1.38.0").with_warning(),
+            case("kubernetes-version-unsupported", path, "v2.0.0").with_error(),
         ]
     }
 
@@ -296,10 +286,7 @@ pub(crate) mod tests {
     #[test]
     fn supported_versions_have_no_finding() {
         for version in ["1.35.12", "v1.36.8", "1.37.3"] {
-            assert_codes(vec![RuleCase::clean(
-                "/spec/kubernetes/version",
-                json!(version),
-            )]);
+            assert_codes(vec![RuleCase::clean("kubernetes/version", version)]);
         }
     }
 

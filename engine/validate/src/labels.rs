@@ -72,21 +72,13 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let taints = "/spec/nodePools/3/taints";
+        let taints = "nodePools/3/taints";
         vec![
+            case("bad-label", "nodePools/3/labels", json!({"ti er": "base"})),
+            case("bad-label", "nodePools/3/labels", json!({"tier": "-"})),
             case(
                 "bad-label",
-                "/spec/nodePools/3/labels",
-                json!({"ti er": "base"}),
-            ),
-            case(
-                "bad-label",
-                "/spec/nodePools/3/labels",
-                json!({"tier": "-"}),
-            ),
-            case(
-                "bad-label",
-                "/spec/nodePools/3/taints",
+                taints,
                 json!([{"key": "UPPER.example/x", "effect": "NoSchedule"}]),
             )
             .with("storage-on-tainted-workers"),
@@ -102,7 +94,7 @@ pub(crate) mod tests {
                 json!([{"key": "app", "value": "shop", "effect": "PreferNoSchedule"},
                        {"key": "app", "value": "shop", "effect": "NoExecute"}]),
             )
-            .and_set("/spec/storage/replicas", json!(2)),
+            .and_set("storage/replicas", 2),
         ]
     }
 

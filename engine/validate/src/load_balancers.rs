@@ -195,104 +195,79 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let balancer = |index: u32, field: &str| format!("/spec/loadBalancers/{index}/{field}");
-        let no_objective = ("/spec/resilience/survive", Value::Null);
+        let only_aws = |code| case(code, "loadBalancers/1/pools", json!(["lb-aws"]));
+        let two_at_aws = || only_aws("load-balancer-in-one-place").and_set("nodePools/7/count", 2);
         let pools = vec![
             case(
                 "not-a-load-balancer-pool",
-                &balancer(1, "pools/0"),
-                json!("workers-htz"),
+                "loadBalancers/1/pools/0",
+                "workers-htz",
             ),
             case(
                 "load-balancer-without-pools",
-                &balancer(1, "pools"),
+                "loadBalancers/1/pools",
                 json!([]),
             ),
             case(
                 "load-balancer-without-roles",
-                &balancer(1, "roles"),
+                "loadBalancers/1/roles",
                 json!([]),
             )
             .with("unknown-traffic-way"),
-            case("load-balancer-empty", "/spec/nodePools/6/count", json!(0)).with("pool-empty"),
-            case(
-                "load-balancer-single-node",
-                &balancer(1, "pools"),
-                json!(["lb-aws"]),
-            )
-            .with_error(),
-            case(
-                "load-balancer-in-one-place",
-                &balancer(1, "pools"),
-                json!(["lb-aws"]),
-            )
-            .and_set("/spec/nodePools/7/count", json!(2))
-            .with_error(),
-            case(
-                "load-balancer-in-one-place",
-                &balancer(1, "pools"),
-                json!(["lb-aws"]),
-            )
-            .and_set("/spec/nodePools/7/count", json!(2))
-            .and_set(no_objective.0, no_objective.1)
-            .with_warning(),
+            case("load-balancer-empty", "nodePools/6/count", 0).with("pool-empty"),
+            only_aws("load-balancer-single-node").with_error(),
+            two_at_aws().with_error(),
+            two_at_aws()
+                .and_set("resilience/survive", Value::Null)
+                .with_warning(),
         ];
         pools.into_iter().chain(targets()).collect()
     }
 
     fn targets() -> Vec<RuleCase> {
-        let balancer = |index: u32, field: &str| format!("/spec/loadBalancers/{index}/{field}");
         let second_api = json!({"name": "api", "kind": "api", "port": 7443, "targetPort": 6443});
         vec![
             case(
                 "api-target-not-control-plane",
-                &balancer(0, "roles/0/targetPools"),
+                "loadBalancers/0/roles/0/targetPools",
                 json!(["rack"]),
             ),
             case(
                 "ingress-target-not-worker",
-                &balancer(1, "roles/0/targetPools"),
+                "loadBalancers/1/roles/0/targetPools",
                 json!(["lb-aws"]),
             ),
             case(
                 "role-without-targets",
-                "/spec/nodePools/0/roles",
+                "nodePools/0/roles",
                 json!(["worker"]),
             )
-            .and_set("/spec/nodePools/1/roles", json!(["worker"]))
-            .and_set("/spec/nodePools/2/roles", json!(["worker"]))
+            .and_set("nodePools/1/roles", json!(["worker"]))
+            .and_set("nodePools/2/roles", json!(["worker"]))
             .with("no-control-plane"),
             case(
                 "health-check-zero",
-                &balancer(0, "healthCheck"),
+                "loadBalancers/0/healthCheck",
                 json!({"fall": 0}),
             ),
             case(
                 "health-check-zero",
-                &balancer(0, "healthCheck"),
+                "loadBalancers/0/healthCheck",
                 json!({"interval": "0s"}),
             ),
-            case(
-                "api-without-load-balancer",
-                "/spec/loadBalancers/0",
-                Value::Null,
-            )
-            .and_set("/spec/dns/0", Value::Null)
-            .with_error(),
-            case("api-twice", &balancer(1, "roles/-"), second_api),
+            case("api-without-load-balancer", "loadBalancers/0", Value::Null)
+                .and_set("dns/0", Value::Null)
+                .with_error(),
+            case("api-twice", "loadBalancers/1/roles/-", second_api),
         ]
     }
 
     #[test]
     fn single_api_server_needs_no_load_balancer() {
-        let one = case(
-            "majority-in-one-location",
-            "/spec/loadBalancers/0",
-            Value::Null,
-        )
-        .and_set("/spec/dns/0", Value::Null)
-        .and_set("/spec/nodePools/2", Value::Null)
-        .and_set("/spec/nodePools/1", Value::Null);
+        let one = case("majority-in-one-location", "loadBalancers/0", Value::Null)
+            .and_set("dns/0", Value::Null)
+            .and_set("nodePools/2", Value::Null)
+            .and_set("nodePools/1", Value::Null);
         assert_codes(vec![one]);
     }
 

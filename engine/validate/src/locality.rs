@@ -86,37 +86,31 @@ pub fn locality_hint(manifest: &Manifest) -> Option<&'static str> {
 pub(crate) mod tests {
     use super::locality_hint;
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
-    use serde_json::{Value, from_value, json};
+    use serde_json::{Value, from_value};
 
-    const FIELD: &str = "/spec/trafficDistribution";
-    const CNI: &str = "/spec/kubernetes/cni/name";
+    const FIELD: &str = "trafficDistribution";
+    const CNI: &str = "kubernetes/cni/name";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let unsupported = || {
-            case(
-                "topology-hints-unsupported",
-                FIELD,
-                json!("PreferSameProvider"),
-            )
-        };
+        let unsupported = || case("topology-hints-unsupported", FIELD, "PreferSameProvider");
         vec![
-            unsupported().and_set(CNI, json!("cilium")).with_warning(),
+            unsupported().and_set(CNI, "cilium").with_warning(),
             unsupported()
-                .and_set("/spec/kubernetes/version", json!("1.33.5"))
+                .and_set("kubernetes/version", "1.33.5")
                 .with("kubernetes-version-unsupported")
                 .with("cluster-dns-on-one-node"),
             unsupported()
-                .and_set("/spec/storage", Value::Null)
-                .and_set("/spec/workloads", Value::Null)
-                .and_set("/spec/nodePools/3/zone", json!("eu-central-1a"))
-                .and_set("/spec/nodePools/5/autoscale/max", json!(30)),
+                .and_set("storage", Value::Null)
+                .and_set("workloads", Value::Null)
+                .and_set("nodePools/3/zone", "eu-central-1a")
+                .and_set("nodePools/5/autoscale/max", 30),
         ]
     }
 
     #[test]
     fn locality_rule_reports_its_code() {
         assert_codes(cases());
-        assert_codes(vec![RuleCase::clean(FIELD, json!("PreferSameProvider"))]);
+        assert_codes(vec![RuleCase::clean(FIELD, "PreferSameProvider")]);
     }
 
     #[test]
@@ -127,7 +121,7 @@ pub(crate) mod tests {
             (CNI, "cilium", false),
             (FIELD, "PreferSameProvider", false),
         ] {
-            let manifest = from_value(RuleCase::clean(path, json!(value)).document(&shipped));
+            let manifest = from_value(RuleCase::clean(path, value).document(&shipped));
             assert_eq!(
                 locality_hint(&manifest.unwrap()).is_some(),
                 expected,

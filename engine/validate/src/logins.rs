@@ -53,8 +53,8 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const KEYS: &str = "/spec/ssh/authorizedKeys";
-    const HOST_KEY: &str = "/spec/nodePools/3/hosts/0/hostKey";
+    const KEYS: &str = "ssh/authorizedKeys";
+    const HOST_KEY: &str = "nodePools/3/hosts/0/hostKey";
     const KEY: &str =
         "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIDgaKFMZaY7Yu17zdJKUShWqMo6sX4ZhvFVMLPwNxYQr";
 
@@ -62,7 +62,7 @@ pub(crate) mod tests {
         vec![
             case("ssh-key-malformed", KEYS, json!(["id_ed25519.pub"])).with_error(),
             case("ssh-key-malformed", KEYS, json!([KEY, format!("{KEY}\nx")])).with_error(),
-            case("ssh-key-malformed", HOST_KEY, json!("SHA256:YwW1WvmtiDC6")).with_error(),
+            case("ssh-key-malformed", HOST_KEY, "SHA256:YwW1WvmtiDC6").with_error(),
         ]
     }
 

@@ -152,29 +152,20 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let control = "/spec/nodePools/0/machineType";
+        let control = "nodePools/0/machineType";
         vec![
-            case("unknown-machine-type", control, json!("cx34")),
+            case("unknown-machine-type", control, "cx34"),
             case(
                 "unknown-machine-type",
-                "/spec/nodePools/4/machineType",
-                json!("t3.large"),
+                "nodePools/4/machineType",
+                "t3.large",
             )
             .with("capacity-unknown"),
-            case("machine-type-in-capitals", control, json!("CX33")).with_warning(),
-            case("machine-type-retired", control, json!("cx21")).with_warning(),
-            case("machine-type-retired", control, json!("cpx31")).with_warning(),
-            case(
-                "machine-type-not-in-region",
-                "/spec/nodePools/6/region",
-                json!("hil"),
-            )
-            .with_warning(),
-            case(
-                "capacity-unknown",
-                "/spec/nodePools/3/capacity",
-                Value::Null,
-            ),
+            case("machine-type-in-capitals", control, "CX33").with_warning(),
+            case("machine-type-retired", control, "cx21").with_warning(),
+            case("machine-type-retired", control, "cpx31").with_warning(),
+            case("machine-type-not-in-region", "nodePools/6/region", "hil").with_warning(),
+            case("capacity-unknown", "nodePools/3/capacity", Value::Null),
         ]
     }
 

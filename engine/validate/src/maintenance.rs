@@ -52,7 +52,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const AT: &str = "/spec/maintenance";
+    const AT: &str = "maintenance";
 
     fn window(days: &[&str], duration: &str) -> Value {
         json!({"window": {"days": days, "start": "02:00", "duration": duration}})

@@ -51,17 +51,16 @@ fn is_behind_nat(pool: &NodePool) -> bool {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
-    const KEEPALIVE: &str = "/spec/mesh/keepalive";
-    const NAT: &str = "/spec/nodePools/3/hosts/0/behindNat";
+    const KEEPALIVE: &str = "mesh/keepalive";
+    const NAT: &str = "nodePools/3/hosts/0/behindNat";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let mut cases = vec![
-            case("keepalive-out-of-bounds", KEEPALIVE, json!("1500ms")),
-            case("keepalive-out-of-bounds", KEEPALIVE, json!("65536s")),
-            case("keepalive-outlives-nat", KEEPALIVE, json!("31s")).and_set(NAT, json!(true)),
-            case("keepalive-outlives-nat", KEEPALIVE, json!("0s")).and_set(NAT, json!(true)),
+            case("keepalive-out-of-bounds", KEEPALIVE, "1500ms"),
+            case("keepalive-out-of-bounds", KEEPALIVE, "65536s"),
+            case("keepalive-outlives-nat", KEEPALIVE, "31s").and_set(NAT, true),
+            case("keepalive-outlives-nat", KEEPALIVE, "0s").and_set(NAT, true),
         ];
         cases.extend(super::relay_nodes::tests::cases());
         cases.extend(super::private_pools::tests::cases());
@@ -76,9 +75,9 @@ pub(crate) mod tests {
     #[test]
     fn keepalive_accepts_its_bounds() {
         assert_codes(vec![
-            RuleCase::clean(KEEPALIVE, json!("30s")).and_set(NAT, json!(true)),
-            RuleCase::clean(KEEPALIVE, json!("0s")),
-            RuleCase::clean(KEEPALIVE, json!("65535s")),
+            RuleCase::clean(KEEPALIVE, "30s").and_set(NAT, true),
+            RuleCase::clean(KEEPALIVE, "0s"),
+            RuleCase::clean(KEEPALIVE, "65535s"),
         ]);
     }
 }

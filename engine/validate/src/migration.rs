@@ -100,11 +100,10 @@ pub(crate) mod tests {
         }});
         let valid = json!({"dataSets": [set]});
         let with = |code, path: &str, value| {
-            case(code, "/spec/migration", valid.clone())
-                .and_set(&format!("/spec/migration/{path}"), value)
+            case(code, "migration", valid.clone()).and_set(&format!("migration/{path}"), value)
         };
         vec![
-            RuleCase::clean("/spec/migration", valid.clone()),
+            RuleCase::clean("migration", valid.clone()),
             with(INVALID, "steps", json!(["50%", "10%"])).with_error(),
             with(INVALID, "steps", json!(["0.5%"])),
             with(INVALID, "interval", json!("0s")),

@@ -88,20 +88,19 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
-    use serde_json::json;
 
-    const MESH: &str = "/spec/mesh/mtu";
-    const CNI: &str = "/spec/kubernetes/cni/mtu";
+    const MESH: &str = "mesh/mtu";
+    const CNI: &str = "kubernetes/cni/mtu";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
             // gcp's MTU is 1460, so 1380 is the maximum; hetzner's private networks carry 1370 unfragmented.
-            case("mesh-mtu-too-large", MESH, json!(1381)).with_error(),
-            case("mesh-mtu-too-large", MESH, json!(1380)).with_warning(),
-            case("mesh-mtu-too-small", MESH, json!(1279)),
-            case("cni-mtu-too-large", CNI, json!(1321)),
-            case("cni-mtu-too-large", CNI, json!(1231)).and_set(MESH, json!(1280)),
-            case("cni-mtu-too-small", CNI, json!(1229)),
+            case("mesh-mtu-too-large", MESH, 1381).with_error(),
+            case("mesh-mtu-too-large", MESH, 1380).with_warning(),
+            case("mesh-mtu-too-small", MESH, 1279),
+            case("cni-mtu-too-large", CNI, 1321),
+            case("cni-mtu-too-large", CNI, 1231).and_set(MESH, 1280),
+            case("cni-mtu-too-small", CNI, 1229),
         ]
     }
 
@@ -125,10 +124,10 @@ pub(crate) mod tests {
     #[test]
     fn mtu_accepts_its_bounds() {
         assert_codes(vec![
-            RuleCase::clean(MESH, json!(1370)),
-            RuleCase::clean(MESH, json!(1280)),
-            RuleCase::clean(CNI, json!(1320)),
-            RuleCase::clean(CNI, json!(1230)),
+            RuleCase::clean(MESH, 1370),
+            RuleCase::clean(MESH, 1280),
+            RuleCase::clean(CNI, 1320),
+            RuleCase::clean(CNI, 1230),
         ]);
     }
 }

@@ -78,14 +78,14 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const LIST: &str = "/spec/providers/3/nameServers";
+    const LIST: &str = "providers/3/nameServers";
 
     fn one() -> Value {
         json!([{"name": "ns1.example.net", "endpoint": "/etc/quorate/dns"}])
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let builtin = |case: RuleCase| case.and_set("/spec/providers/3/type", json!("builtin"));
+        let builtin = |case: RuleCase| case.and_set("providers/3/type", "builtin");
         let twice = json!([{"name": "ns1.example.net", "endpoint": "/a"},
                            {"name": "ns2.example.net", "endpoint": "/a"}]);
         let secret =
@@ -98,7 +98,7 @@ pub(crate) mod tests {
             builtin(case("endpoint-with-secret", LIST, secret)).with_error(),
             case("name-servers-misplaced", LIST, one()).with_error(),
             builtin(case("name-servers-misplaced", LIST, one()))
-                .and_set("/spec/providers/3/endpoint", json!("/etc/quorate/dns"))
+                .and_set("providers/3/endpoint", "/etc/quorate/dns")
                 .with_error(),
             builtin(case("name-server-without-address", LIST, inside)).with_error(),
             builtin(RuleCase::clean(LIST, one())),

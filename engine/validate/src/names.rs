@@ -268,52 +268,31 @@ fn check_hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let long = "a".repeat(64);
-        let address = "/spec/nodePools/3/hosts/1/address";
+        let address = "nodePools/3/hosts/1/address";
         vec![
-            case("name-not-a-dns-label", "/metadata/name", json!("My_Shop")),
-            case(
-                "name-not-a-dns-label",
-                "/spec/workloads/1/name",
-                json!("-x"),
-            ),
-            case(
-                "duplicate-name",
-                "/spec/providers/0/storageClass",
-                json!("longhorn"),
-            ),
-            case("name-too-long", "/metadata/name", json!("a".repeat(29))),
-            case(
-                "name-too-long",
-                "/spec/nodePools/0/name",
-                json!("a".repeat(21)),
-            ),
-            case("name-too-long", "/spec/workloads/0/name", json!(long)),
-            case("duplicate-name", "/spec/nodePools/0/name", json!("rack")),
-            case(
-                "duplicate-name",
-                "/spec/loadBalancers/0/pools/1",
-                json!("lb-htz"),
-            ),
-            case("duplicate-host", address, json!("203.0.113.11")).with_error(),
-            case("duplicate-host", address, json!("203.0.113.11"))
-                .and_set("/spec/nodePools/3/hosts/1/sshPort", json!(2222))
+            case("name-not-a-dns-label", "/metadata/name", "My_Shop"),
+            case("name-not-a-dns-label", "workloads/1/name", "-x"),
+            case("duplicate-name", "providers/0/storageClass", "longhorn"),
+            case("name-too-long", "/metadata/name", "a".repeat(29)),
+            case("name-too-long", "nodePools/0/name", "a".repeat(21)),
+            case("name-too-long", "workloads/0/name", long),
+            case("duplicate-name", "nodePools/0/name", "rack"),
+            case("duplicate-name", "loadBalancers/0/pools/1", "lb-htz"),
+            case("duplicate-host", address, "203.0.113.11").with_error(),
+            case("duplicate-host", address, "203.0.113.11")
+                .and_set("nodePools/3/hosts/1/sshPort", 2222)
                 .with_warning(),
-            case(
-                "duplicate-host-number",
-                "/spec/nodePools/3/hosts/0/number",
-                json!(2),
-            ),
-            RuleCase::clean("/spec/nodePools/3/hosts/0/number", json!(3)),
-            case("bad-host-address", address, json!("203.0.113.300")),
-            case("bad-host-address", address, json!("rack 1")),
-            case("bad-host-address", address, json!("10.0.0.11-13")),
-            case("bad-host-address", address, json!("10.0.0.11-10.0.0.13")),
-            RuleCase::clean(address, json!("10.0.0.11-a.example.com")),
-            case("bad-host-address", address, json!("")),
+            case("duplicate-host-number", "nodePools/3/hosts/0/number", 2),
+            RuleCase::clean("nodePools/3/hosts/0/number", 3),
+            case("bad-host-address", address, "203.0.113.300"),
+            case("bad-host-address", address, "rack 1"),
+            case("bad-host-address", address, "10.0.0.11-13"),
+            case("bad-host-address", address, "10.0.0.11-10.0.0.13"),
+            RuleCase::clean(address, "10.0.0.11-a.example.com"),
+            case("bad-host-address", address, ""),
         ]
     }
 
@@ -324,10 +303,10 @@ pub(crate) mod tests {
 
     #[test]
     fn static_hosts_accept_names_and_addresses() {
-        let host = "/spec/nodePools/3/hosts/0/address";
+        let host = "nodePools/3/hosts/0/address";
         assert_codes(vec![
-            RuleCase::clean(host, json!("rack-1.lan_2.Example")),
-            RuleCase::clean(host, json!("10.9.8.7")),
+            RuleCase::clean(host, "rack-1.lan_2.Example"),
+            RuleCase::clean(host, "10.9.8.7"),
         ]);
     }
 

@@ -91,8 +91,8 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
     use serde_json::json;
 
-    const WEB: &str = "/spec/workloads/0/needs";
-    const ORDERS: &str = "/spec/workloads/1/needs";
+    const WEB: &str = "workloads/0/needs";
+    const ORDERS: &str = "workloads/1/needs";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
@@ -100,8 +100,7 @@ pub(crate) mod tests {
             case("needs-in-a-circle", WEB, json!(["web"])),
             case("needs-in-a-circle", WEB, json!(["orders"]))
                 .and_set(ORDERS, json!(["api", "web"])),
-            case("need-ambiguous", WEB, json!(["etcd"]))
-                .and_set("/spec/workloads/1/name", json!("etcd")),
+            case("need-ambiguous", WEB, json!(["etcd"])).and_set("workloads/1/name", "etcd"),
             RuleCase::clean(WEB, json!(["orders", "api"])).and_set(ORDERS, json!(["etcd"])),
         ]
     }

@@ -151,7 +151,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const OLD: &str = "/spec/loadBalancers/1/roles/0/oldCluster";
+    const OLD: &str = "loadBalancers/1/roles/0/oldCluster";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let valid = || json!({"addresses": ["203.0.113.7", "2001:db8::7", "LB.example.net."]});
@@ -163,26 +163,18 @@ pub(crate) mod tests {
         let unsupported = "old-cluster-unsupported";
         let beside = |protocol: &str| {
             let listener = json!({"name": "other", "kind": "ingress", "port": 8443, "targetPort": 30843, "protocol": protocol});
-            case(
-                "old-cluster-missing",
-                "/spec/loadBalancers/1/roles/-",
-                listener,
-            )
-            .and_set(OLD, valid())
-            .with("old-cluster-in-use")
-            .with_warning()
+            case("old-cluster-missing", "loadBalancers/1/roles/-", listener)
+                .and_set(OLD, valid())
+                .with("old-cluster-in-use")
+                .with_warning()
         };
         vec![
             beside("tcp"),
             beside("udp"),
             with("old-cluster-in-use", "healthPath", json!("/up?a=%20")).with_warning(),
-            case(
-                unsupported,
-                "/spec/loadBalancers/0/roles/0/oldCluster",
-                valid(),
-            ),
-            case(unsupported, "/spec/loadBalancers/1/roles/-", service),
-            case(unsupported, "/spec/loadBalancers/1/roles/-", udp),
+            case(unsupported, "loadBalancers/0/roles/0/oldCluster", valid()),
+            case(unsupported, "loadBalancers/1/roles/-", service),
+            case(unsupported, "loadBalancers/1/roles/-", udp),
             with("port-zero", "port", json!(0)),
             with(INVALID, "addresses", json!([])),
             with(INVALID, "addresses", json!(["lb.example.net:443"])),
@@ -193,7 +185,7 @@ pub(crate) mod tests {
             with(INVALID, "healthPath", json!("/healthz\n")),
             with(INVALID, "healthTls", json!(true)),
             with(INVALID, "healthHost", json!("my shop"))
-                .and_set(&format!("{OLD}/healthPath"), json!("/")),
+                .and_set(&format!("{OLD}/healthPath"), "/"),
         ]
     }
 

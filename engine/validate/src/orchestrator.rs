@@ -108,8 +108,8 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const ORCHESTRATOR: &str = "/spec/orchestrator";
-    const BACKUP: &str = "/spec/kubernetes/etcd/backup";
+    const ORCHESTRATOR: &str = "orchestrator";
+    const BACKUP: &str = "kubernetes/etcd/backup";
 
     fn backup_at(provider: &str) -> Value {
         let key = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
@@ -119,11 +119,7 @@ pub(crate) mod tests {
     pub(crate) fn cases() -> Vec<RuleCase> {
         let at_htz = json!([{"provider": "htz"}]);
         let standbys = |code, pools: &[&str]| {
-            case(
-                code,
-                "/spec/standbys",
-                json!({"pools": pools, "home": "standby"}),
-            )
+            case(code, "standbys", json!({"pools": pools, "home": "standby"}))
         };
         vec![
             standbys("standbys-in-one-place", &["control-htz"]),
@@ -143,9 +139,9 @@ pub(crate) mod tests {
             ),
             case("unknown-provider", BACKUP, backup_at("s3")),
             case("backup-shares-fate", BACKUP, backup_at("htz"))
-                .and_set("/spec/nodePools/0/count", json!(3))
-                .and_set("/spec/nodePools/1", Value::Null)
-                .and_set("/spec/nodePools/1", Value::Null)
+                .and_set("nodePools/0/count", 3)
+                .and_set("nodePools/1", Value::Null)
+                .and_set("nodePools/1", Value::Null)
                 .with("majority-in-one-location"),
         ]
     }

@@ -209,49 +209,41 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let role = |index: u32, field: &str| format!("/spec/loadBalancers/{index}/roles/0/{field}");
+        let role = |index: u32, field: &str| format!("loadBalancers/{index}/roles/0/{field}");
         let other = |port: u16| json!({"name": "other", "kind": "ingress", "port": port});
         vec![
-            case("port-zero", "/spec/mesh/port", json!(0)),
-            case("port-zero", &role(1, "port"), json!(0)),
-            case("port-zero", &role(1, "targetPort"), json!(0)),
-            case("port-zero", "/spec/nodePools/3/hosts/0/sshPort", json!(0)),
-            case("port-zero", "/spec/ssh/port", json!(0)),
-            case("port-zero", "/spec/firewall", json!({"ports": [8080, 0]})),
-            case("load-balancer-over-udp", &role(0, "protocol"), json!("udp"))
+            case("port-zero", "mesh/port", 0),
+            case("port-zero", &role(1, "port"), 0),
+            case("port-zero", &role(1, "targetPort"), 0),
+            case("port-zero", "nodePools/3/hosts/0/sshPort", 0),
+            case("port-zero", "ssh/port", 0),
+            case("port-zero", "firewall", json!({"ports": [8080, 0]})),
+            case("load-balancer-over-udp", &role(0, "protocol"), "udp")
                 .with("dns-check-without-tcp")
                 .with_error(),
-            case("dns-check-without-tcp", &role(1, "protocol"), json!("udp")),
+            case("dns-check-without-tcp", &role(1, "protocol"), "udp"),
             case(
                 "port-reservation-invalid",
                 &role(1, "reservedFor"),
-                json!("traefik"),
+                "traefik",
             )
             .with_error(),
             case(
                 "port-reservation-invalid",
                 &role(1, "reservedFor"),
-                json!("gateway/traefik"),
+                "gateway/traefik",
             )
             .with_error(),
-            case("service-port-with-target", &role(0, "service"), json!(true)).with_error(),
-            case(
-                "proxy-protocol-to-api",
-                &role(0, "proxyProtocol"),
-                json!(true),
-            ),
-            case("api-target-port", &role(0, "port"), json!(8443)),
-            case("port-clash", "/spec/loadBalancers/1/roles/-", other(6443)),
-            case("port-clash", "/spec/loadBalancers/1/roles/-", other(443)),
-            case("port-clash", "/spec/loadBalancers/1/roles/-", other(22)),
-            case("port-clash", "/spec/ssh/port", json!(443)),
-            case(
-                "port-clash",
-                "/spec/nodePools/6/roles/-",
-                json!("control-plane"),
-            )
-            .with("even-voters")
-            .with("majority-in-one-location"),
+            case("service-port-with-target", &role(0, "service"), true).with_error(),
+            case("proxy-protocol-to-api", &role(0, "proxyProtocol"), true),
+            case("api-target-port", &role(0, "port"), 8443),
+            case("port-clash", "loadBalancers/1/roles/-", other(6443)),
+            case("port-clash", "loadBalancers/1/roles/-", other(443)),
+            case("port-clash", "loadBalancers/1/roles/-", other(22)),
+            case("port-clash", "ssh/port", 443),
+            case("port-clash", "nodePools/6/roles/-", "control-plane")
+                .with("even-voters")
+                .with("majority-in-one-location"),
         ]
     }
 
@@ -262,21 +254,20 @@ pub(crate) mod tests {
 
     #[test]
     fn ports_of_nodes_clash_only_on_workers() {
-        let path = "/spec/loadBalancers/1/roles/-";
+        let path = "loadBalancers/1/roles/-";
         // The ports of the kubelet and of kube-proxy.
         for port in [10_250, 10_256] {
             let role = json!({"name": "odd", "kind": "ingress", "port": port});
-            let worker = ("/spec/nodePools/6/roles/-", json!("worker"));
             assert_codes(vec![
                 RuleCase::clean(path, role.clone()),
-                case("port-clash", path, role).and_set(worker.0, worker.1),
+                case("port-clash", path, role).and_set("nodePools/6/roles/-", "worker"),
             ]);
         }
     }
 
     #[test]
     fn udp_ports_clash_only_with_each_other() {
-        let path = "/spec/loadBalancers/1/roles/-";
+        let path = "loadBalancers/1/roles/-";
         let role =
             |port| json!({"name": "quic", "kind": "ingress", "port": port, "protocol": "udp"});
         assert_codes(vec![

@@ -134,9 +134,9 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const SERVER: &str = "/spec/kubernetes/apiServer";
-    const KUBELET: &str = "/spec/kubernetes/kubelet";
-    const FIREWALL: &str = "/spec/firewall";
+    const SERVER: &str = "kubernetes/apiServer";
+    const KUBELET: &str = "kubernetes/kubelet";
+    const FIREWALL: &str = "firewall";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let listener = json!({"name": "http", "kind": "ingress", "port": 80, "service": true});
@@ -157,14 +157,10 @@ pub(crate) mod tests {
                 KUBELET,
                 json!({"protectKernelDefaults": true}),
             ),
-            case(
-                "port-not-reserved",
-                "/spec/loadBalancers/1/roles/-",
-                listener,
-            ),
-            case("fast-failover-loses-writes", "/spec/failover", json!({}))
-                .and_set("/spec/workloads/1/data/replication", replication)
-                .and_set("/spec/resilience/rpo", json!("1s"))
+            case("port-not-reserved", "loadBalancers/1/roles/-", listener),
+            case("fast-failover-loses-writes", "failover", json!({}))
+                .and_set("workloads/1/data/replication", replication)
+                .and_set("resilience/rpo", "1s")
                 .with("operator-missing"),
         ]
     }

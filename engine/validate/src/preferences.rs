@@ -50,9 +50,9 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const PREFER: &str = "/spec/workloads/0/prefer";
-    const CPU: &str = "/spec/workloads/0/requests/cpu";
-    const REPLICAS: &str = "/spec/workloads/0/replicas";
+    const PREFER: &str = "workloads/0/prefer";
+    const CPU: &str = "workloads/0/requests/cpu";
+    const REPLICAS: &str = "workloads/0/replicas";
 
     /// Only the rack has nodes with more than eight cores.
     pub(crate) fn cases() -> Vec<RuleCase> {
@@ -62,8 +62,8 @@ pub(crate) mod tests {
                 PREFER,
                 json!({"provider": "rack"}),
             )
-            .and_set(CPU, json!(9))
-            .and_set(REPLICAS, json!(2))
+            .and_set(CPU, 9)
+            .and_set(REPLICAS, 2)
             .with("capacity-short-after-loss"),
         ]
     }
@@ -75,17 +75,17 @@ pub(crate) mod tests {
 
     #[test]
     fn preferences_with_capacity_elsewhere_are_accepted() {
-        let rack = || RuleCase::clean(PREFER, json!({"provider": "rack"})).and_set(CPU, json!(9));
+        let rack = || RuleCase::clean(PREFER, json!({"provider": "rack"})).and_set(CPU, 9);
         let anywhere = json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"});
         assert_codes(vec![
             RuleCase::clean(PREFER, json!({"provider": "rack"})),
             rack()
-                .and_set(REPLICAS, json!(1))
-                .and_set("/spec/resilience/survive", Value::Null),
+                .and_set(REPLICAS, 1)
+                .and_set("resilience/survive", Value::Null),
             rack()
-                .and_set(REPLICAS, json!(2))
-                .and_set("/spec/workloads/0/spread", anywhere)
-                .and_set("/spec/resilience/survive", Value::Null),
+                .and_set(REPLICAS, 2)
+                .and_set("workloads/0/spread", anywhere)
+                .and_set("resilience/survive", Value::Null),
         ]);
     }
 }

@@ -41,13 +41,13 @@ mod tests {
     #[test]
     fn provider_checks_need_route_53_and_its_timing() {
         let checked = |interval: &str| json!({"byProvider": true, "interval": interval});
-        let (check, provider) = ("/spec/dns/1/healthCheck", "/spec/dns/1/provider");
-        let at_aws = || case("dns-shares-fate", provider, json!("aws"));
+        let (check, provider) = ("dns/1/healthCheck", "dns/1/provider");
+        let at_aws = || case("dns-shares-fate", provider, "aws");
         assert_codes(vec![
             case("dns-check-invalid", check, checked("10s")),
             at_aws().and_set(check, checked("30s")),
             case("dns-check-invalid", check, checked("5s"))
-                .and_set(provider, json!("aws"))
+                .and_set(provider, "aws")
                 .with("dns-shares-fate"),
         ]);
     }

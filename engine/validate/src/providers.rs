@@ -189,40 +189,22 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let credentials = "/spec/providers/0/credentials";
+        let credentials = "providers/0/credentials";
         vec![
-            case(
-                "provider-without-machines",
-                "/spec/nodePools/6/provider",
-                json!("cf"),
-            )
-            .with("dns-shares-fate"),
-            case(
-                "provider-without-dns",
-                "/spec/dns/0/provider",
-                json!("rack"),
-            ),
-            case("spot-not-offered", "/spec/nodePools/4/spot", json!(true)),
+            case("provider-without-machines", "nodePools/6/provider", "cf").with("dns-shares-fate"),
+            case("provider-without-dns", "dns/0/provider", "rack"),
+            case("spot-not-offered", "nodePools/4/spot", true),
             case("credentials-missing", credentials, Value::Null),
             case("credentials-malformed", credentials, json!({"env": "$X"})),
             case("credentials-malformed", credentials, json!({"file": ""})),
             case("credentials-malformed", credentials, json!({"secret": "x"})),
-            case(
-                "provider-not-in-catalogue",
-                "/spec/providers/0/type",
-                json!("openstack"),
-            )
-            .with("capacity-unknown"),
-            case(
-                "endpoint-missing",
-                "/spec/providers/3/type",
-                json!("rfc2136"),
-            )
-            .with("dns-check-ignored"),
+            case("provider-not-in-catalogue", "providers/0/type", "openstack")
+                .with("capacity-unknown"),
+            case("endpoint-missing", "providers/3/type", "rfc2136").with("dns-check-ignored"),
             case(
                 "endpoint-with-secret",
-                "/spec/providers/0/endpoint",
-                json!("https://shop:hunter2@cloud.example.com/v1"),
+                "providers/0/endpoint",
+                "https://shop:hunter2@cloud.example.com/v1",
             )
             .with_error(),
         ]

@@ -260,25 +260,22 @@ pub(crate) mod tests {
     use crate::validate;
     use serde_json::{Value, json};
 
-    const SURVIVE: &str = "/spec/resilience/survive";
-
-    fn count(pool: u32, n: u32) -> (String, Value) {
-        (format!("/spec/nodePools/{pool}/count"), json!(n))
-    }
+    const SURVIVE: &str = "resilience/survive";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let counts = |code: &'static str, [a, b, c]: [u32; 3]| {
-            let mut one = case(code, "/spec/nodePools/0/count", json!(a));
-            for (path, value) in [count(1, b), count(2, c)] {
-                one = one.and_set(&path, value);
-            }
-            one
+            case(code, "nodePools/0/count", a)
+                .and_set("nodePools/1/count", b)
+                .and_set("nodePools/2/count", c)
         };
         let second_account = json!({"name": "htz2", "type": "hetzner",
             "credentials": {"env": "TOKEN"}, "networkCidr": "10.77.0.0/16"});
         let second_pool = json!({"name": "control-htz2", "provider": "htz2", "region": "fsn1",
             "machineType": "cx23", "image": "debian-12", "count": 1, "roles": ["control-plane"]});
-        let no_gcp = |one: RuleCase| one.and_set("/spec/nodePools/2", Value::Null);
+        let no_gcp = |at_htz: u32| {
+            case("two-providers-give-one", "nodePools/0/count", at_htz)
+                .and_set("nodePools/2", Value::Null)
+        };
         vec![
             counts("even-voters", [2, 1, 1]).with("majority-in-one-location"),
             counts("even-voters", [2, 2, 2]).with("zero-slack-after-loss"),
@@ -289,54 +286,28 @@ pub(crate) mod tests {
                 .with_warning(),
             counts("zero-slack-after-loss", [2, 2, 1]),
             counts("zero-slack-after-loss", [3, 3, 1]),
-            no_gcp(case(
-                "two-providers-give-one",
-                "/spec/nodePools/0/count",
-                json!(2),
-            ))
-            .with_error(),
-            no_gcp(case(
-                "two-providers-give-one",
-                "/spec/nodePools/0/count",
-                json!(3),
-            ))
-            .and_set("/spec/nodePools/1/count", json!(2)),
-            no_gcp(case(
-                "two-providers-give-one",
-                "/spec/nodePools/0/count",
-                json!(2),
-            ))
-            .and_set(SURVIVE, Value::Null)
-            .with_warning(),
-            no_gcp(case(
-                "two-providers-give-one",
-                "/spec/nodePools/0/count",
-                json!(2),
-            ))
-            .and_set(SURVIVE, json!("node"))
-            .with_warning(),
+            no_gcp(2).with_error(),
+            no_gcp(3).and_set("nodePools/1/count", 2),
+            no_gcp(2).and_set(SURVIVE, Value::Null).with_warning(),
+            no_gcp(2).and_set(SURVIVE, "node").with_warning(),
             // The cluster must survive the loss of a zone, but all members are in one: Hetzner has one per region.
-            case("majority-in-one-location", SURVIVE, json!("zone"))
-                .and_set("/spec/nodePools/0/count", json!(3))
-                .and_set("/spec/nodePools/1", Value::Null)
-                .and_set("/spec/nodePools/1", Value::Null),
-            case("majority-in-one-location", SURVIVE, json!("node"))
-                .and_set("/spec/nodePools/1", Value::Null)
-                .and_set("/spec/nodePools/1", Value::Null),
+            case("majority-in-one-location", SURVIVE, "zone")
+                .and_set("nodePools/0/count", 3)
+                .and_set("nodePools/1", Value::Null)
+                .and_set("nodePools/1", Value::Null),
+            case("majority-in-one-location", SURVIVE, "node")
+                .and_set("nodePools/1", Value::Null)
+                .and_set("nodePools/1", Value::Null),
             case(
                 "failure-group-holds-majority",
-                "/spec/providers/0/failureGroups",
+                "providers/0/failureGroups",
                 json!(["fra"]),
             )
-            .and_set("/spec/providers/1/failureGroups", json!(["fra"]))
+            .and_set("providers/1/failureGroups", json!(["fra"]))
             .with_error(),
-            case(
-                "accounts-share-a-place",
-                "/spec/providers/-",
-                second_account,
-            )
-            .and_set("/spec/nodePools/1", second_pool)
-            .with_warning(),
+            case("accounts-share-a-place", "providers/-", second_account)
+                .and_set("nodePools/1", second_pool)
+                .with_warning(),
         ]
     }
 
@@ -347,10 +318,10 @@ pub(crate) mod tests {
 
     #[test]
     fn three_zones_survive_the_loss_of_one() {
-        let one = RuleCase::clean(SURVIVE, json!("zone"))
-            .and_set("/spec/nodePools/1/count", json!(3))
-            .and_set("/spec/nodePools/2", Value::Null)
-            .and_set("/spec/nodePools/0", Value::Null);
+        let one = RuleCase::clean(SURVIVE, "zone")
+            .and_set("nodePools/1/count", 3)
+            .and_set("nodePools/2", Value::Null)
+            .and_set("nodePools/0", Value::Null);
         assert_codes(vec![one]);
     }
 

@@ -167,58 +167,42 @@ pub(crate) mod tests {
             "image": "ubuntu-24.04", "count": 1, "roles": ["load-balancer"],
         });
         vec![
-            case(
-                "unknown-provider",
-                "/spec/nodePools/6/provider",
-                json!("hzt"),
-            ),
-            case(
-                "unknown-provider",
-                "/spec/workloads/1/prefer/provider",
-                json!("azure"),
-            ),
+            case("unknown-provider", "nodePools/6/provider", "hzt"),
+            case("unknown-provider", "workloads/1/prefer/provider", "azure"),
+            case("unknown-pool", "loadBalancers/0/pools/0", "lb-hzt"),
             case(
                 "unknown-pool",
-                "/spec/loadBalancers/0/pools/0",
-                json!("lb-hzt"),
-            ),
-            case(
-                "unknown-pool",
-                "/spec/loadBalancers/1/roles/0/targetPools",
+                "loadBalancers/1/roles/0/targetPools",
                 json!(["workers-htz", "worker"]),
             ),
-            case(
-                "unknown-load-balancer",
-                "/spec/dns/1/loadBalancer",
-                json!("wbe"),
-            )
-            .with("load-balancer-without-name"),
+            case("unknown-load-balancer", "dns/1/loadBalancer", "wbe")
+                .with("load-balancer-without-name"),
             case(
                 "unknown-traffic-way",
-                "/spec/workloads/0/traffic/through",
-                json!("web/http"),
+                "workloads/0/traffic/through",
+                "web/http",
             ),
             case(
                 "unknown-traffic-way",
-                "/spec/workloads/0/traffic/through",
-                json!("api/api"),
+                "workloads/0/traffic/through",
+                "api/api",
             ),
             case(
                 "preference-without-workers",
-                "/spec/workloads/1/prefer/provider",
-                json!("gcp"),
+                "workloads/1/prefer/provider",
+                "gcp",
             ),
             case(
                 "unused-provider",
-                "/spec/providers/-",
+                "providers/-",
                 json!({"name": "home", "type": "libvirt"}),
             ),
             case(
                 "unused-provider",
-                "/spec/providers/-",
+                "providers/-",
                 json!({"name": "home", "type": "cloudflare", "credentials": {"env": "T"}}),
             ),
-            case("unused-load-balancer-pool", "/spec/nodePools/-", lb_pool),
+            case("unused-load-balancer-pool", "nodePools/-", lb_pool),
         ]
     }
 

@@ -145,29 +145,15 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
-            case("unknown-region", "/spec/nodePools/6/region", json!("fns1")),
+            case("unknown-region", "nodePools/6/region", "fns1"),
+            case("unknown-zone", "nodePools/1/zone", "eu-central-1f"),
             case(
                 "unknown-zone",
-                "/spec/nodePools/1/zone",
-                json!("eu-central-1f"),
-            ),
-            case(
-                "unknown-zone",
-                "/spec/nodePools/1/zones",
+                "nodePools/1/zones",
                 json!(["eu-central-1a", "eu-central-1f"]),
             ),
-            case(
-                "region-spelled-twice",
-                "/spec/nodePools/6/region",
-                json!("FSN1"),
-            )
-            .with_warning(),
-            case(
-                "region-in-capitals",
-                "/spec/nodePools/6/region",
-                json!("NBG1"),
-            )
-            .with_warning(),
+            case("region-spelled-twice", "nodePools/6/region", "FSN1").with_warning(),
+            case("region-in-capitals", "nodePools/6/region", "NBG1").with_warning(),
         ]
     }
 
@@ -178,8 +164,8 @@ pub(crate) mod tests {
         let pool = json!({"name": "control-az", "provider": "az", "region": "westeurope",
             "zone": "westeurope", "machineType": "Standard_D2s_v5", "count": 1,
             "image": "Debian:debian-12:12-gen2:latest", "roles": ["control-plane"]});
-        let azure = RuleCase::clean("/spec/providers/-", provider);
-        assert_codes(vec![azure.and_set("/spec/nodePools/2", pool)]);
+        let azure = RuleCase::clean("providers/-", provider);
+        assert_codes(vec![azure.and_set("nodePools/2", pool)]);
     }
 
     #[test]

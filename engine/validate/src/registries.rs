@@ -86,7 +86,7 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let at = "/spec/kubernetes/registries";
+        let at = "kubernetes/registries";
         let invalid = |registries| case(super::CODE, at, registries).with_error();
         let mirror = |url: &str| json!([{"name": "docker.io", "mirrors": [{"url": url}]}]);
         let login = json!({"url": "https://ghcr.io/v2/cache", "credentials": {"env": "A"}});

@@ -48,7 +48,7 @@ pub(crate) mod tests {
     use serde_json::json;
 
     // The shipped manifest has 11 machines.
-    const REPAIR: &str = "/spec/repair";
+    const REPAIR: &str = "repair";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let strict = json!({"maxUnhealthy": 0, "maxUnhealthyShare": "9%"});

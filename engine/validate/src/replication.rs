@@ -100,14 +100,14 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const REPLICATION: &str = "/spec/workloads/1/data/replication";
+    const REPLICATION: &str = "workloads/1/data/replication";
 
     fn replication(lag: &str, failover: &str) -> Value {
         json!({"lag": lag, "failover": failover})
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let rpo = "/spec/resilience/rpo";
+        let rpo = "resilience/rpo";
         vec![
             case(
                 "replication-exceeds-rpo",
@@ -124,21 +124,17 @@ pub(crate) mod tests {
                 REPLICATION,
                 replication("0s", "30s"),
             )
-            .and_set("/spec/workloads/1/replicas", json!(1))
+            .and_set("workloads/1/replicas", 1)
             .with("workload-single-pod"),
-            case(
-                "operator-unknown",
-                "/spec/workloads/1/operator",
-                json!("none"),
-            ),
+            case("operator-unknown", "workloads/1/operator", "none"),
             case("operator-unknown", REPLICATION, replication("0s", "30s"))
-                .and_set("/spec/workloads/1/operator", json!("none")),
+                .and_set("workloads/1/operator", "none"),
             case(
                 "operator-missing",
                 REPLICATION,
                 json!({"lag": "0s", "failover": "30s", "fastFailover": true}),
             ),
-            RuleCase::clean(REPLICATION, replication("200ms", "15m")).and_set(rpo, json!("200ms")),
+            RuleCase::clean(REPLICATION, replication("200ms", "15m")).and_set(rpo, "200ms"),
         ]
     }
 

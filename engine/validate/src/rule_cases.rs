@@ -14,21 +14,19 @@ pub(super) struct RuleCase {
     severity: Option<Severity>,
 }
 
-/// One edit that causes one code. A `null` value removes the field, and a path that ends in `-` appends to a list.
-pub(super) fn case(code: &'static str, path: &str, value: Value) -> RuleCase {
+/// One edit that causes one code. See [`edit`] for the meaning of the path and the value.
+pub(super) fn case(code: &'static str, path: &str, value: impl Into<Value>) -> RuleCase {
     RuleCase {
-        edits: vec![(path.to_owned(), value)],
-        codes: BTreeSet::from([code]),
         primary_code: Some(code),
-        severity: None,
+        ..RuleCase::clean(path, value).with(code)
     }
 }
 
 impl RuleCase {
     /// One edit that causes no finding.
-    pub(super) fn clean(path: &str, value: Value) -> Self {
+    pub(super) fn clean(path: &str, value: impl Into<Value>) -> Self {
         Self {
-            edits: vec![(path.to_owned(), value)],
+            edits: vec![(path.to_owned(), value.into())],
             codes: BTreeSet::new(),
             primary_code: None,
             severity: None,
@@ -45,8 +43,8 @@ impl RuleCase {
     }
 
     /// Adds another edit.
-    pub(super) fn and_set(mut self, path: &str, value: Value) -> Self {
-        self.edits.push((path.to_owned(), value));
+    pub(super) fn and_set(mut self, path: &str, value: impl Into<Value>) -> Self {
+        self.edits.push((path.to_owned(), value.into()));
         self
     }
 
@@ -80,11 +78,8 @@ pub(super) fn assert_codes(cases: Vec<RuleCase>) {
         let codes: BTreeSet<_> = found.iter().map(|finding| finding.code).collect();
         assert_eq!(codes, case.codes, "{what}\n{found:#?}");
         for finding in &found {
-            assert!(
-                CODES.contains(&finding.code),
-                "{} is not listed",
-                finding.code
-            );
+            let code = finding.code;
+            assert!(CODES.contains(&code), "{code} is not listed");
             assert!(
                 !finding.fix.is_empty()
                     && !finding.message.ends_with('.')
@@ -92,7 +87,7 @@ pub(super) fn assert_codes(cases: Vec<RuleCase>) {
                 "{finding:?}"
             );
             assert!(finding.path.as_str().starts_with(['s', 'm']), "{finding:?}");
-            if Some(finding.code) == case.primary_code {
+            if Some(code) == case.primary_code {
                 let severity = case.severity.unwrap_or(finding.severity);
                 assert_eq!(finding.severity, severity, "{what}");
             }
@@ -100,7 +95,18 @@ pub(super) fn assert_codes(cases: Vec<RuleCase>) {
     }
 }
 
+/// The JSON pointer for a path, which is relative to `spec` unless it starts with `/`.
+pub(super) fn pointer(path: &str) -> String {
+    if path.starts_with('/') {
+        path.to_owned()
+    } else {
+        format!("/spec/{path}")
+    }
+}
+
+/// Sets the field at `path`. A `null` value removes the field, and a path that ends in `-` appends to a list.
 pub(super) fn edit(document: &mut Value, path: &str, value: Value) {
+    let path = pointer(path);
     let (parent, last) = path.rsplit_once('/').expect("a pointer has a slash");
     let parent = document
         .pointer_mut(parent)

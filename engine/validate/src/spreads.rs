@@ -139,28 +139,31 @@ pub(crate) mod tests {
 
     /// The shipped workers: two in the rack (16 cores), two at htz (8), one to six at aws (4).
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let web = |field: &str| format!("/spec/workloads/0/{field}");
         let spread = |across: &str, skew: u32| json!({"across": across, "maxSkew": skew});
         vec![
-            case("budget-exceeds-replicas", &web("minAvailable"), json!(7)),
-            case("budget-blocks-drains", &web("minAvailable"), json!(6)),
-            case("zero", &web("growth"), json!("0%")),
-            case("growth-implausible", &web("growth"), json!("48%")),
-            case("zero", &web("spread"), spread("node", 0)),
+            case("budget-exceeds-replicas", "workloads/0/minAvailable", 7),
+            case("budget-blocks-drains", "workloads/0/minAvailable", 6),
+            case("zero", "workloads/0/growth", "0%"),
+            case("growth-implausible", "workloads/0/growth", "48%"),
+            case("zero", "workloads/0/spread", spread("node", 0)),
             // Htz holds 28 pods of half a core, so the others have 29 at most.
-            case("spread-never-met", &web("spread"), spread("provider", 1))
-                .and_set(&web("replicas"), json!(87))
-                .with("capacity-short-after-loss"),
+            case(
+                "spread-never-met",
+                "workloads/0/spread",
+                spread("provider", 1),
+            )
+            .and_set("workloads/0/replicas", 87)
+            .with("capacity-short-after-loss"),
             // A node at aws holds 7 pods, so any other has 8 at most: 42 + 32 with ten nodes.
-            case("spread-never-met", &web("spread"), spread("node", 1))
-                .and_set(&web("replicas"), json!(75))
+            case("spread-never-met", "workloads/0/spread", spread("node", 1))
+                .and_set("workloads/0/replicas", 75)
                 .with("capacity-short-after-loss"),
-            case("spread-over-one-place", "/spec/nodePools/4", Value::Null)
-                .and_set("/spec/nodePools/4", Value::Null)
-                .and_set("/spec/storage", Value::Null)
-                .and_set("/spec/workloads/1", Value::Null)
-                .and_set("/spec/resilience/survive", Value::Null)
-                .and_set(&web("spread"), spread("provider", 1))
+            case("spread-over-one-place", "nodePools/4", Value::Null)
+                .and_set("nodePools/4", Value::Null)
+                .and_set("storage", Value::Null)
+                .and_set("workloads/1", Value::Null)
+                .and_set("resilience/survive", Value::Null)
+                .and_set("workloads/0/spread", spread("provider", 1))
                 .with("workers-in-one-place"),
         ]
     }
@@ -172,20 +175,19 @@ pub(crate) mod tests {
 
     #[test]
     fn possible_spreads_are_accepted() {
-        let spread = "/spec/workloads/0/spread";
-        let web = |field: &str| format!("/spec/workloads/0/{field}");
+        let spread = "workloads/0/spread";
         assert_codes(vec![
             RuleCase::clean(spread, json!({"across": "provider"})),
             RuleCase::clean(spread, json!({"across": "node", "maxSkew": 2})),
-            RuleCase::clean(&web("minAvailable"), json!(5)),
-            RuleCase::clean(&web("minAvailable"), json!(0)),
-            RuleCase::clean(&web("growth"), json!("47%")),
+            RuleCase::clean("workloads/0/minAvailable", 5),
+            RuleCase::clean("workloads/0/minAvailable", 0),
+            RuleCase::clean("workloads/0/growth", "47%"),
             RuleCase::clean(
                 spread,
                 json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"}),
             )
-            .and_set(&web("replicas"), json!(122))
-            .and_set("/spec/resilience/survive", Value::Null),
+            .and_set("workloads/0/replicas", 122)
+            .and_set("resilience/survive", Value::Null),
         ]);
     }
 }

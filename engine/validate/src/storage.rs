@@ -143,25 +143,20 @@ fn check_round_trips(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let (spread, replicas) = ("/spec/storage/spread", "/spec/storage/replicas");
-        let engine = "/spec/storage/engine";
+        let (spread, replicas) = ("storage/spread", "storage/replicas");
+        let engine = "storage/engine";
         vec![
-            case("zero", replicas, json!(0)),
-            case("storage-replicas-exceed-domains", replicas, json!(4)),
-            case("storage-spread-too-narrow", spread, json!("node")),
-            case("storage-spread-too-narrow", spread, json!("region")),
-            case("storage-release-unsupported", engine, json!("rook-ceph"))
-                .and_set("/spec/kubernetes/version", json!("1.37.0"))
-                .and_set(replicas, json!(2))
+            case("zero", replicas, 0),
+            case("storage-replicas-exceed-domains", replicas, 4),
+            case("storage-spread-too-narrow", spread, "node"),
+            case("storage-spread-too-narrow", spread, "region"),
+            case("storage-release-unsupported", engine, "rook-ceph")
+                .and_set("kubernetes/version", "1.37.0")
+                .and_set(replicas, 2)
                 .with_warning(),
-            case(
-                "storage-far-apart",
-                "/spec/nodePools/5/region",
-                json!("us-west-2"),
-            ),
+            case("storage-far-apart", "nodePools/5/region", "us-west-2"),
         ]
     }
 
@@ -172,10 +167,10 @@ pub(crate) mod tests {
 
     #[test]
     fn spread_over_nodes_survives_the_loss_of_a_node() {
-        let one = RuleCase::clean("/spec/storage/spread", json!("node"))
-            .and_set("/spec/resilience/survive", json!("node"))
-            .and_set("/spec/workloads/1/data/size", json!("50Gi"))
-            .and_set("/spec/storage/replicas", json!(5));
+        let one = RuleCase::clean("storage/spread", "node")
+            .and_set("resilience/survive", "node")
+            .and_set("workloads/1/data/size", "50Gi")
+            .and_set("storage/replicas", 5);
         assert_codes(vec![one]);
     }
 }

@@ -153,14 +153,11 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const RACK: &str = "/spec/nodePools/3/labels";
-    const AWS: &str = "/spec/nodePools/5/labels";
+    const RACK: &str = "nodePools/3/labels";
+    const AWS: &str = "nodePools/5/labels";
 
     fn ceph(one: RuleCase) -> RuleCase {
-        one.and_set(
-            "/spec/storage",
-            json!({"engine": "rook-ceph", "replicas": 2}),
-        )
+        one.and_set("storage", json!({"engine": "rook-ceph", "replicas": 2}))
     }
 
     fn rack(name: &str) -> Value {
@@ -170,9 +167,9 @@ pub(crate) mod tests {
     /// `workers` workers in one zone of aws and its control plane in another, all with the same legacy zone label.
     fn joined(one: RuleCase, workers: u32) -> RuleCase {
         ceph(one)
-            .and_set("/spec/nodePools/1/labels", json!({LEGACY_ZONE: "all"}))
-            .and_set("/spec/nodePools/5/zone", json!("eu-central-1c"))
-            .and_set("/spec/nodePools/5/autoscale/min", json!(workers))
+            .and_set("nodePools/1/labels", json!({LEGACY_ZONE: "all"}))
+            .and_set("nodePools/5/zone", "eu-central-1c")
+            .and_set("nodePools/5/autoscale/min", workers)
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
@@ -185,7 +182,7 @@ pub(crate) mod tests {
             refused(RACK, rack("htz")),
             refused(RACK, rack("r1")).and_set(AWS, rack("r1")),
             // The pool's nodes are distributed round-robin over the zones.
-            refused(AWS, rack("r1")).and_set("/spec/nodePools/5/autoscale/min", json!(2)),
+            refused(AWS, rack("r1")).and_set("nodePools/5/autoscale/min", 2),
             joined(stops, 3).with_warning(),
         ]
     }

@@ -43,23 +43,22 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 #[cfg(test)]
 pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
-    use serde_json::json;
 
-    const SURVIVE_TWO: &str = "/spec/resilience/surviveTwo";
+    const SURVIVE_TWO: &str = "resilience/surviveTwo";
 
     /// Five members at three providers: 2, 2 and 1.
     fn five_members(one: RuleCase) -> RuleCase {
-        one.and_set("/spec/nodePools/0/count", json!(2))
-            .and_set("/spec/nodePools/1/count", json!(2))
+        one.and_set("nodePools/0/count", 2)
+            .and_set("nodePools/1/count", 2)
             .with("zero-slack-after-loss")
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let code = "two-losses-break-quorum";
         vec![
-            case(code, SURVIVE_TWO, json!("node")).with_error(),
-            case(code, SURVIVE_TWO, json!("provider")).with_error(),
-            five_members(case(code, SURVIVE_TWO, json!("provider"))),
+            case(code, SURVIVE_TWO, "node").with_error(),
+            case(code, SURVIVE_TWO, "provider").with_error(),
+            five_members(case(code, SURVIVE_TWO, "provider")),
         ]
     }
 
@@ -70,7 +69,7 @@ pub(crate) mod tests {
 
     #[test]
     fn five_members_survive_the_loss_of_two_nodes() {
-        let one = RuleCase::clean(SURVIVE_TWO, json!("node"));
+        let one = RuleCase::clean(SURVIVE_TWO, "node");
         assert_codes(vec![five_members(one)]);
     }
 }

@@ -114,7 +114,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const AT: &str = "/spec/volumeBackups";
+    const AT: &str = "volumeBackups";
 
     fn with(field: &str, value: Value) -> Value {
         let mut backups =

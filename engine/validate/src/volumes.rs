@@ -115,7 +115,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
     use serde_json::json;
 
-    const VOLUMES: &str = "/spec/volumes";
+    const VOLUMES: &str = "volumes";
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let lose = |code, name: &str| case(code, VOLUMES, json!({"mayLose": [name]}));

@@ -117,40 +117,39 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let web = |field: &str| format!("/spec/workloads/0/{field}");
-        let tolerations = web("tolerations");
+        let tolerations = "workloads/0/tolerations";
         let control_plane = json!([{"key": "node-role.kubernetes.io/control-plane"}]);
         vec![
-            case("priority-reserved", &web("priority"), json!(1_000_000_001)),
+            case("priority-reserved", "workloads/0/priority", 1_000_000_001),
             case(
                 "extended-resource-name",
-                "/spec/nodePools/3/extendedResources",
+                "nodePools/3/extendedResources",
                 json!({"gpu": 1}),
             ),
             case(
                 "toleration-invalid",
-                &tolerations,
+                tolerations,
                 json!([{"key": "node.kubernetes.io/unreachable"}]),
             ),
             case(
                 "toleration-invalid",
-                &tolerations,
+                tolerations,
                 json!([{"key": "a", "operator": "Exists", "value": "b"}]),
             ),
             case(
                 "volume-on-tainted-node",
-                "/spec/workloads/1/tolerations",
+                "workloads/1/tolerations",
                 control_plane.clone(),
             ),
-            RuleCase::clean(&tolerations, control_plane),
+            RuleCase::clean(tolerations, control_plane),
             case(
                 "workload-fits-nowhere",
-                &web("nodeSelector"),
+                "workloads/0/nodeSelector",
                 json!({"no": "such"}),
             ),
             case(
                 "workload-fits-nowhere",
-                &web("extendedResources"),
+                "workloads/0/extendedResources",
                 json!({"nvidia.com/gpu": 1}),
             ),
         ]

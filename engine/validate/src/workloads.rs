@@ -146,44 +146,43 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let web = |field: &str| format!("/spec/workloads/0/{field}");
         vec![
-            case("zero", "/spec/workloads/1/data/size", json!("0")),
-            case("zero", &web("traffic/rate"), json!("0/s")),
-            case("zero", &web("traffic/perPod"), json!("0/s")),
-            case("traffic-exceeds-pods", &web("traffic/perPod"), json!("6/s")),
-            RuleCase::clean(&web("traffic/perPod"), json!("7/s")),
+            case("zero", "workloads/1/data/size", "0"),
+            case("zero", "workloads/0/traffic/rate", "0/s"),
+            case("zero", "workloads/0/traffic/perPod", "0/s"),
+            case("traffic-exceeds-pods", "workloads/0/traffic/perPod", "6/s"),
+            RuleCase::clean("workloads/0/traffic/perPod", "7/s"),
             // `orders` forwards its 5 requests per second to `web`.
-            case("traffic-exceeds-pods", &web("traffic/perPod"), json!("7/s"))
-                .and_set("/spec/workloads/1/needs", json!(["web"]))
+            case("traffic-exceeds-pods", "workloads/0/traffic/perPod", "7/s")
+                .and_set("workloads/1/needs", json!(["web"]))
                 .and_set(
-                    "/spec/workloads/1/traffic",
+                    "workloads/1/traffic",
                     json!({"rate": "5/s", "through": "web/https"}),
                 ),
-            case("workers-in-one-place", "/spec/nodePools/4", Value::Null)
-                .and_set("/spec/nodePools/4", Value::Null)
-                .and_set("/spec/storage/spread", json!("node"))
-                .and_set("/spec/storage/replicas", json!(2))
+            case("workers-in-one-place", "nodePools/4", Value::Null)
+                .and_set("nodePools/4", Value::Null)
+                .and_set("storage/spread", "node")
+                .and_set("storage/replicas", 2)
                 .with("storage-spread-too-narrow")
                 .with("preference-without-workers")
                 .with("capacity-short-after-loss")
                 .with_error(),
-            case("workload-without-pods", &web("replicas"), json!(0)),
-            case("workload-single-pod", &web("replicas"), json!(1)),
+            case("workload-without-pods", "workloads/0/replicas", 0),
+            case("workload-single-pod", "workloads/0/replicas", 1),
             case(
                 "workload-fits-nowhere",
-                &web("requests/cpu"),
-                json!("16500m"),
+                "workloads/0/requests/cpu",
+                "16500m",
             ),
             case(
                 "workload-fits-nowhere",
-                &web("requests/memory"),
-                json!("65Gi"),
+                "workloads/0/requests/memory",
+                "65Gi",
             ),
             // After reservations, the rack fits 56 pods of half a core, htz 28 and aws up to 42; `orders` uses the
             // capacity of 4 such pods.
-            case("workloads-exceed-capacity", &web("replicas"), json!(123)),
-            case("capacity-short-after-loss", &web("replicas"), json!(67)),
+            case("workloads-exceed-capacity", "workloads/0/replicas", 123),
+            case("capacity-short-after-loss", "workloads/0/replicas", 67),
         ]
     }
 
@@ -195,16 +194,15 @@ pub(crate) mod tests {
     #[test]
     fn workloads_at_capacity_are_accepted() {
         assert_codes(vec![
-            RuleCase::clean(&web_replicas(), json!(66)),
-            RuleCase::clean("/spec/workloads/0/requests/cpu", json!("3600m")),
-            RuleCase::clean(&web_replicas(), json!(122))
-                .and_set("/spec/resilience/survive", Value::Null),
+            RuleCase::clean("workloads/0/replicas", 66),
+            RuleCase::clean("workloads/0/requests/cpu", "3600m"),
+            RuleCase::clean("workloads/0/replicas", 122).and_set("resilience/survive", Value::Null),
         ]);
     }
 
     #[test]
     fn data_without_a_size_and_without_an_object_is_an_error() {
-        let data = case("zero", "/spec/workloads/1/data", json!({"writes": "1/s"}));
+        let data = case("zero", "workloads/1/data", json!({"writes": "1/s"}));
         assert_codes(vec![data.with_error()]);
     }
 
@@ -248,9 +246,5 @@ pub(crate) mod tests {
             let own = found.iter().find(|it| it.code == "workers-in-one-place");
             assert_eq!(own.map(|it| it.fix.starts_with("raise autoscale.min")), fix);
         }
-    }
-
-    fn web_replicas() -> String {
-        "/spec/workloads/0/replicas".to_owned()
     }
 }

@@ -112,13 +112,8 @@ pub(crate) mod tests {
         let by_name = json!({"eu-central-1": {"subnets": ["private-a"]}});
         let two = json!({"europe-west3": {"subnets": [GOOGLE_SUBNET, GOOGLE_SUBNET]}});
         vec![
-            case(
-                "resource-id-malformed",
-                "/spec/providers/1/regions",
-                by_name,
-            )
-            .with_error(),
-            case("too-many-subnets", "/spec/providers/2/regions", two).with_error(),
+            case("resource-id-malformed", "providers/1/regions", by_name).with_error(),
+            case("too-many-subnets", "providers/2/regions", two).with_error(),
         ]
     }
 

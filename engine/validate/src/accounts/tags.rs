@@ -103,9 +103,9 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Map, Value, json};
 
-    const HETZNER: &str = "/spec/providers/0/tags";
-    const AWS: &str = "/spec/providers/1/tags";
-    const GOOGLE: &str = "/spec/providers/2/tags";
+    const HETZNER: &str = "providers/0/tags";
+    const AWS: &str = "providers/1/tags";
+    const GOOGLE: &str = "providers/2/tags";
 
     fn numbered(count: usize) -> Value {
         let tags = (0..count).map(|n| (format!("key-{n}"), json!("x")));

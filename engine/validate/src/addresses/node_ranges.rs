@@ -72,7 +72,7 @@ pub(crate) mod tests {
     use serde_json::json;
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let manager = "/spec/kubernetes/controllerManager";
+        let manager = "kubernetes/controllerManager";
         let mask = |size: &str| json!({"extraArgs": {"node-cidr-mask-size": size}});
         let many = json!({"maxPods": 400});
         let cases = [
@@ -80,11 +80,10 @@ pub(crate) mod tests {
             case("node-range-impossible", manager, mask("/24")).with_error(),
             case("pods-too-small", manager, mask("16")).with_error(),
             case("max-pods-exceed-range", manager, mask("26")).with_warning(),
-            case("max-pods-exceed-range", "/spec/kubernetes/kubelet", many),
+            case("max-pods-exceed-range", "kubernetes/kubelet", many),
             RuleCase::clean(manager, mask("23")),
         ];
-        let flannel =
-            |one: RuleCase| one.and_set("/spec/kubernetes/cni", json!({"name": "flannel"}));
+        let flannel = |one: RuleCase| one.and_set("kubernetes/cni", json!({"name": "flannel"}));
         cases.map(flannel).into()
     }
 

@@ -12,68 +12,59 @@ use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
 pub(crate) fn cases() -> Vec<RuleCase> {
-    let mesh = "/spec/mesh/cidr";
-    let pods = "/spec/kubernetes/podCidr";
-    let services = "/spec/kubernetes/serviceCidr";
-    let aws = "/spec/providers/1/networkCidr";
+    let mesh = "mesh/cidr";
+    let pods = "kubernetes/podCidr";
+    let services = "kubernetes/serviceCidr";
+    let aws = "providers/1/networkCidr";
     vec![
-        case("cidr-has-host-bits", mesh, json!("10.88.0.1/16")),
-        case("cidr-not-private", mesh, json!("198.18.0.0/16")),
-        case("cidr-not-private", pods, json!("8.0.0.0/8")),
-        case("cidr-overlap", mesh, json!("10.244.128.0/17")),
-        case("cidr-overlap", services, json!("10.20.16.0/20")),
-        case("cidr-overlap", aws, json!("10.88.0.0/15")),
-        case("cidr-overlap", pods, json!("10.0.0.0/8")),
-        case("provider-networks-overlap", aws, json!("10.10.0.0/16")),
+        case("cidr-has-host-bits", mesh, "10.88.0.1/16"),
+        case("cidr-not-private", mesh, "198.18.0.0/16"),
+        case("cidr-not-private", pods, "8.0.0.0/8"),
+        case("cidr-overlap", mesh, "10.244.128.0/17"),
+        case("cidr-overlap", services, "10.20.16.0/20"),
+        case("cidr-overlap", aws, "10.88.0.0/15"),
+        case("cidr-overlap", pods, "10.0.0.0/8"),
+        case("provider-networks-overlap", aws, "10.10.0.0/16"),
         case(
             "provider-networks-one-account",
-            "/spec/providers/-",
+            "providers/-",
             json!({"name": "do-a", "type": "digitalocean"}),
         )
         .and_set(
-            "/spec/providers/-",
+            "providers/-",
             json!({"name": "do-b", "type": "digitalocean"}),
         )
         .with("unused-provider")
         .with("credentials-missing"),
         case(
             "host-inside-cidr",
-            "/spec/nodePools/3/hosts/0/address",
-            json!("10.88.3.4"),
+            "nodePools/3/hosts/0/address",
+            "10.88.3.4",
         ),
         // 16 nodes at most: three members, two of the rack, two and six workers, three LBs.
-        case("mesh-too-small", mesh, json!("10.88.0.0/28")),
+        case("mesh-too-small", mesh, "10.88.0.0/28"),
         bridged("10.88.0.16/28"),
-        bridged("10.88.0.0/28").and_set(pods, json!("10.244.0.0/20")),
-        case("pods-too-small", pods, json!("10.244.0.0/21")),
-        case("pods-too-small", pods, json!("10.244.0.0/25")),
-        case(
-            "bridge-pods-too-small",
-            "/spec/kubernetes/cni/name",
-            json!("bridge"),
-        ),
-        case("services-too-small", services, json!("10.96.0.0/29")),
-        case("services-too-large", services, json!("10.160.0.0/11")),
-        case("provider-network-too-small", aws, json!("10.20.0.0/25")),
-        case("provider-network-too-small", aws, json!("10.20.0.0/24"))
-            .and_set("/spec/nodePools/7/region", json!("eu-west-1")),
+        bridged("10.88.0.0/28").and_set(pods, "10.244.0.0/20"),
+        case("pods-too-small", pods, "10.244.0.0/21"),
+        case("pods-too-small", pods, "10.244.0.0/25"),
+        case("bridge-pods-too-small", "kubernetes/cni/name", "bridge"),
+        case("services-too-small", services, "10.96.0.0/29"),
+        case("services-too-large", services, "10.160.0.0/11"),
+        case("provider-network-too-small", aws, "10.20.0.0/25"),
+        case("provider-network-too-small", aws, "10.20.0.0/24")
+            .and_set("nodePools/7/region", "eu-west-1"),
         // 252 nodes at aws, too many for a /24.
-        case("provider-network-too-small", aws, json!("10.20.0.0/24"))
-            .and_set("/spec/nodePools/5/autoscale/max", json!(250))
+        case("provider-network-too-small", aws, "10.20.0.0/24")
+            .and_set("nodePools/5/autoscale/max", 250)
             .with("pods-too-small"),
         // With a control plane and a load balancer in the same region.
+        case("provider-network-full", "nodePools/4/count", 99).with_error(),
         case(
             "provider-network-full",
-            "/spec/nodePools/4/count",
-            json!(99),
-        )
-        .with_error(),
-        case(
-            "provider-network-full",
-            "/spec/nodePools/4/autoscale",
+            "nodePools/4/autoscale",
             json!({"min": 2, "max": 99}),
         )
-        .and_set("/spec/nodePools/4/count", Value::Null)
+        .and_set("nodePools/4/count", Value::Null)
         .with_warning(),
         digitalocean("10.229.0.0/16").with_error(),
         digitalocean("10.19.0.0/16").with_warning(),
@@ -82,20 +73,19 @@ pub(crate) fn cases() -> Vec<RuleCase> {
 
 /// A mesh that is too small, with the bridge plugin, which numbers pod networks by mesh address.
 fn bridged(mesh: &str) -> RuleCase {
-    case("mesh-too-small", "/spec/mesh/cidr", json!(mesh))
-        .and_set("/spec/kubernetes/cni/name", json!("bridge"))
+    case("mesh-too-small", "mesh/cidr", mesh).and_set("kubernetes/cni/name", "bridge")
 }
 
 /// Adds a worker at DigitalOcean in Frankfurt, with `range` as the provider's `networkCidr`.
 fn digitalocean(range: &str) -> RuleCase {
     case(
         "provider-network-reserved",
-        "/spec/providers/-",
+        "providers/-",
         json!({"name": "ocean", "type": "digitalocean", "networkCidr": range,
                "credentials": {"env": "DIGITALOCEAN_TOKEN"}}),
     )
     .and_set(
-        "/spec/nodePools/-",
+        "nodePools/-",
         json!({"name": "workers-ocean", "provider": "ocean", "region": "fra1", "count": 1,
                "machineType": "s-4vcpu-8gb", "image": "ubuntu-24-04-x64", "roles": ["worker"]}),
     )
@@ -154,16 +144,15 @@ fn free_range_overlaps_no_taken_range() {
 #[test]
 fn ranges_of_exact_size_are_accepted() {
     assert_codes(vec![
-        RuleCase::clean("/spec/mesh/cidr", json!("10.88.0.0/27")),
-        RuleCase::clean("/spec/kubernetes/podCidr", json!("10.244.0.0/20")),
-        RuleCase::clean("/spec/kubernetes/cni/name", json!("bridge"))
-            .and_set("/spec/mesh/cidr", json!("10.88.0.0/24")),
-        RuleCase::clean("/spec/providers/1/networkCidr", json!("10.20.0.0/24")),
-        RuleCase::clean("/spec/providers/1/networkCidr", json!("10.20.0.0/23"))
-            .and_set("/spec/nodePools/5/autoscale/max", json!(505))
-            .and_set("/spec/kubernetes/podCidr", json!("10.128.0.0/14")),
-        RuleCase::clean("/spec/kubernetes/serviceCidr", json!("10.96.0.0/28")),
-        RuleCase::clean("/spec/nodePools/4/count", json!(98)),
+        RuleCase::clean("mesh/cidr", "10.88.0.0/27"),
+        RuleCase::clean("kubernetes/podCidr", "10.244.0.0/20"),
+        RuleCase::clean("kubernetes/cni/name", "bridge").and_set("mesh/cidr", "10.88.0.0/24"),
+        RuleCase::clean("providers/1/networkCidr", "10.20.0.0/24"),
+        RuleCase::clean("providers/1/networkCidr", "10.20.0.0/23")
+            .and_set("nodePools/5/autoscale/max", 505)
+            .and_set("kubernetes/podCidr", "10.128.0.0/14"),
+        RuleCase::clean("kubernetes/serviceCidr", "10.96.0.0/28"),
+        RuleCase::clean("nodePools/4/count", 98),
     ]);
 }
 

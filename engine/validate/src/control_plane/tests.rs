@@ -3,29 +3,27 @@
 use crate::rule_cases::{RuleCase, assert_codes, case};
 use serde_json::{Value, json};
 
-const SERVER: &str = "/spec/kubernetes/apiServer";
-const KUBELET: &str = "/spec/kubernetes/kubelet";
+const SERVER: &str = "kubernetes/apiServer";
+const KUBELET: &str = "kubernetes/kubelet";
 
 fn oidc(issuer: &str, ca: &str) -> Value {
     json!({"oidc": {"issuerUrl": issuer, "clientId": "shop", "ca": ca}})
 }
 
 pub(crate) fn cases() -> Vec<RuleCase> {
+    let argument = |code, name: &str, value: &str| {
+        case(code, SERVER, json!({"extraArgs": {name: value}})).with_error()
+    };
     let arguments = |arguments: Value| json!({ "extraArgs": arguments });
     let volume =
         |name: &str, path: &str| json!({"name": name, "hostPath": path, "mountPath": "/x"});
     let both = json!({"audit": {}, "extraArgs": {"audit-log-path": "-"}});
     vec![
-        case("argument-with-dash", SERVER, arguments(json!({"--v": "2"}))).with_error(),
+        argument("argument-with-dash", "--v", "2"),
+        argument("argument-owned", "secure-port", "443"),
         case(
             "argument-owned",
-            SERVER,
-            arguments(json!({"secure-port": "443"})),
-        )
-        .with_error(),
-        case(
-            "argument-owned",
-            "/spec/kubernetes/controllerManager",
+            "kubernetes/controllerManager",
             arguments(json!([{"name": "cluster-cidr", "value": "10.0.0.0/8"}])),
         ),
         case(
@@ -37,17 +35,12 @@ pub(crate) fn cases() -> Vec<RuleCase> {
         RuleCase::clean(KUBELET, json!({"clusterDomain": "cluster.local"})),
         case(
             "argument-removed",
-            "/spec/kubernetes/controllerManager",
+            "kubernetes/controllerManager",
             arguments(json!({"pod-eviction-timeout": "30s"})),
         )
         .with_error(),
         case("argument-twice", SERVER, both).with_error(),
-        case(
-            "anonymous-auth-off",
-            SERVER,
-            arguments(json!({"anonymous-auth": "false"})),
-        )
-        .with_error(),
+        argument("anonymous-auth-off", "anonymous-auth", "false"),
         case(
             "volume-path-relative",
             SERVER,
@@ -75,7 +68,7 @@ pub(crate) fn cases() -> Vec<RuleCase> {
         ),
         case("encryption-too-old", SERVER, json!({"encryption": {}}))
             .with("encryption-without-backup")
-            .and_set("/spec/kubernetes/version", json!("1.33.9"))
+            .and_set("kubernetes/version", "1.33.9")
             .with("kubernetes-version-unsupported")
             .with("cluster-dns-on-one-node")
             .with_error(),
@@ -104,8 +97,8 @@ fn settings_of_platform_teams_have_no_finding() {
     let backup = json!({"to": "s3://backups/shop", "recipients": [recipient]});
     let scheduler = json!({"extraArgs": {"v": "2"}});
     assert_codes(vec![
-        RuleCase::clean(SERVER, server).and_set("/spec/kubernetes/etcd", json!({"backup": backup})),
-        RuleCase::clean("/spec/kubernetes/scheduler", scheduler),
+        RuleCase::clean(SERVER, server).and_set("kubernetes/etcd", json!({"backup": backup})),
+        RuleCase::clean("kubernetes/scheduler", scheduler),
         RuleCase::clean(
             SERVER,
             json!({"audit": {"level": "None"},

@@ -84,7 +84,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::json;
 
-    const ETCD: &str = "/spec/kubernetes/etcd";
+    const ETCD: &str = "kubernetes/etcd";
     const KEY: &str = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
 
     fn backup(to: &str, recipient: &str, keep: u32) -> serde_json::Value {

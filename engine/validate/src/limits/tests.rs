@@ -2,8 +2,8 @@ use crate::rule_cases::{RuleCase, assert_codes, case, edit, shipped_manifest};
 use crate::validate;
 use serde_json::{Value, json};
 
-const DNS_CHECK: &str = "/spec/dns/0/healthCheck";
-const REPLICAS: &str = "/spec/workloads/0/replicas";
+const DNS_CHECK: &str = "dns/0/healthCheck";
+const REPLICAS: &str = "workloads/0/replicas";
 
 pub(crate) fn cases() -> Vec<RuleCase> {
     let check = |interval: &str| json!({"interval": interval, "timeout": interval});
@@ -11,12 +11,12 @@ pub(crate) fn cases() -> Vec<RuleCase> {
     vec![
         case("too-often", DNS_CHECK, check("99ms")).with_error(),
         RuleCase::clean(DNS_CHECK, check("100ms")),
-        case("too-large", REPLICAS, json!(4_000_000_000_u32))
+        case("too-large", REPLICAS, 4_000_000_000_u32)
             .with(unplaced)
             .with_error(),
         // The other workload has two pods.
-        case("too-large", REPLICAS, json!(149_999)).with(unplaced),
-        case(unplaced, REPLICAS, json!(149_998)),
+        case("too-large", REPLICAS, 149_999).with(unplaced),
+        case(unplaced, REPLICAS, 149_998),
     ]
 }
 
@@ -31,7 +31,7 @@ fn absurd_values_are_rejected_at_their_path() {
     let refused = |edits: &[(&str, Value)], place: &str| {
         let mut document = serde_json::to_value(shipped_manifest("three-clouds.yaml")).unwrap();
         for (path, value) in edits {
-            edit(&mut document, &format!("/spec/{path}"), value.clone());
+            edit(&mut document, path, value.clone());
         }
         let mut found = validate(&serde_json::from_value(document).unwrap());
         found.retain(|one| ["too-large", "too-often"].contains(&one.code));

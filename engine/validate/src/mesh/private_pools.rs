@@ -112,12 +112,12 @@ pub(crate) mod tests {
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
             case("load-balancer-behind-nat", "/spec", private_nodes())
-                .and_set("/spec/nodePools/6/publicAddress", json!(false))
+                .and_set("nodePools/6/publicAddress", false)
                 .with("no-jump-node")
                 .with_error(),
             in_one_region("api-behind-nat", 2).with_warning(),
             in_one_region("no-jump-node", 1)
-                .and_set("/spec/nodePools/2/publicAddress", json!(false))
+                .and_set("nodePools/2/publicAddress", false)
                 .with("api-behind-nat")
                 .with_warning(),
             in_one_region("jump-nodes-in-one-place", 1)

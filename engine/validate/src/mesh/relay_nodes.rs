@@ -104,7 +104,7 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let private = |code| case(code, "/spec", private_nodes());
-        let no_failover = |code| private(code).and_set("/spec/failover", Value::Null);
+        let no_failover = |code| private(code).and_set("failover", Value::Null);
         vec![
             case("no-relay-node", "/spec", hosts(&[true, true])).with_error(),
             case(
@@ -114,16 +114,16 @@ pub(crate) mod tests {
             )
             .with_warning(),
             private("relay-nodes-in-one-place")
-                .and_set("/spec/nodePools/7/detourHub", json!(false))
-                .and_set("/spec/nodePools/8/detourHub", json!(false))
+                .and_set("nodePools/7/detourHub", false)
+                .and_set("nodePools/8/detourHub", false)
                 .with_error(),
             no_failover("etcd-behind-nat").with_error(),
-            private("etcd-behind-nat").and_set("/spec/failover/detours", json!(false)),
+            private("etcd-behind-nat").and_set("failover/detours", false),
             no_failover("workers-behind-nat")
-                .and_set("/spec/nodePools/0/publicAddress", json!(true))
-                .and_set("/spec/nodePools/1/publicAddress", json!(true))
+                .and_set("nodePools/0/publicAddress", true)
+                .and_set("nodePools/1/publicAddress", true)
                 .with_warning(),
-            private("keepalive-outlives-nat").and_set("/spec/mesh/keepalive", json!("0s")),
+            private("keepalive-outlives-nat").and_set("mesh/keepalive", "0s"),
         ]
     }
 
@@ -134,12 +134,9 @@ pub(crate) mod tests {
 
     #[test]
     fn etcd_members_behind_one_nat_need_no_relay_node() {
-        let members = RuleCase::clean("/spec/nodePools/3/hosts/0/behindNat", json!(true))
-            .and_set("/spec/nodePools/3/hosts/1/behindNat", json!(true))
-            .and_set(
-                "/spec/nodePools/3/roles",
-                json!(["control-plane", "worker"]),
-            );
+        let members = RuleCase::clean("nodePools/3/hosts/0/behindNat", true)
+            .and_set("nodePools/3/hosts/1/behindNat", true)
+            .and_set("nodePools/3/roles", json!(["control-plane", "worker"]));
         assert_codes(vec![members.with("zero-slack-after-loss")]);
     }
 

@@ -97,42 +97,41 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const SURVIVE: &str = "/spec/resilience/survive";
-    const REPLICAS: &str = "/spec/storage/replicas";
+    const SURVIVE: &str = "resilience/survive";
+    const REPLICAS: &str = "storage/replicas";
 
     /// Ceph with two replicas. The rack and aws have disks for Ceph, and the workers at htz have none.
     fn ceph(one: RuleCase) -> RuleCase {
         let storage = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
-        one.and_set("/spec/storage", storage)
-            .and_set("/spec/nodePools/4/disks", json!([]))
+        one.and_set("storage", storage)
+            .and_set("nodePools/4/disks", json!([]))
     }
 
     /// Without the workers of htz.
     fn two_providers(one: RuleCase) -> RuleCase {
         ceph(one)
-            .and_set("/spec/nodePools/4", Value::Null)
-            .and_set("/spec/workloads/1/prefer", Value::Null)
+            .and_set("nodePools/4", Value::Null)
+            .and_set("workloads/1/prefer", Value::Null)
     }
 
     /// With one host in the rack, and one worker at aws in a pool that can scale up to `most`.
     fn two_workers(most: u32) -> RuleCase {
         two_providers(case("ceph-too-few-workers", SURVIVE, Value::Null))
-            .and_set("/spec/nodePools/3/hosts/1", Value::Null)
-            .and_set("/spec/nodePools/4/autoscale/max", json!(most))
+            .and_set("nodePools/3/hosts/1", Value::Null)
+            .and_set("nodePools/4/autoscale/max", most)
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let (disks, monitors) = ("ceph-without-disks", "ceph-monitors-in-two-places");
         vec![
-            ceph(case(disks, "/spec/nodePools/5/disks", json!([]))).with_warning(),
-            case(disks, "/spec/storage/engine", json!("rook-ceph"))
-                .and_set("/spec/nodePools/4/disks", json!([])),
+            ceph(case(disks, "nodePools/5/disks", json!([]))).with_warning(),
+            case(disks, "storage/engine", "rook-ceph").and_set("nodePools/4/disks", json!([])),
             two_workers(1).with_error(),
             two_workers(2).with_warning(),
-            two_providers(case(monitors, SURVIVE, json!("provider"))).with_error(),
-            two_providers(case(monitors, SURVIVE, json!("node"))).with_warning(),
+            two_providers(case(monitors, SURVIVE, "provider")).with_error(),
+            two_providers(case(monitors, SURVIVE, "node")).with_warning(),
             two_providers(case(monitors, SURVIVE, Value::Null))
-                .and_set("/spec/storage/spread", json!("node"))
+                .and_set("storage/spread", "node")
                 .with_warning(),
         ]
     }
@@ -144,6 +143,6 @@ pub(crate) mod tests {
 
     #[test]
     fn worker_without_a_disk_has_the_third_monitor() {
-        assert_codes(vec![ceph(RuleCase::clean(REPLICAS, json!(2)))]);
+        assert_codes(vec![ceph(RuleCase::clean(REPLICAS, 2))]);
     }
 }

@@ -108,28 +108,28 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case, shipped_manifest};
     use serde_json::{Value, json};
 
-    const SURVIVE: &str = "/spec/resilience/survive";
-    const SPREAD: &str = "/spec/workloads/1/spread";
+    const SURVIVE: &str = "resilience/survive";
+    const SPREAD: &str = "workloads/1/spread";
 
     /// `orders` as a database on local disks, without a preferred provider.
     fn local(one: RuleCase) -> RuleCase {
         let replication = json!({"lag": "0s", "failover": "30s"});
-        one.and_set("/spec/storage", Value::Null)
-            .and_set("/spec/workloads/1/data/size", json!("10Gi"))
-            .and_set("/spec/workloads/1/data/replication", replication)
-            .and_set("/spec/workloads/1/prefer", Value::Null)
+        one.and_set("storage", Value::Null)
+            .and_set("workloads/1/data/size", "10Gi")
+            .and_set("workloads/1/data/replication", replication)
+            .and_set("workloads/1/prefer", Value::Null)
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let soft = json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"});
         let code = "database-not-spread";
         vec![
-            case("data-without-storage", "/spec/storage", Value::Null).with_error(),
-            case("data-without-storage", "/spec/storage", Value::Null)
+            case("data-without-storage", "storage", Value::Null).with_error(),
+            case("data-without-storage", "storage", Value::Null)
                 .and_set(SURVIVE, Value::Null)
                 .with_warning(),
-            case("rpo-needs-copies", "/spec/storage/replicas", json!(1)),
-            local(case(code, SURVIVE, json!("provider"))).with_warning(),
+            case("rpo-needs-copies", "storage/replicas", 1),
+            local(case(code, SURVIVE, "provider")).with_warning(),
             local(case(code, SPREAD, soft)),
             local(case(code, SPREAD, json!({"across": "node"}))),
             local(case(
@@ -149,8 +149,7 @@ pub(crate) mod tests {
     fn local_volumes_get_no_replicas_from_the_storage() {
         let data = |code, more: Value| {
             let data = json!({"size": "10Gi", "local": true, "replication": more});
-            case(code, "/spec/workloads/1/data", data)
-                .and_set("/spec/workloads/1/prefer", Value::Null)
+            case(code, "workloads/1/data", data).and_set("workloads/1/prefer", Value::Null)
         };
         let replication = json!({"lag": "0s", "failover": "30s"});
         assert_codes(vec![
@@ -178,10 +177,10 @@ pub(crate) mod tests {
         let one_replica = json!({"engine": "longhorn", "replicas": 1});
         assert_codes(vec![
             spread("provider"),
-            spread("provider").and_set("/spec/storage", one_replica),
+            spread("provider").and_set("storage", one_replica),
             spread("node").and_set(SURVIVE, Value::Null),
-            local(RuleCase::clean(SURVIVE, json!("provider")))
-                .and_set("/spec/workloads/1/prefer", json!({"provider": "htz"})),
+            local(RuleCase::clean(SURVIVE, "provider"))
+                .and_set("workloads/1/prefer", json!({"provider": "htz"})),
         ]);
     }
 }

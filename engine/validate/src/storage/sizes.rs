@@ -222,41 +222,37 @@ pub(crate) mod tests {
 
     // `orders` has two volumes. Workers: two in the rack, two at htz and one at aws with 200Gi.
     // Without `disks`, those at htz have 160 GB.
-    const SIZE: &str = "/spec/workloads/1/data/size";
-    const PODS: &str = "/spec/workloads/1/replicas";
+    const SIZE: &str = "workloads/1/data/size";
+    const PODS: &str = "workloads/1/replicas";
 
     fn ceph(one: RuleCase) -> RuleCase {
-        one.and_set(
-            "/spec/storage",
-            json!({"engine": "rook-ceph", "replicas": 2}),
-        )
-        .and_set("/spec/nodePools/4/disks", json!([]))
+        one.and_set("storage", json!({"engine": "rook-ceph", "replicas": 2}))
+            .and_set("nodePools/4/disks", json!([]))
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let (one, all) = ("volume-exceeds-disks", "volumes-exceed-capacity");
-        let only_the_rack =
-            || case(one, SIZE, json!("201Gi")).and_set("/spec/nodePools/4/disks", json!([]));
+        let only_the_rack = || case(one, SIZE, "201Gi").and_set("nodePools/4/disks", json!([]));
         vec![
-            case(one, SIZE, json!("161G"))
-                .and_set("/spec/nodePools/4/disks", json!([]))
+            case(one, SIZE, "161G")
+                .and_set("nodePools/4/disks", json!([]))
                 .with_warning(),
             only_the_rack().with_error(),
             only_the_rack()
-                .and_set("/spec/resilience", json!({}))
+                .and_set("resilience", json!({}))
                 .with_warning(),
             // An AWS image may come with a larger disk.
             only_the_rack()
-                .and_set("/spec/nodePools/5/disks", json!([]))
+                .and_set("nodePools/5/disks", json!([]))
                 .with_warning(),
             only_the_rack()
-                .and_set("/spec/storage", Value::Null)
-                .and_set(PODS, json!(3))
+                .and_set("storage", Value::Null)
+                .and_set(PODS, 3)
                 .with("data-without-storage")
                 .with_warning(),
-            case(all, SIZE, json!("101Gi")).with_warning(),
-            case(all, PODS, json!(3)),
-            ceph(case(all, SIZE, json!("101Gi"))),
+            case(all, SIZE, "101Gi").with_warning(),
+            case(all, PODS, 3),
+            ceph(case(all, SIZE, "101Gi")),
         ]
     }
 
@@ -268,25 +264,22 @@ pub(crate) mod tests {
     #[test]
     fn local_volume_has_to_fit_wherever_its_pods_are_spread() {
         let local = |one: RuleCase| {
-            one.and_set("/spec/storage", Value::Null)
-                .and_set("/spec/resilience", json!({}))
-                .and_set("/spec/workloads/1/prefer", Value::Null)
+            one.and_set("storage", Value::Null)
+                .and_set("resilience", json!({}))
+                .and_set("workloads/1/prefer", Value::Null)
                 .and_set(
-                    "/spec/workloads/1/data/replication",
+                    "workloads/1/data/replication",
                     json!({"lag": "1s", "failover": "30s"}),
                 )
         };
         let spread =
-            |one, across| local(one).and_set("/spec/workloads/1/spread", json!({"across": across}));
-        let clean = || RuleCase::clean(SIZE, json!("300Gi"));
+            |one, across| local(one).and_set("workloads/1/spread", json!({"across": across}));
+        let clean = || RuleCase::clean(SIZE, "300Gi");
         assert_codes(vec![
-            spread(
-                case("volume-exceeds-disks", SIZE, json!("300Gi")),
-                "provider",
-            ),
+            spread(case("volume-exceeds-disks", SIZE, "300Gi"), "provider"),
             spread(clean(), "node"),
             spread(clean(), "provider")
-                .and_set("/spec/workloads/1/nodeSelector", json!({"tier": "base"}))
+                .and_set("workloads/1/nodeSelector", json!({"tier": "base"}))
                 .with("spread-over-one-place"),
         ]);
     }
@@ -314,8 +307,8 @@ pub(crate) mod tests {
 
     #[test]
     fn ceph_divides_a_volume_over_disks() {
-        let large = ceph(RuleCase::clean(SIZE, json!("300Gi")));
-        let three = large.and_set("/spec/nodePools/5/autoscale/min", json!(3));
+        let large = ceph(RuleCase::clean(SIZE, "300Gi"));
+        let three = large.and_set("nodePools/5/autoscale/min", 3);
         assert_codes(vec![three]);
     }
 }

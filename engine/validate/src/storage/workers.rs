@@ -112,8 +112,8 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const RESILIENCE: &str = "/spec/resilience";
-    const AWS_SPOT: &str = "/spec/nodePools/5/spot";
+    const RESILIENCE: &str = "resilience";
+    const AWS_SPOT: &str = "nodePools/5/spot";
 
     fn taint(effect: &str) -> Value {
         json!([{"key": "own", "effect": effect}])
@@ -122,46 +122,46 @@ pub(crate) mod tests {
     /// Only the workers at aws have no taint.
     fn tainted(resilience: Value) -> RuleCase {
         case("storage-on-tainted-workers", RESILIENCE, resilience)
-            .and_set("/spec/nodePools/3/taints", taint("NoSchedule"))
-            .and_set("/spec/nodePools/4/taints", taint("NoExecute"))
+            .and_set("nodePools/3/taints", taint("NoSchedule"))
+            .and_set("nodePools/4/taints", taint("NoExecute"))
     }
 
     /// Three spot machines at aws are the only workers.
     fn only_spot(resilience: Value) -> RuleCase {
         case("storage-on-spot", RESILIENCE, resilience)
-            .and_set(AWS_SPOT, json!(true))
-            .and_set("/spec/nodePools/5/autoscale/min", json!(3))
-            .and_set("/spec/nodePools/3", Value::Null)
-            .and_set("/spec/nodePools/3", Value::Null)
-            .and_set("/spec/providers/4", Value::Null)
-            .and_set("/spec/workloads/1/prefer", Value::Null)
-            .and_set("/spec/storage/spread", json!("node"))
+            .and_set(AWS_SPOT, true)
+            .and_set("nodePools/5/autoscale/min", 3)
+            .and_set("nodePools/3", Value::Null)
+            .and_set("nodePools/3", Value::Null)
+            .and_set("providers/4", Value::Null)
+            .and_set("workloads/1/prefer", Value::Null)
+            .and_set("storage/spread", "node")
             .with("workers-in-one-place")
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let rpo = || json!({"rpo": "0s"});
-        let one_pool = "/spec/nodePools/3/taints";
+        let one_pool = "nodePools/3/taints";
         vec![
             case("storage-on-tainted-workers", one_pool, taint("NoSchedule")).with_warning(),
             tainted(json!({})).with_warning(),
             tainted(rpo()).with_error(),
             tainted(rpo())
-                .and_set("/spec/workloads/1/data", Value::Null)
+                .and_set("workloads/1/data", Value::Null)
                 .with_warning(),
             only_spot(json!({})).with_warning(),
             only_spot(rpo()).with_error(),
             only_spot(rpo())
-                .and_set("/spec/storage", Value::Null)
+                .and_set("storage", Value::Null)
                 .with("data-without-storage")
                 .with_error(),
-            case("storage-on-spot", AWS_SPOT, json!(true))
-                .and_set("/spec/kubernetes/localStorage", json!({}))
+            case("storage-on-spot", AWS_SPOT, true)
+                .and_set("kubernetes/localStorage", json!({}))
                 .with_warning(),
             // The pool can grow to six machines, which may get all three replicas.
-            case("storage-on-spot", AWS_SPOT, json!(true))
+            case("storage-on-spot", AWS_SPOT, true)
                 .and_set(RESILIENCE, rpo())
-                .and_set("/spec/storage/spread", json!("node"))
+                .and_set("storage/spread", "node")
                 .with_warning(),
         ]
     }
@@ -174,8 +174,8 @@ pub(crate) mod tests {
     #[test]
     fn replicas_may_be_on_some_spot_machines_and_on_avoided_workers() {
         assert_codes(vec![
-            RuleCase::clean(AWS_SPOT, json!(true)),
-            RuleCase::clean("/spec/nodePools/3/taints", taint("PreferNoSchedule")),
+            RuleCase::clean(AWS_SPOT, true),
+            RuleCase::clean("nodePools/3/taints", taint("PreferNoSchedule")),
         ]);
     }
 }
