@@ -1,12 +1,10 @@
 //! The orchestrator crashes at each journal entry about an add-on, before and after the entry is durable.
 
-use crate::api_faults::{LIMIT, fork_before};
-use quorate_manifest::manifest;
-use quorate_manifest::time::Span;
-use quorate_model::random::Seed;
-use quorate_reconcile::engine::Mode;
+use crate::api_faults::fork_before;
+use crate::inputs::load_manifest;
+use crate::worlds::{KEEP, LIMIT, has_converged, new_world};
 use quorate_reconcile::journal::JournalState;
-use quorate_world::world::{CrashPoint, SimWorld, WorldSettings};
+use quorate_world::world::CrashPoint;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -22,37 +20,25 @@ spec:
   addons: [{ name: web, files: [web.yaml] }]
 ";
 
-fn is_built(world: &SimWorld) -> bool {
-    world.converged_at().is_some()
-}
-
 #[test]
 fn addons_are_installed_after_a_crash_at_any_of_their_entries() {
-    let loaded = manifest::load(CLUSTER.as_bytes(), None);
-    let interval = Span::from_secs(30);
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest: Arc::new(loaded.manifest.expect("the manifest is valid")),
-        seed: Seed(1),
-        mode: Mode::Keep { interval },
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    });
+    let mut world = new_world(Arc::new(load_manifest(CLUSTER)), 1, KEEP);
     world.start_orchestrator();
     let mut calm = world.clone();
-    calm.run_until(LIMIT, is_built);
+    calm.run_until(LIMIT, has_converged);
     let numbered = (1..).zip(calm.journal());
     let about_addons = numbered.filter(|(_, entry)| entry.title().contains("/addon."));
     let mut entries: BTreeSet<u32> = about_addons.map(|(number, _)| number).collect();
     assert_eq!(entries.len(), 4, "two calls start and finish");
     let expected = JournalState::replay(calm.journal()).created;
 
-    fork_before(&mut world, &mut entries, is_built, |entry, before| {
+    fork_before(&mut world, &mut entries, has_converged, |entry, before| {
         for durable in [false, true] {
             let mut world = before.clone();
             world.crash_at(CrashPoint { entry, durable });
-            world.run_until(LIMIT, is_built);
+            world.run_until(LIMIT, has_converged);
             let of = format!("entry {entry}, durable: {durable}");
-            assert!(is_built(&world) && world.crashes() == 1, "{of}");
+            assert!(has_converged(&world) && world.crashes() == 1, "{of}");
             assert_eq!(world.monitor().violations(), [], "{of}");
             let journal = JournalState::replay(world.journal());
             assert_eq!(journal.created, expected, "{of}");

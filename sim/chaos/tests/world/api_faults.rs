@@ -1,16 +1,16 @@
 //! Three clouds with API faults, for tests in which the orchestrator crashes.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_manifest::manifest::{self, Manifest};
-use quorate_manifest::time::{Span, Time};
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::worlds::{LIMIT, new_world};
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
 use quorate_model::random::Seed;
 use quorate_reconcile::engine::Mode;
 use quorate_world::fault::Fault;
-use quorate_world::world::{AppliedFault, SimWorld, WorldSettings};
+use quorate_world::world::{AppliedFault, SimWorld};
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// The faults that every provider gets.
 const API_FAULTS: [&str; 3] = [
@@ -27,23 +27,11 @@ const REQUEST_TIME_MAX: Span = Span::from_secs(900);
 /// Time for four more checks by a running orchestrator.
 const OBSERVE_EVERY: Span = Span::from_secs(120);
 
-/// The deadline by which every run must be complete.
-pub(crate) const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
-
 /// A world without a cluster.
 pub(crate) fn world(seed: u64, mode: Mode) -> SimWorld {
-    static MANIFEST: LazyLock<Arc<Manifest>> = LazyLock::new(|| {
-        let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-        let manifest = loaded.manifest.expect("the manifest is sound");
-        Arc::new(with_few_heartbeats(manifest))
-    });
-    SimWorld::new(&WorldSettings {
-        manifest: Arc::clone(&MANIFEST),
-        seed: Seed(seed),
-        mode,
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    })
+    static MANIFEST: LazyLock<Arc<Manifest>> =
+        LazyLock::new(|| Arc::new(with_few_heartbeats(load_manifest(THREE_CLOUDS))));
+    new_world(Arc::clone(&MANIFEST), seed, mode)
 }
 
 /// Starts the API faults at all providers. `purpose` and `seed` decide which requests they hit.
@@ -69,13 +57,9 @@ pub(crate) fn end(world: &mut SimWorld, faults: Vec<AppliedFault>) {
     }
     let late = world.now() + REQUEST_TIME_MAX;
     world.run_until(late, |world| world.cloud().requests_in_flight() == 0);
-    assert_eq!(
-        world.cloud().requests_in_flight(),
-        0,
-        "requests that never end"
-    );
-    let looked = world.now() + OBSERVE_EVERY;
-    world.run(looked);
+    let in_flight = world.cloud().requests_in_flight();
+    assert_eq!(in_flight, 0, "requests that never end");
+    world.run(world.now() + OBSERVE_EVERY);
 }
 
 /// Runs the world until `stop`. Whenever one of `entries` is appended to the journal, it is removed from the set and

@@ -1,21 +1,19 @@
 //! How the failover agents handle partial failures. Every run also checks the invariants of automatic avoidance.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest, prepare, read_scenario};
+use crate::passing::count;
 use crate::started;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
 
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 const PROVIDERS: [&str; 4] = ["htz", "aws", "gcp", "rack"];
 
 /// A cluster with failover agents, the workload `web`, and these other workloads.
 fn cluster(others: &[Value]) -> Manifest {
     let text = format!("{THREE_CLOUDS}  failover: {{pods: true}}\n");
-    let mut cluster = manifest::load(text.as_bytes(), None).manifest.unwrap();
+    let mut cluster = load_manifest(&text);
     let web = json!({
         "name": "web", "replicas": 6, "traffic": {"rate": "5/s", "through": "web/https", "response": "20k"},
         "spread": {"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"},
@@ -33,13 +31,7 @@ fn run(cluster: Manifest, duration: &str, faults: &[String]) -> RunOutcome {
           phases: [{{name: p, for: {duration}, faults: [{}]}}], expect: [{{measure: lost-writes, atMost: 0}}]}}",
         faults.join(", ")
     );
-    let scenario = document::read::<Scenario>(scenario.as_bytes(), &[])
-        .unwrap()
-        .value;
-    let run = started::run(
-        &PreparedScenario::new(scenario, &[("m".to_owned(), cluster)].into()),
-        1,
-    );
+    let run = started::run(&prepare(read_scenario(&scenario), cluster), 1);
     assert!(run.passes(), "{:#?}", run.expectations);
     run
 }
@@ -135,11 +127,8 @@ fn avoidance_ends_when_a_second_provider_fails() {
 #[test]
 fn service_keeps_its_last_pod_at_an_avoided_provider() {
     let single = json!({"name": "single", "replicas": 1, "prefer": {"provider": "rack"}});
-    let run = run(
-        cluster(&[single]),
-        "1m",
-        &to_all_others("rack", "do: net.loss, share: 15%"),
-    );
+    let faults = to_all_others("rack", "do: net.loss, share: 15%");
+    let run = run(cluster(&[single]), "1m", &faults);
     assert_seconds!(run, "traffic avoids provider rack", [_]);
 }
 
@@ -192,20 +181,12 @@ fn only_a_synchronous_primary_that_opts_in_leaves_an_avoided_node() {
             "data": {"size": "1Gi", "replication": {"lag": lag, "failover": "30s", "fastFailover": opts_in}},
         });
         let fault = "{do: net.loss, share: 15%, where: {workload: db, pick: primary}}";
-        seconds(
-            &run(cluster(&[database]), "1m", &[fault.to_owned()]),
-            "takes over as primary, and loses 0",
-        )
-        .len()
+        let run = run(cluster(&[database]), "1m", &[fault.to_owned()]);
+        count(&run, "takes over as primary, and loses 0")
     };
-    assert_eq!(
-        [
-            takeovers("0s", true),
-            takeovers("0s", false),
-            takeovers("1s", true)
-        ],
-        [1, 0, 0]
-    );
+    assert_eq!(takeovers("0s", true), 1);
+    assert_eq!(takeovers("0s", false), 0);
+    assert_eq!(takeovers("1s", true), 0);
 }
 
 #[test]

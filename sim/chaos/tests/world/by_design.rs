@@ -1,13 +1,9 @@
 //! Phases that are unavailable by design pass regardless of why no client can write, and of whether a client tries to
 //! write.
 
+use crate::inputs::{load_manifest, prepare, read_scenario};
 use crate::started;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest;
-use std::collections::BTreeMap;
 
 const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-switches.yaml");
 
@@ -22,11 +18,7 @@ fn run(clients: &str, faults: &str, by_design: bool) -> RunOutcome {
           phases: [{{name: cut, for: 30s, unavailableByDesign: {by_design}, faults: [{faults}]}}],
           expect: [{{measure: lost-writes, atMost: 0}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let cluster = manifest::load(CLUSTER.as_bytes(), None).manifest;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster.expect("it is sound"))]);
-    started::run(&PreparedScenario::new(scenario, &manifests), 1)
+    started::run(&prepare(read_scenario(&text), load_manifest(CLUSTER)), 1)
 }
 
 #[test]

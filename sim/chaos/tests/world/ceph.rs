@@ -1,7 +1,7 @@
 //! Ceph repairs that Rook leaves to the orchestrator, tested in a full simulated world.
 
 use crate::data::cluster;
-use crate::passing::passing_runs;
+use crate::passing::{count, passing_run};
 use quorate_chaos::outcome::RunOutcome;
 use quorate_manifest::manifest::Manifest;
 
@@ -10,11 +10,7 @@ fn simulate(manifest: Manifest, phases: &str) -> RunOutcome {
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [{phases}],
           expect: [{{measure: lost-volumes, atMost: 0}}]}}"
     );
-    passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
-}
-
-fn count(run: &RunOutcome, text: &str) -> usize {
-    run.notes.iter().filter(|it| it.text.contains(text)).count()
+    passing_run(&scenario, manifest)
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! certificates that expired during its absence or through a fault.
 
 use crate::api_faults;
+use crate::worlds::{KEEP, converge_within};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 use quorate_model::call::CertificateAge;
@@ -14,10 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const LIFETIME: Span = Span::from_secs(3_600);
 
-const KEEP: Mode = Mode::Keep {
-    interval: Span::from_secs(30),
-};
-
 /// Returns a newly built cluster and its control plane nodes.
 fn built(seed: u64) -> (SimWorld, [ResourceId; 3]) {
     let ids = ["control-htz", "control-aws", "control-gcp"];
@@ -25,14 +22,8 @@ fn built(seed: u64) -> (SimWorld, [ResourceId; 3]) {
     let mut world = api_faults::world(seed, KEEP);
     world.set_certificate_life(LIFETIME);
     world.start_orchestrator();
-    converge(&mut world);
+    converge_within(&mut world, LIFETIME);
     (world, control_planes)
-}
-
-fn converge(world: &mut SimWorld) {
-    let limit = world.now() + LIFETIME;
-    world.run_until(limit, |world| world.converged_at().is_some());
-    assert!(world.converged_at().is_some(), "{:#?}", world.notes());
 }
 
 fn start_fault(world: &mut SimWorld, fault: &str) -> AppliedFault {
@@ -40,6 +31,13 @@ fn start_fault(world: &mut SimWorld, fault: &str) -> AppliedFault {
     let mut rng = Seed(1).stream("certificates", "fault-target");
     let applied = world.start_fault(&fault, &mut rng);
     applied.expect("its target exists")
+}
+
+/// Kills one etcd member, and waits a minute for its restart.
+fn restart_etcd_member(world: &mut SimWorld) {
+    let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
+    start_fault(world, kill);
+    world.run(world.now() + Span::from_secs(60));
 }
 
 /// Returns the number of etcd voters and the number of healthy voters.
@@ -58,10 +56,8 @@ fn no_certificate_expires_while_the_orchestrator_runs() {
         for machine in &control_planes {
             let report = world.certificates(machine).expect("a control plane");
             assert_ne!(report.age, CertificateAge::Expired, "{machine}: {minute}");
-            expiries
-                .entry(machine)
-                .or_default()
-                .insert(report.expires_s);
+            let seen = expiries.entry(machine).or_default();
+            seen.insert(report.expires_s);
         }
     }
     for (machine, expiries) in expiries {
@@ -88,14 +84,12 @@ fn expired_certificates_are_renewed_without_the_cluster() {
     };
     assert_eq!(ages(&world), [CertificateAge::Expired; 3]);
     assert_eq!(voters(&world), Some((3, 3)), "connections last");
-    let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    start_fault(&mut world, kill);
-    world.run(world.now() + Span::from_secs(60));
+    restart_etcd_member(&mut world);
     assert_eq!(voters(&world), Some((3, 2)), "it finds no peer");
 
     world.set_mode(KEEP);
     world.start_orchestrator();
-    converge(&mut world);
+    converge_within(&mut world, LIFETIME);
     assert_eq!(ages(&world), [CertificateAge::Fresh; 3]);
     assert_eq!(world.monitor().replaced(), []);
     assert_eq!(world.monitor().violations(), []);
@@ -115,9 +109,7 @@ fn renewal_ends_the_effect_of_an_expired_certificate() {
     assert!(expired(&world));
     world.run(world.now() + Span::from_secs(600));
     assert!(!expired(&world), "{:#?}", world.notes());
-    let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    start_fault(&mut world, kill);
-    world.run(world.now() + Span::from_secs(60));
+    restart_etcd_member(&mut world);
     assert_eq!(voters(&world), Some((3, 3)), "it finds its peers again");
     world.end_fault(applied);
     assert!(!expired(&world));
@@ -130,15 +122,13 @@ fn one_apply_renews_the_expired_certificates_of_all_etcd_members() {
     world.stop_orchestrator();
     let expire = r#"{"do":"certificate.expire","process":"etcd","where":{"role":"control-plane"}}"#;
     start_fault(&mut world, expire);
-    let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    start_fault(&mut world, kill);
-    world.run(world.now() + Span::from_secs(60));
+    restart_etcd_member(&mut world);
     assert_eq!(voters(&world), Some((3, 2)), "it finds no peer");
 
     let begin = world.now();
     world.set_mode(Mode::Apply);
     world.start_orchestrator();
-    converge(&mut world);
+    converge_within(&mut world, LIFETIME);
     for machine in &control_planes {
         let report = world.certificates(machine).expect("a control plane");
         assert_eq!(report.age, CertificateAge::Fresh, "{machine}");

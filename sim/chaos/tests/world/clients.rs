@@ -1,12 +1,9 @@
 //! Clients near a region: how long their requests take, and which faults hit them.
 
+use crate::inputs::{load_manifest, prepare, read_scenario};
 use crate::started;
 use quorate_chaos::outcome::Verdict;
-use quorate_chaos::run::{PreparedScenario, validate};
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest::{self, Manifest};
-use std::collections::BTreeMap;
+use quorate_chaos::run::validate;
 
 /// Most load balancers and workers are in Virginia, the others in Frankfurt.
 const CLUSTER: &str = "
@@ -30,12 +27,6 @@ spec:
     - { provider: cf, zone: example.com, hostname: shop, loadBalancer: front, ttl: 60s, healthCheck: { interval: 10s, threshold: 3, timeout: 2s } }
 ";
 
-fn cluster() -> Manifest {
-    let loaded = manifest::load(CLUSTER.as_bytes(), None);
-    let found = loaded.diagnostics;
-    loaded.manifest.unwrap_or_else(|| panic!("{found:#?}"))
-}
-
 /// Runs three minutes without faults and then ten with `fault`, with clients near three regions.
 fn assert_passes(fault: &str, expected: &str) {
     let text = format!(
@@ -51,12 +42,9 @@ fn assert_passes(fault: &str, expected: &str) {
           phases: [{{name: calm, for: 3m}}, {{name: fault, for: 10m, faults: [{{{fault}}}]}}],
           expect: [{expected}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let cluster = cluster();
+    let (scenario, cluster) = (read_scenario(&text), load_manifest(CLUSTER));
     assert_eq!(validate(&scenario, &cluster), []);
-    let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
-    let prepared = PreparedScenario::new(scenario, &manifests);
+    let prepared = prepare(scenario, cluster);
     for seed in 1..=2 {
         let run = started::run(&prepared, seed);
         let expectations = &run.expectations;

@@ -5,11 +5,10 @@
 //! When the engine finds nothing left to do, it has listed every provider and checked every
 //! machine. These tests also compare with the true state of the simulated clouds.
 
-use crate::api_faults::{self, LIMIT, fork_before};
-use quorate_manifest::time::Span;
+use crate::api_faults::{self, fork_before};
+use crate::worlds::{KEEP, LIMIT, has_converged};
 use quorate_model::call::Verb;
 use quorate_model::resource::ResourceId;
-use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_world::cloud::CallerResult;
 use quorate_world::world::{AppliedFault, CrashPoint, SimWorld};
@@ -30,24 +29,19 @@ struct FinalState {
 
 /// Returns a world in which the orchestrator starts to build the cluster, and the API faults that are active.
 fn started_world(seed: u64) -> (SimWorld, Vec<AppliedFault>) {
-    let interval = Span::from_secs(30);
-    let mut world = api_faults::world(seed, Mode::Keep { interval });
+    let mut world = api_faults::world(seed, KEEP);
     world.start_orchestrator();
     let faults = api_faults::begin(&mut world, seed, "crash");
     (world, faults)
 }
 
-fn is_built(world: &SimWorld) -> bool {
-    world.converged_at().is_some()
-}
-
 /// Runs until the cluster is complete, and ends the faults.
 fn complete(world: &mut SimWorld, faults: Vec<AppliedFault>, of: &str) {
-    if !is_built(world) {
-        world.run_until(LIMIT, is_built);
+    if !has_converged(world) {
+        world.run_until(LIMIT, has_converged);
     }
     assert!(
-        is_built(world),
+        has_converged(world),
         "{of}: not built in time: {:#?}",
         world.notes().iter().rev().take(12).collect::<Vec<_>>()
     );
@@ -72,18 +66,12 @@ fn final_state(world: &SimWorld) -> FinalState {
 /// Checks the invariants that apply with and without a crash.
 fn check_invariants(world: &SimWorld, of: &str) {
     assert_eq!(world.monitor().violations(), [], "{of}");
-    assert_eq!(
-        world.monitor().replaced(),
-        [],
-        "{of}: nothing is made twice"
-    );
+    let replaced = world.monitor().replaced();
+    assert_eq!(replaced, [], "{of}: nothing is made twice");
     let in_flight = JournalState::replay(world.journal()).in_flight;
     let made = in_flight.iter().find(|(_, verb)| **verb == Verb::Create);
     assert_eq!(made, None, "{of}: what was made is in doubt for ever");
-    assert!(
-        world.converged_at().is_some(),
-        "{of}: not at rest in the end"
-    );
+    assert!(has_converged(world), "{of}: not at rest in the end");
 }
 
 /// Returns the kind of an entry, such as `started create etcd`. Entries of one kind differ only in names.
@@ -140,12 +128,8 @@ fn crash_at_entries(
         CallerResult::NoResponse => *count,
         CallerResult::Succeeded | CallerResult::Failed(_) => 0,
     };
-    let lost: u64 = calm
-        .cloud()
-        .request_results()
-        .iter()
-        .map(lost_responses)
-        .sum();
+    let results = calm.cloud().request_results();
+    let lost: u64 = results.iter().map(lost_responses).sum();
     assert!(lost >= 4, "seed {seed}: only {lost} replies were lost");
     let expected = final_state(&calm);
     assert!(expected.owned.values().all(|count| *count == 1));
@@ -172,7 +156,7 @@ fn crash_at_entries(
         }
     };
     let mut entries = choose(before);
-    fork_before(&mut world, &mut entries, is_built, &crash);
+    fork_before(&mut world, &mut entries, has_converged, &crash);
     // The remaining entries are written after the cluster is complete.
     for entry in entries {
         crash(entry, world.clone());

@@ -3,9 +3,10 @@
 mod databases;
 mod local_volumes;
 
-use crate::passing::passing_runs;
+use crate::inputs::edited_manifest;
+use crate::passing::{count, passing_run};
 use quorate_chaos::outcome::RunOutcome;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 
 const CEPH: &str = include_str!("../../../../scenarios/manifests/ceph-zones.yaml");
 
@@ -13,13 +14,7 @@ const STORAGE: &str = "storage: { engine: rook-ceph, replicas: 3, spread: zone }
 
 /// Returns the cluster with Ceph, after these replacements in its text.
 pub(crate) fn cluster(edits: &[(&str, &str)]) -> Manifest {
-    let text = edits.iter().fold(CEPH.to_owned(), |text, (old, new)| {
-        assert!(text.contains(old), "{old}");
-        text.replace(old, new)
-    });
-    let loaded = manifest::load(text.as_bytes(), None);
-    let found = loaded.diagnostics;
-    loaded.manifest.unwrap_or_else(|| panic!("{found:#?}"))
+    edited_manifest(CEPH, edits)
 }
 
 pub(crate) const LONGHORN: (&str, &str) = ("rook-ceph", "longhorn");
@@ -40,15 +35,11 @@ fn simulate(manifest: Manifest, phases: &str, expect: &str) -> RunOutcome {
           clients: [{{name: users, through: web/https, rate: 1/s, connectTimeout: 3s}}],
           phases: [{phases}], expect: [{{measure: lost-volumes, atMost: 0}}, {expect}]}}"
     );
-    passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
+    passing_run(&scenario, manifest)
 }
 
 fn replaced(machines: u32) -> String {
     format!("{{measure: replaced, atLeast: {machines}, atMost: {machines}}}")
-}
-
-fn count(run: &RunOutcome, text: &str) -> usize {
-    run.notes.iter().filter(|it| it.text.contains(text)).count()
 }
 
 #[test]
@@ -64,11 +55,8 @@ fn powered_off_workers_keep_their_disks_during_the_outage() {
         simulate(cluster(edits), phases, &replaced(0));
     }
     // Two pods: the third worker has no volume.
-    simulate(
-        cluster(&[no_outage, LOCAL[0], LOCAL[1]]),
-        phases,
-        &replaced(1),
-    );
+    let local = cluster(&[no_outage, LOCAL[0], LOCAL[1]]);
+    simulate(local, phases, &replaced(1));
 }
 
 #[test]
@@ -136,13 +124,8 @@ fn upgrade_leaves_all_volumes_writable() {
     let phases = "{name: p, for: 1h, until: converged, changes: [{upgrade: 1.36.0}]}";
     for edits in [&[][..], &[LONGHORN]] {
         let mut manifest = cluster(edits);
-        manifest
-            .spec
-            .kubernetes
-            .as_mut()
-            .unwrap()
-            .upgrade
-            .max_unavailable = 3;
+        let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
+        kubernetes.upgrade.max_unavailable = 3;
         let run = simulate(manifest, phases, &replaced(0));
         assert_eq!(count(&run, "is not writable"), 0);
     }

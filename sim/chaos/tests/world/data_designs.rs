@@ -1,12 +1,9 @@
 //! The standard suite distinguishes designs that can keep their data from designs that cannot.
 
 use crate::data::{LOCAL, LONGHORN, cluster};
+use crate::inputs::standard_failure;
 use quorate_chaos::outcome::Verdict;
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::suite::suite;
 use quorate_manifest::manifest::{Domain, Manifest};
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 const ZONES: [&str; 3] = [
     "zone-aws-eu-central-1-eu-central-1a",
@@ -20,19 +17,13 @@ const ONE_POD: (&str, &str) = ("replicas: 2\n", "replicas: 1\n");
 const NO_TRAFFIC: (&str, &str) = ("traffic: { rate: 5/s, through: web/https }", "");
 
 fn verdict(manifest: &Manifest, failure: &str) -> Verdict {
-    let failures = suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room");
-    let found = failures.into_iter().find(|it| it.scenario.name == failure);
-    let scenario = found.unwrap_or_else(|| panic!("{failure}")).scenario;
-    let manifests = BTreeMap::from([("m".to_owned(), manifest.clone())]);
-    PreparedScenario::new(scenario, &manifests).run(1).verdict
+    standard_failure(manifest, failure).run(1).verdict
 }
 
 /// Returns the number of zones whose loss the cluster does not survive.
 fn fatal_zones(manifest: &Manifest) -> usize {
-    let zones = ZONES.iter();
-    zones
-        .filter(|zone| verdict(manifest, zone) != Verdict::Pass)
-        .count()
+    let is_fatal = |zone: &&str| verdict(manifest, zone) != Verdict::Pass;
+    ZONES.into_iter().filter(is_fatal).count()
 }
 
 #[test]
@@ -40,10 +31,8 @@ fn only_replica_is_lost_with_its_disk() {
     let mut manifest = cluster(&[LONGHORN, ("replicas: 3, spread", "replicas: 1, spread")]);
     manifest.spec.workloads[0].replicas = 3;
     assert_eq!(verdict(&manifest, "disk-workers"), Verdict::FailSafety);
-    assert_eq!(
-        verdict(&cluster(&[LONGHORN]), "disk-workers"),
-        Verdict::Pass
-    );
+    let replicated = cluster(&[LONGHORN]);
+    assert_eq!(verdict(&replicated, "disk-workers"), Verdict::Pass);
     assert_eq!(verdict(&cluster(&LOCAL), "disk-workers"), Verdict::Pass);
 }
 

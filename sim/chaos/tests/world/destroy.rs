@@ -2,7 +2,8 @@
 //! and while the orchestrator crashes at any journal entry. This applies to complete and to partly built clusters.
 //! Afterwards the cluster can be built again.
 
-use crate::api_faults::{self, LIMIT, fork_before};
+use crate::api_faults::{self, fork_before};
+use crate::worlds::{LIMIT, has_exited};
 use quorate_manifest::time::Time;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -12,10 +13,6 @@ use std::collections::BTreeSet;
 
 /// The maximum number of attempts to destroy a cluster.
 const MAX_ATTEMPTS: u32 = 6;
-
-fn has_exited(world: &SimWorld) -> bool {
-    world.engine_exit().is_some()
-}
 
 fn run_to_end(world: &mut SimWorld) {
     world.run_until(LIMIT, has_exited);
@@ -32,11 +29,8 @@ fn started_world(seed: u64) -> SimWorld {
 fn built(seed: u64) -> SimWorld {
     let mut world = started_world(seed);
     run_to_end(&mut world);
-    assert_eq!(
-        world.engine_exit(),
-        Some(&EngineExit::Converged),
-        "seed {seed}"
-    );
+    let exit = world.engine_exit();
+    assert_eq!(exit, Some(&EngineExit::Converged), "seed {seed}");
     world
 }
 
@@ -72,16 +66,10 @@ fn assert_destroyed(world: &SimWorld, of: &str) {
     let left: Vec<_> = world.cloud().owned().collect();
     assert!(left.is_empty(), "{of}: {left:#?}");
     assert_eq!(world.monitor().violations(), [], "{of}");
-    assert_eq!(
-        world.journal().last(),
-        Some(&JournalEntry::Destroyed),
-        "{of}"
-    );
-    let ledger = JournalState::replay(world.journal());
-    assert!(
-        ledger.prepared.is_empty() && ledger.peers.is_empty(),
-        "{of}"
-    );
+    let last = world.journal().last();
+    assert_eq!(last, Some(&JournalEntry::Destroyed), "{of}");
+    let state = JournalState::replay(world.journal());
+    assert!(state.prepared.is_empty() && state.peers.is_empty(), "{of}");
 }
 
 #[test]
@@ -132,12 +120,8 @@ fn destroy_removes_a_partly_built_cluster() {
         assert_destroyed(&world, &of);
     };
     let mut entries = BTreeSet::from_iter((2..=count).step_by(5));
-    fork_before(
-        &mut started_world(seed),
-        &mut entries,
-        has_exited,
-        destroy_after,
-    );
+    let mut world = started_world(seed);
+    fork_before(&mut world, &mut entries, has_exited, destroy_after);
     assert_eq!(entries, BTreeSet::new(), "the same journal as before");
 }
 
@@ -155,7 +139,7 @@ fn apply_builds_a_destroyed_cluster_again() {
             world.set_mode(Mode::Apply);
             world.start_orchestrator();
             let limit = Time(world.now().0 + LIMIT.0);
-            world.run_until(limit, |world| world.engine_exit().is_some());
+            world.run_until(limit, has_exited);
             assert_eq!(world.engine_exit(), Some(&EngineExit::Converged), "{of}");
             let again = (world.cloud().owned().count(), world.voters_by_provider());
             assert_eq!(again, first, "{of}");

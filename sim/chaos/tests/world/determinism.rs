@@ -2,17 +2,16 @@
 //!
 //! `ci/checks/determinism` compares all scenarios across two processes. These tests must not depend on expectations.
 
+use crate::inputs::standard_failure;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;
 use quorate_chaos::scenario::Scenario;
-use quorate_chaos::suite::{SuiteFailure, suite};
 use quorate_manifest::document;
 use quorate_manifest::manifest::{self, Manifest};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::Arc;
 
 /// The seed of the golden transcripts.
 const GOLDEN_SEED: u64 = 1;
@@ -122,13 +121,7 @@ const COPIED: [&str; 3] = [
 fn run_in_a_cloned_world_equals_the_run_in_a_fresh_world() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let cluster = manifest(&dir, "manifests/three-clouds.yaml");
-    let failures = suite(&Arc::new(cluster.clone()), "m").expect("the mesh has room");
-    let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
-    let is_copied = |failure: &&SuiteFailure| COPIED.contains(&&*failure.scenario.name);
-    let copied = failures.iter().filter(is_copied);
-    let copied = copied.map(|one| PreparedScenario::new(one.scenario.clone(), &manifests));
-    let copied: Vec<PreparedScenario> = copied.collect();
-    assert_eq!(copied.len(), COPIED.len());
+    let copied = COPIED.map(|name| standard_failure(&cluster, name));
     for seed in [1, 2] {
         let started = copied[0].start(seed);
         for prepared in &copied {

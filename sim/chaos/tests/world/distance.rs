@@ -2,9 +2,10 @@
 //!
 //! The figures were measured in the lab, with an application that has two tiers and takes 8 ms without delay.
 
+use crate::inputs::load_manifest;
 use crate::passing::passing_runs;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_manifest::manifest::{self, Manifest, ServiceRouting, WorkloadObject};
+use quorate_manifest::manifest::{Manifest, ServiceRouting, WorkloadObject};
 use quorate_model::scheduling::pod_template;
 use std::sync::Arc;
 
@@ -20,8 +21,7 @@ fn cluster(is_local: bool, avoids: bool) -> Manifest {
         .replace("@SECOND_ZONE@", "# ")
         .replace("@LOCAL@", if is_local { "" } else { "# " })
         .replace("@DEGRADED@", &avoids.to_string());
-    let loaded = manifest::load(text.as_bytes(), None);
-    loaded.manifest.expect("the manifest is valid")
+    load_manifest(&text)
 }
 
 fn baseline() -> Manifest {

@@ -2,10 +2,9 @@
 //!
 //! The old records must stay until resolvers query the new name servers.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest};
 use crate::passing::passing_runs;
-use quorate_manifest::manifest::{self, Manifest};
-
-const BEFORE: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+use quorate_manifest::manifest::Manifest;
 
 const SCENARIO: &str = "
 apiVersion: quorate.dev/v1
@@ -39,7 +38,6 @@ fn after(before: &Manifest) -> Manifest {
 
 #[test]
 fn dns_records_move_to_other_name_servers_without_a_failed_request() {
-    let loaded = manifest::load(BEFORE.as_bytes(), None);
-    let before = loaded.manifest.expect("the manifest is sound");
+    let before = load_manifest(THREE_CLOUDS);
     passing_runs(SCENARIO, [("after", after(&before)), ("before", before)], 3);
 }

@@ -3,12 +3,11 @@
 //!
 //! Each API server gets a certificate for the new name and restarts, one at a time. In etcd, only the leadership moves.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest};
 use crate::passing::passing_runs;
 use quorate_chaos::outcome::RunOutcome;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeSet;
-
-const AFTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const SCENARIO: &str = "
 apiVersion: quorate.dev/v1
@@ -61,16 +60,10 @@ fn restarted(run: &RunOutcome) -> BTreeSet<&str> {
 
 #[test]
 fn api_moves_to_load_balancers_and_a_name_during_writes() {
-    let loaded = manifest::load(AFTER.as_bytes(), None);
-    let after = loaded.manifest.expect("the manifest is sound");
+    let after = load_manifest(THREE_CLOUDS);
     let manifests = [("before", before(&after)), ("after", after)];
     for run in passing_runs(SCENARIO, manifests, 3) {
-        assert_eq!(
-            restarted(&run).len(),
-            3,
-            "seed {}: {:#?}",
-            run.seed,
-            run.notes
-        );
+        let (seed, notes) = (run.seed, &run.notes);
+        assert_eq!(restarted(&run).len(), 3, "seed {seed}: {notes:#?}");
     }
 }

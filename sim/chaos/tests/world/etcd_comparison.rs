@@ -111,37 +111,21 @@ fn compare_by_distance(rows: impl Iterator<Item = ComputedLoss>) {
         let losses = simulate_losses(known.members, (false, false), (one_way, Span::from_ms(1)));
         let what = |name: &str| format!("{} x {} ms {name}", known.members, known.rtt_ms);
         let detection = SampleSummary::of(&losses.detection);
-        assert_near(
-            &what("detection mean"),
-            detection.mean,
-            known.detection[0],
-            0.02,
-        );
-        assert_near(
-            &what("detection p50"),
-            detection.p50,
-            known.detection[1],
-            0.03,
-        );
-        assert_near(
-            &what("detection p99"),
-            detection.p99,
-            known.detection[2],
-            0.03,
-        );
         let leaderless = SampleSummary::of(&losses.leaderless_one_election);
-        assert_near(
-            &what("leaderless mean"),
-            leaderless.mean,
-            known.leaderless[0],
-            0.03,
-        );
-        assert_near(
-            &what("leaderless p99"),
-            leaderless.p99,
-            known.leaderless[1],
-            0.03,
-        );
+        for (name, ours, theirs, tolerance) in [
+            ("detection mean", detection.mean, known.detection[0], 0.02),
+            ("detection p50", detection.p50, known.detection[1], 0.03),
+            ("detection p99", detection.p99, known.detection[2], 0.03),
+            (
+                "leaderless mean",
+                leaderless.mean,
+                known.leaderless[0],
+                0.03,
+            ),
+            ("leaderless p99", leaderless.p99, known.leaderless[1], 0.03),
+        ] {
+            assert_near(&what(name), ours, theirs, tolerance);
+        }
         let ties = losses.share_near_ties();
         println!(
             "{}: {ties:.4} beside {}",
@@ -189,13 +173,8 @@ fn leader_loss_of_a_real_etcd() {
     let mut over = 0.0;
     for known in MEASURED.iter().filter(|row| row.fault == "all") {
         let losses = losses_with_lease(known.members);
-        let leader = SampleSummary::of(&losses.leader);
-        assert_near(
-            "median of a real etcd",
-            leader.p50 / 1e3,
-            known.leader_s[1],
-            0.10,
-        );
+        let median = SampleSummary::of(&losses.leader).p50 / 1e3;
+        assert_near("median of a real etcd", median, known.leader_s[1], 0.10);
         over += losses.share_over(2_000.0) / 2.0;
     }
     println!("over 2 s: {over:.3}");

@@ -1,16 +1,13 @@
 //! What clients see of a failure with the failover agents, compared with the same cluster without them.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest, read_scenario};
+use crate::passing::time_of;
 use crate::processes::{impact, secs};
 use crate::started;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest;
 use quorate_manifest::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const PARTITION: &str = "do: net.partition, between: [{provider: htz}, {provider: rack}]";
 const RACK_LOST: &str = "do: net.partition, where: {provider: rack}";
@@ -29,22 +26,12 @@ fn simulate([first, second]: [&str; 2], fault: &str) -> RunOutcome {
                    {{name: loss, for: 150s, faults: [{{{fault}, at: 5s, for: 90s}}]}}],
           expect: [{{measure: replaced, atMost: 0}}, {{measure: pods-missing, of: web, atMost: 2m}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let manifests = [("first", first), ("second", second)].map(|(name, text)| {
-        let loaded = manifest::load(text.as_bytes(), None);
-        (name.to_owned(), loaded.manifest.expect("it is sound"))
-    });
-    let run = started::run(
-        &PreparedScenario::new(scenario, &BTreeMap::from(manifests)),
-        1,
-    );
-    assert!(
-        run.verdict.is_acceptable(),
-        "{:?}: {:?}",
-        run.verdict,
-        run.expectations
-    );
+    let manifests = [("first", first), ("second", second)];
+    let manifests = manifests.map(|(name, text)| (name.to_owned(), load_manifest(text)));
+    let prepared = PreparedScenario::new(read_scenario(&text), &BTreeMap::from(manifests));
+    let run = started::run(&prepared, 1);
+    let (verdict, expectations) = (run.verdict, &run.expectations);
+    assert!(verdict.is_acceptable(), "{verdict:?}: {expectations:?}");
     run
 }
 
@@ -90,10 +77,8 @@ fn no_endpoint_is_removed_when_all_workers_are_lost() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
     let run = simulate([&manifest; 2], "do: net.partition, where: {role: worker}");
     assert!(!has_note(&run, "stops traffic to"));
-    assert!(has_note(
-        &simulate([&manifest; 2], RACK_LOST),
-        "stops traffic to"
-    ));
+    let run = simulate([&manifest; 2], RACK_LOST);
+    assert!(has_note(&run, "stops traffic to"));
 }
 
 #[test]
@@ -139,10 +124,8 @@ fn clients_do_not_notice_the_broken_pods_of_an_avoided_provider() {
     let manifest = with_failover(THREE_CLOUDS, "{degraded: false}");
     let avoiding = manifest.replace("type: static", "type: static\n      avoid: true");
     let fault = "do: pods.partition, where: {provider: rack, pick: all}";
-    assert_eq!(
-        recovery(&simulate([&manifest, &avoiding], fault)),
-        Span::ZERO
-    );
+    let run = simulate([&manifest, &avoiding], fault);
+    assert_eq!(recovery(&run), Span::ZERO);
     assert!(recovery(&simulate([&avoiding, &manifest], fault)) >= secs(60));
 }
 
@@ -151,13 +134,7 @@ fn clients_do_not_notice_the_broken_pods_of_an_avoided_provider() {
 fn witnesses_remove_endpoints_without_waiting_for_another_tick() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
     let run = simulate([&manifest; 2], RACK_LOST);
-    let at = |words| {
-        run.notes
-            .iter()
-            .find(|it| it.text.contains(words))
-            .unwrap()
-            .at
-    };
+    let at = |words| time_of(&run, words).unwrap();
     let took = at("stops traffic to").since(at("partition"));
     assert!((800..1_050).contains(&took.as_ms()), "{took}");
 }

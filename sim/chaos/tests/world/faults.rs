@@ -1,20 +1,18 @@
 //! Simulated faults have realistic effects: a frozen leader stops leading, reads need a quorum, DNS records fail with
 //! their provider, and an orchestrator may observe at any instant. A fault without a possible target is rejected.
 
-use crate::processes::{cluster, impact, scenario, secs, simulate};
-use quorate_chaos::run::{PreparedScenario, validate};
+use crate::inputs::{THREE_CLOUDS, load_manifest, prepare};
+use crate::processes::{assert_refused, cluster, impact, scenario, secs, simulate};
+use crate::worlds::{KEEP, converge_within, new_world};
+use quorate_chaos::run::validate;
 use quorate_chaos::scenario::ClientRequest;
-use quorate_manifest::manifest;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use quorate_model::random::Seed;
-use quorate_reconcile::engine::Mode;
 use quorate_world::fault::Fault;
-use quorate_world::world::{SimWorld, WorldSettings};
+use quorate_world::world::SimWorld;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 #[test]
 fn frozen_leader_leaves_no_leader_from_the_freeze_to_the_election() {
@@ -41,12 +39,11 @@ fn frozen_leader_leaves_no_leader_from_the_freeze_to_the_election() {
 fn reads_and_writes_of_the_api_fail_without_a_quorum_of_etcd() {
     let fault =
         r#"{"do":"process.pause","process":"etcd","where":{"pick":"all"},"at":"10s","for":"30s"}"#;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster())]);
     for asks in [ClientRequest::Read, ClientRequest::Write] {
         let mut scenario = scenario(fault);
         scenario.phases[0].duration = Duration(secs(60));
         scenario.clients[0].asks = asks;
-        let run = PreparedScenario::new(scenario, &manifests).run(4);
+        let run = prepare(scenario, cluster()).run(4);
         let failed = impact(&run.series.costs[0], "all").failed;
         // Out of 20 requests per second for 30 s.
         assert!(failed > 500, "{asks:?}: {failed}");
@@ -83,10 +80,7 @@ fn name_servers_stay_frozen_when_another_outage_of_their_provider_ends() {
         5,
         secs(60),
     );
-    let all = run
-        .clients
-        .iter()
-        .find(|clients| clients.population == "all");
+    let all = run.clients.iter().find(|it| it.population == "all");
     let failed = all.expect("they sent requests").failed;
     // 20 requests per second fail for 30 s, not just for 5 s.
     assert!(failed > 400, "{failed}");
@@ -126,12 +120,7 @@ fn fault_without_a_possible_target_is_refused() {
         ),
     ];
     for (fault, path, says) in refused {
-        let found = validate(&scenario(&fault), &cluster());
-        let [one] = &found[..] else {
-            panic!("{fault}: {found:#?}");
-        };
-        assert_eq!((one.code, one.path.as_str()), ("no-target", path));
-        assert!(one.message.contains(says), "{fault}: {}", one.message);
+        assert_eq!(assert_refused(&fault, "no-target", says), path);
     }
     let some_workers = r#"{"role":"worker","pick":"one"}"#;
     let accepted = [
@@ -155,24 +144,14 @@ fn fault_without_a_possible_target_is_refused() {
 /// Returns a built cluster with all control plane nodes at `aws`, which lists a destroyed machine as stopped for a
 /// while.
 fn built_at_aws(seed: u64) -> SimWorld {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let mut manifest = loaded.manifest.expect("the manifest is sound");
+    let mut manifest = load_manifest(THREE_CLOUDS);
     let pools = &mut manifest.spec.node_pools;
     pools.retain(|pool| !["control-htz", "control-gcp"].contains(&pool.name.as_str()));
     let aws = pools.iter_mut().find(|pool| pool.name == "control-aws");
     aws.expect("it is left").count = Some(3);
-    let interval = secs(30);
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest: Arc::new(manifest),
-        seed: Seed(seed),
-        mode: Mode::Keep { interval },
-        repair_timeout: secs(300),
-        restart_delay: secs(5),
-    });
+    let mut world = new_world(Arc::new(manifest), seed, KEEP);
     world.start_orchestrator();
-    let limit = world.now() + secs(4 * 3_600);
-    world.run_until(limit, |world| world.converged_at().is_some());
-    assert!(world.converged_at().is_some(), "seed {seed}");
+    converge_within(&mut world, secs(4 * 3_600));
     world
 }
 
@@ -180,18 +159,14 @@ fn built_at_aws(seed: u64) -> SimWorld {
 fn orchestrator_that_observes_before_the_election_replaces_the_leader_after_it() {
     for seed in 1..=3 {
         let mut world = built_at_aws(seed);
-        let run = |world: &mut SimWorld, span: Span| {
-            let until = world.now() + span;
-            world.run(until);
-        };
-        run(&mut world, secs(60));
+        world.run(world.now() + secs(60));
         world.stop_orchestrator();
         let fault = r#"{"do":"node.destroy","where":{"role":"control-plane","pick":"leader"}}"#;
         let fault: Fault = serde_json::from_str(fault).expect("a fault");
         let hit = world.start_fault(&fault, &mut Seed(seed).stream("leader", "fault-target"));
         assert!(hit.is_ok(), "one leads");
         world.start_orchestrator();
-        run(&mut world, secs(1_800));
+        world.run(world.now() + secs(1_800));
         assert_eq!(world.monitor().violations(), [], "seed {seed}");
         let voters = world.voters_by_provider();
         assert_eq!(voters, BTreeMap::from([("aws".to_owned(), 3)]), "{seed}");

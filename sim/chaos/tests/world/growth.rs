@@ -1,8 +1,9 @@
 //! A pool scales up while clients use its workload. A new machine becomes a backend of the load balancers before it has
 //! joined the cluster, and no request fails because of that.
 
+use crate::inputs::load_manifest;
 use crate::passing::passing_runs;
-use quorate_manifest::manifest;
+use quorate_manifest::manifest::Manifest;
 
 const CLUSTER: &str = "
 apiVersion: quorate.dev/v1
@@ -37,13 +38,11 @@ expect:
 
 #[test]
 fn worker_that_has_not_joined_yet_costs_no_request() {
-    let loaded = manifest::load(CLUSTER.as_bytes(), None);
-    let cluster = loaded.manifest.expect("the manifest is sound");
-    passing_runs(SCENARIO, [("cluster", cluster)], 4);
+    passing_runs(SCENARIO, [("cluster", load_manifest(CLUSTER))], 4);
 }
 
 /// Returns a cluster with a tainted pool, followed by two pools that accept the pods, the first at another provider.
-fn with_three_pools() -> manifest::Manifest {
+fn with_three_pools() -> Manifest {
     let text = CLUSTER.replace(
         "  nodePools:\n",
         "    - { name: htz, type: hetzner, credentials: { env: TOKEN }, networkCidr: 10.10.0.0/16 }
@@ -52,8 +51,7 @@ fn with_three_pools() -> manifest::Manifest {
     - { name: cheap, provider: htz, region: fsn1, machineType: cx33, image: u, autoscale: { min: 0, max: 8 }, roles: [worker] }
 ",
     );
-    let loaded = manifest::load(text.as_bytes(), None);
-    loaded.manifest.expect("the manifest is sound")
+    load_manifest(&text)
 }
 
 /// Adds 11 pods of one core each. A node has capacity for 3, and the two existing nodes for 2 more in total.
@@ -94,14 +92,10 @@ fn next_pool_grows_if_a_provider_is_sold_out_or_lost() {
   - { measure: machines, of: w, in: grow, atLeast: 5 }
   - { measure: machines, of: w, in: grow, atMost: 5 }
   - { measure: machines, of: w, in: shrink, atMost: 2 }";
-    burst(
-        "{ do: provider.stock-out, where: { provider: htz }, for: 11m }",
-        expect,
-    );
-    burst(
-        "{ do: provider.outage, where: { provider: htz }, for: 11m }",
-        expect,
-    );
+    for verb in ["provider.stock-out", "provider.outage"] {
+        let fault = format!("{{ do: {verb}, where: {{ provider: htz }}, for: 11m }}");
+        burst(&fault, expect);
+    }
 }
 
 #[test]
@@ -113,11 +107,6 @@ fn hosts_that_a_change_adds_join_the_cluster() {
     - { name: own, provider: rack, hosts: [{ address: 203.0.113.9 }], roles: [worker] }
 ",
     );
-    let load = |text: &str| {
-        manifest::load(text.as_bytes(), None)
-            .manifest
-            .expect("it is sound")
-    };
     let scenario = "
 apiVersion: quorate.dev/v1
 kind: Scenario
@@ -126,11 +115,8 @@ manifest: cluster
 phases: [{ name: grow, for: 15m, until: converged, changes: [{ apply: more }] }]
 expect: [{ measure: machines, of: own, atLeast: 1 }]
 ";
-    passing_runs(
-        scenario,
-        [("cluster", load(CLUSTER)), ("more", load(&with_rack))],
-        1,
-    );
+    let (cluster, more) = (load_manifest(CLUSTER), load_manifest(&with_rack));
+    passing_runs(scenario, [("cluster", cluster), ("more", more)], 1);
 }
 
 #[test]
@@ -156,7 +142,6 @@ expect:
         let text = format!(
             "{text}    - {{ name: db, data: {{ size: 1Gi }} }}\n  storage: {{ engine: {engine}, replicas: 3, spread: node }}\n"
         );
-        let cluster = manifest::load(text.as_bytes(), None).manifest;
-        passing_runs(scenario, [("cluster", cluster.expect("it is valid"))], 1);
+        passing_runs(scenario, [("cluster", load_manifest(&text))], 1);
     }
 }

@@ -1,10 +1,9 @@
 //! The standard suite respects the webhooks, PodDisruptionBudgets and majorities of imported workloads.
 
+use crate::inputs::{load_manifest, standard_failure};
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::suite::{left_out, suite};
-use quorate_manifest::manifest::{self, Manifest};
-use std::collections::BTreeMap;
+use quorate_chaos::suite::left_out;
+use quorate_manifest::manifest::Manifest;
 use std::sync::Arc;
 
 /// A cluster whose pool `w` has this size.
@@ -28,15 +27,7 @@ spec:
   resilience: {{ rto: 7m }}
 "
     );
-    let loaded = manifest::load(text.as_bytes(), None);
-    Arc::new(loaded.manifest.expect("the manifest is valid"))
-}
-
-fn run(manifest: &Arc<Manifest>, failure: &str) -> RunOutcome {
-    let failures = suite(manifest, "m").expect("the mesh has room");
-    let found = failures.into_iter().find(|it| it.scenario.name == failure);
-    let manifests = BTreeMap::from([("m".to_owned(), Manifest::clone(manifest))]);
-    PreparedScenario::new(found.expect("the suite has it").scenario, &manifests).run(1)
+    Arc::new(load_manifest(&text))
 }
 
 fn assert_cause(run: &RunOutcome, part: &str) {
@@ -54,16 +45,13 @@ fn webhook_that_refuses_its_own_pod_is_the_cause_and_all_victims_are_listed() {
     let mut manifest = cluster("count: 1", &workloads);
     // Otherwise, the listener without a backend would be the cause.
     Arc::make_mut(&mut manifest).spec.load_balancers.clear();
-    let run = run(&manifest, "node-w");
+    let run = standard_failure(&manifest, "node-w").run(1);
     assert_cause(
         &run,
         "the webhook gate.example.com is down and refuses new pods, including its own",
     );
-    let affected = run
-        .diagnosis
-        .affected
-        .iter()
-        .map(|it| (&*it.name, it.recovers));
+    let affected = run.diagnosis.affected.iter();
+    let affected = affected.map(|it| (&*it.name, it.recovers));
     assert_eq!(Vec::from_iter(affected), [("gate", false), ("web", false)]);
 }
 
@@ -71,7 +59,7 @@ fn webhook_that_refuses_its_own_pod_is_the_cause_and_all_victims_are_listed() {
 fn overlapping_budgets_stop_an_upgrade() {
     let web = "{ name: web, replicas: 4, object: { budgets: [{ name: shop/a, rule: { minAvailable: 1 } }, \
                { name: shop/b, rule: { maxUnavailable: 50% } }] } }";
-    let run = run(&cluster("count: 2", web), "upgrade");
+    let run = standard_failure(&cluster("count: 2", web), "upgrade").run(1);
     assert_cause(&run, "PodDisruptionBudget shop/a shares a pod");
     assert_eq!(run.diagnosis.blocking_budgets, ["shop/a", "shop/b"]);
 }
@@ -83,20 +71,15 @@ fn workload_without_its_majority_serves_no_request() {
             "{{ name: queue, replicas: 2, traffic: {{ rate: 2/s, through: front/https }}, \
              object: {{ kind: StatefulSet, pod: {{ requests: {{ cpu: 3000 }} }}, needs: {needs} }} }}"
         );
-        run(&cluster("count: 2", &queue), "node-w")
+        standard_failure(&cluster("count: 2", &queue), "node-w").run(1)
     };
     assert_eq!(lose_one_of_two("{ count: 1 }").verdict, Verdict::Pass);
     let run = lose_one_of_two("majority");
     assert_cause(&run, "it needs 2 of its 2 pods for a majority");
-    let mut missed = run
-        .expectations
-        .iter()
-        .filter(|it| !it.verdict.is_acceptable());
-    assert!(
-        missed.any(|it| it.name.starts_with("recovery")),
-        "{:#?}",
-        run.expectations
-    );
+    let expectations = &run.expectations;
+    let mut missed = expectations.iter().filter(|it| !it.verdict.is_acceptable());
+    let misses_recovery = missed.any(|it| it.name.starts_with("recovery"));
+    assert!(misses_recovery, "{expectations:#?}");
 }
 
 #[test]

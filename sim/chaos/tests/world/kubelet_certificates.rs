@@ -1,14 +1,15 @@
 //! The serving certificates of kubelets over the lifetime of a cluster.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_manifest::manifest::{self, Manifest};
+use crate::inputs::load_manifest;
+use crate::worlds::{has_exited, new_world};
+use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
-use quorate_model::random::Seed;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::EngineExit;
-use quorate_world::world::{SimWorld, WorldSettings};
+use quorate_world::world::SimWorld;
 use std::sync::Arc;
 
 const ON: &str = ", kubelet: {serverTLSBootstrap: true}";
@@ -27,18 +28,12 @@ spec:
     - {name: cp, provider: htz, region: fsn1, machineType: cx33, count: 3, roles: [control-plane]}
     - {name: w, provider: htz, region: fsn1, machineType: cx33, count: 1, roles: [worker]}
 ";
-    let loaded = manifest::load(text.replace("SETTINGS", settings).as_bytes(), None);
-    Arc::new(with_few_heartbeats(loaded.manifest.expect("it is valid")))
+    let manifest = load_manifest(&text.replace("SETTINGS", settings));
+    Arc::new(with_few_heartbeats(manifest))
 }
 
 fn world(settings: &str) -> SimWorld {
-    SimWorld::new(&WorldSettings {
-        manifest: manifest(settings),
-        seed: Seed(1),
-        mode: Mode::Apply,
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    })
+    new_world(manifest(settings), 1, Mode::Apply)
 }
 
 /// Runs `apply`, and returns its calls, one on each line.
@@ -46,13 +41,9 @@ fn apply(world: &mut SimWorld) -> String {
     let before = world.journal().len();
     world.set_mode(Mode::Apply);
     world.start_orchestrator();
-    world.run_until(world.now() + HOUR, |world| world.engine_exit().is_some());
-    assert_eq!(
-        world.engine_exit(),
-        Some(&EngineExit::Converged),
-        "{:#?}",
-        world.notes()
-    );
+    world.run_until(world.now() + HOUR, has_exited);
+    let exit = world.engine_exit();
+    assert_eq!(exit, Some(&EngineExit::Converged), "{:#?}", world.notes());
     assert_eq!(world.monitor().violations(), []);
     world.stop_orchestrator();
     let call = |entry: &JournalEntry| match entry {

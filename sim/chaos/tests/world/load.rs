@@ -1,14 +1,8 @@
 //! The effects of load and of dependencies: pods with a request limit, responses that depend on other services, and
 //! databases with replication lag.
 
+use crate::inputs::{THREE_CLOUDS, edited_manifest, prepare, read_scenario};
 use crate::started;
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest;
-use std::collections::BTreeMap;
-
-const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// The manifest lines of the shop and of its database.
 const WEB: &str = "traffic: { rate: 40/s, through: web/https }";
@@ -23,22 +17,10 @@ fn simulate(lines: &[(&str, &str)], phases: &str, expect: &[&str]) -> Vec<Option
           phases: [{phases}], expect: [{}]}}",
         expect.join(", ")
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let mut cluster = CLUSTER.to_owned();
-    for (old, new) in lines {
-        assert!(cluster.contains(old), "{old}");
-        cluster = cluster.replace(old, new);
-    }
-    let cluster = manifest::load(cluster.as_bytes(), None).manifest;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster.expect("it is sound"))]);
-    let run = started::run(&PreparedScenario::new(scenario, &manifests), 1);
-    let outcomes = run.expectations.iter();
-    let skipped = run.expectations.len() - expect.len();
-    outcomes
-        .skip(skipped)
-        .map(|outcome| outcome.value)
-        .collect()
+    let cluster = edited_manifest(THREE_CLOUDS, lines);
+    let run = started::run(&prepare(read_scenario(&text), cluster), 1);
+    let outcomes = &run.expectations[run.expectations.len() - expect.len()..];
+    outcomes.iter().map(|outcome| outcome.value).collect()
 }
 
 /// The share of requests that succeeded in each of two phases, in per cent.
@@ -90,11 +72,8 @@ fn lost_primary_costs_its_last_writes_and_a_replica_rebuild() {
         "{measure: lost-writes, atMost: 0}",
     ];
     let lose = |node| {
-        simulate(
-            &[(ORDERS, replicated)],
-            &phases.replace("NODE", node),
-            &expect,
-        )
+        let phases = phases.replace("NODE", node);
+        simulate(&[(ORDERS, replicated)], &phases, &expect)
     };
     // The seed decides which of the two nodes has the primary.
     let mut losses = ["workers-htz/1", "workers-htz/2"].map(lose);

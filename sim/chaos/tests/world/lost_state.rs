@@ -1,38 +1,21 @@
 //! The orchestrator's journal is lost while the cluster runs. A journal rebuilt from an observation leads to an empty
 //! plan, and every node keeps its address.
 
-use quorate_manifest::manifest;
-use quorate_manifest::time::{Span, Time};
-use quorate_model::random::Seed;
-use quorate_reconcile::engine::Mode;
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::worlds::{KEEP, LIMIT, converge_within, new_world};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
-use quorate_world::world::{SimWorld, WorldSettings};
+use quorate_world::world::SimWorld;
 use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-
-const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
 
 #[test]
 fn grown_cluster_is_adopted_without_changes() {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let grown = Arc::new(loaded.manifest.expect("the manifest is sound"));
+    let grown = Arc::new(load_manifest(THREE_CLOUDS));
     let mut small = (*grown).clone();
     let mut pools = small.spec.node_pools.iter_mut();
     let workers = pools.find(|pool| pool.name == "workers-htz");
     workers.expect("it is there").count = Some(1);
-    let interval = Span::from_secs(30);
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest: Arc::new(small),
-        seed: Seed(1),
-        mode: Mode::Keep { interval },
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    });
-    let settled = |world: &mut SimWorld| {
-        world.run_until(LIMIT, |world| world.converged_at().is_some());
-        assert!(world.converged_at().is_some(), "{:#?}", world.notes());
-    };
+    let mut world = new_world(Arc::new(small), 1, KEEP);
+    let settled = |world: &mut SimWorld| converge_within(world, LIMIT.since(world.now()));
     world.start_orchestrator();
     settled(&mut world);
     world.set_manifest(&grown);
@@ -43,7 +26,7 @@ fn grown_cluster_is_adopted_without_changes() {
     assert_eq!(second.expect("the last").0.as_str(), "shop/workers-htz/2");
 
     world.restart_without_journal();
-    world.set_mode(Mode::Keep { interval });
+    world.set_mode(KEEP);
     world.start_orchestrator();
     settled(&mut world);
     let changes = |entry: &&JournalEntry| matches!(entry, JournalEntry::Started { .. });

@@ -1,14 +1,9 @@
 //! Faults under which machines keep running: slow disks and CPUs, expired certificates, and partitioned pods.
 
-use crate::processes::{cluster, impact, scenario, secs, simulate};
-use quorate_chaos::run::{PreparedScenario, validate};
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest;
+use crate::inputs::{THREE_CLOUDS, load_manifest, prepare, read_scenario};
+use crate::passing::count;
+use crate::processes::{assert_node_is_lost_and_returns, assert_refused, impact, secs, simulate};
 use quorate_manifest::time::{Span, Time};
-use std::collections::BTreeMap;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 #[test]
 fn leader_with_a_slow_disk_leads_until_it_cannot_send_heartbeats() {
@@ -48,16 +43,7 @@ fn slow_processors_delay_requests_until_clients_give_up() {
 fn expired_certificate_of_a_kubelet_loses_the_node() {
     let fault = r#"{"do":"certificate.expire","process":"kubelet","where":{"name":"w-a/1"},"at":"10s","for":"90s"}"#;
     let run = simulate(fault, 7, secs(120));
-    let cost = &run.series.costs[0];
-    let [lost] = cost.not_ready[..] else {
-        panic!("its lease runs out: {cost:?}");
-    };
-    assert!((secs(30)..secs(70)).contains(&lost), "{lost}");
-    let [back] = cost.ready[..] else {
-        panic!("it is renewed: {cost:?}");
-    };
-    assert!(back < secs(15), "{back}");
-    assert_eq!(impact(cost, "all").failed, 0);
+    assert_node_is_lost_and_returns(&run.series.costs[0]);
 }
 
 #[test]
@@ -67,9 +53,7 @@ fn clients_refuse_an_api_server_with_an_expired_certificate() {
     let felt = impact(&run.series.costs[0], "all");
     // Load balancers do not verify the certificate, so a third of the 600 requests reach that API server.
     assert!((120..280).contains(&felt.failed), "{}", felt.failed);
-    let notes = run.notes.iter();
-    let mut causes = notes.filter(|note| note.text.contains("(certificate)"));
-    assert!(causes.next().is_some(), "{:?}", run.notes);
+    assert!(count(&run, "(certificate)") > 0, "{:?}", run.notes);
 }
 
 #[test]
@@ -97,19 +81,14 @@ fn pods_that_are_cut_off_fail_on_ready_nodes() {
         phases: [{name: cut, for: 3m, faults: [
             {do: pods.partition, where: {role: worker}, at: 30s, for: 90s}]}],
         expect: [{measure: pods-missing, of: web, atMost: 0s}]}"#;
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let cluster = manifest::load(THREE_CLOUDS.as_bytes(), None).manifest;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster.expect("it is sound"))]);
-    let run = PreparedScenario::new(scenario, &manifests).run(2);
+    let run = prepare(read_scenario(text), load_manifest(THREE_CLOUDS)).run(2);
     assert!(run.verdict.is_acceptable(), "{:?}", run.expectations);
     let shop = impact(&run.series.costs[0], "shop");
     // Of the 1,800 requests, only those succeed that go to a pod on the node that received them.
     assert!(shop.failed > 700, "{}", shop.failed);
     let after = shop.recovery_after_end.expect("it ended");
     assert!(after < secs(20), "{after}");
-    let mut notes = run.notes.iter();
-    assert!(!notes.any(|note| note.text.contains("NotReady")));
+    assert_eq!(count(&run, "NotReady"), 0);
 }
 
 #[test]
@@ -147,11 +126,6 @@ fn impossible_fault_of_a_running_machine_is_reported() {
         ),
     ];
     for (fault, code, says) in cases {
-        let found = validate(&scenario(fault), &cluster());
-        let [one] = &found[..] else {
-            panic!("{fault}: {found:#?}");
-        };
-        assert_eq!(one.code, code, "{fault}");
-        assert!(one.message.contains(says), "{fault}: {}", one.message);
+        assert_refused(fault, code, says);
     }
 }

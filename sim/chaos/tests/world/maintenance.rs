@@ -1,29 +1,23 @@
 //! Machines that require a reboot are rebooted one at a time, once, and only in the maintenance window.
 
-use quorate_manifest::manifest::{self, Maintenance, MaintenanceWindow, SystemUpdates};
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::worlds::{KEEP, has_exited, new_world};
+use quorate_manifest::manifest::{Maintenance, MaintenanceWindow, SystemUpdates};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::{Span, Time};
-use quorate_model::random::Seed;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::{Topology, TopologyInputs};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::EngineExit;
-use quorate_world::world::{CrashPoint, SimWorld, WorldSettings};
+use quorate_world::world::{CrashPoint, SimWorld};
 use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-
-const KEEP: Mode = Mode::Keep {
-    interval: Span::from_secs(30),
-};
 
 /// The time at which the maintenance window opens.
 const OPENS: Time = Time(3_600 * 1_000_000_000);
 
 /// Returns a cluster one minute before its window opens, and its machines.
 fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let mut manifest = loaded.manifest.expect("the manifest is sound");
+    let mut manifest = load_manifest(THREE_CLOUDS);
     manifest.spec.maintenance = Some(Maintenance {
         window: MaintenanceWindow {
             days: Vec::new(),
@@ -36,13 +30,7 @@ fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
     let manifest = Arc::new(manifest);
     let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
     let machines = topology.nodes.iter().map(|node| node.id.clone()).collect();
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest,
-        seed: Seed(seed),
-        mode: KEEP,
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    });
+    let mut world = new_world(manifest, seed, KEEP);
     world.start_orchestrator();
     world.run(Time(OPENS.0 - 60 * 1_000_000_000));
     assert!(world.converged_at().is_some(), "{:#?}", world.notes());
@@ -52,11 +40,7 @@ fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
 /// Runs until no machine requires a reboot and all nodes are schedulable.
 fn complete(world: &mut SimWorld, machines: &[ResourceId]) {
     let at_rest = |world: &SimWorld| {
-        let needs_reboot = |machine| {
-            world
-                .boots(machine)
-                .is_none_or(|(_, needs_reboot)| needs_reboot)
-        };
+        let needs_reboot = |machine| world.boots(machine).is_none_or(|(_, is_due)| is_due);
         let nodes = world.kube().node_statuses();
         !world.is_changing()
             && world.nodes_ready()
@@ -85,7 +69,7 @@ fn machines_reboot_one_by_one_in_the_window_and_etcd_keeps_its_quorum() {
     world.stop_orchestrator();
     world.set_mode(Mode::Apply);
     world.start_orchestrator();
-    world.run_until(OPENS, |world| world.engine_exit().is_some());
+    world.run_until(OPENS, has_exited);
     assert_eq!(world.engine_exit(), Some(&EngineExit::Converged));
     assert_eq!(boots(&world, &machines), before);
 

@@ -1,11 +1,8 @@
 //! An operator's mistakes and broken logins cost no machine, and intended changes are still carried out.
 
+use crate::inputs::{load_manifest, prepare, read_scenario};
 use crate::started;
 use quorate_chaos::outcome::Verdict;
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::{document, manifest};
-use std::collections::BTreeMap;
 
 const CLUSTER: &str = include_str!("../../../../ci/searches/operator-mistakes.yaml");
 
@@ -20,11 +17,7 @@ fn timeline_of(cluster: &str, faults: &str) -> String {
           phases: [{{name: faults, for: 25m, faults: [{faults}]}}, {{name: healed, for: 1h, until: converged}}],
           expect: [{{measure: lost-writes, atMost: 0}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let cluster = manifest::load(cluster.as_bytes(), None).manifest;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster.expect("the manifest is valid"))]);
-    let run = started::run(&PreparedScenario::new(scenario, &manifests), 1);
+    let run = started::run(&prepare(read_scenario(&text), load_manifest(cluster)), 1);
     let notes = run.notes.iter().map(|note| format!("{}\n", note.text));
     let notes: String = notes.collect();
     assert_eq!(run.verdict, Verdict::Pass, "{notes}{:#?}", run.expectations);

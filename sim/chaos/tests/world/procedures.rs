@@ -1,30 +1,18 @@
 //! Node procedures in a whole cluster, driven by the engine. They are interrupted between two changes while clients
 //! keep writing.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest, prepare, read_scenario};
 use crate::started;
+use crate::worlds::new_world;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest::{self, Manifest};
 use quorate_manifest::time::{Span, Time};
-use quorate_model::random::Seed;
 use quorate_reconcile::engine::Mode;
-use quorate_world::world::{SimWorld, WorldSettings};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const UPGRADE: &str = "changes: [{upgrade: 1.36.1}], faults: [";
 const RESTORE: &str =
     "changes: [{at: 30s, restore: disk}], faults: [{do: node.destroy, where: {pool: control-htz}},
                        {do: node.destroy, where: {pool: control-aws}}, ";
-
-fn cluster() -> Manifest {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    loaded.manifest.expect("the manifest is sound")
-}
 
 fn run(operation: &str, fault: &str, step: u32) -> RunOutcome {
     let text = format!(
@@ -34,10 +22,8 @@ fn run(operation: &str, fault: &str, step: u32) -> RunOutcome {
                    {{name: healed, for: 1h, until: converged}}, {{name: after, for: 1m}}],
           expect: [{{measure: availability, of: kubectl, in: after, atLeast: 100%}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster())]);
-    started::run(&PreparedScenario::new(scenario, &manifests), 1)
+    let cluster = load_manifest(THREE_CLOUDS);
+    started::run(&prepare(read_scenario(&text), cluster), 1)
 }
 
 /// Interrupts the operation at every `every`-th step, until it has no more steps.
@@ -74,13 +60,7 @@ fn upgrade_and_restore_finish_after_an_interruption_at_every_step() {
 
 #[test]
 fn clone_of_a_world_continues_its_procedures() {
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest: Arc::new(cluster()),
-        seed: Seed(1),
-        mode: Mode::Apply,
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    });
+    let mut world = new_world(Arc::new(load_manifest(THREE_CLOUDS)), 1, Mode::Apply);
     world.start_orchestrator();
     let mut cloned = world.clone();
     for second in 1..=600 {

@@ -1,21 +1,19 @@
 //! Processes of a simulated cluster are killed or frozen: tests of their restarts, of the effect on clients, and of
 //! process faults that a scenario must not contain.
 
+use crate::inputs::{edited_manifest, load_manifest, prepare, read_scenario};
 use crate::started;
 use quorate_chaos::outcome::{ClientImpact, FaultCost, RunOutcome};
-use quorate_chaos::run::{PreparedScenario, validate};
+use quorate_chaos::run::validate;
 use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
-use std::collections::BTreeMap;
 
 const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-switches.yaml");
 
 pub(crate) fn cluster() -> Manifest {
-    let loaded = manifest::load(CLUSTER.as_bytes(), None);
-    loaded.manifest.expect("the manifest is sound")
+    load_manifest(CLUSTER)
 }
 
 /// A scenario with one phase of four minutes and these faults.
@@ -28,8 +26,7 @@ pub(crate) fn scenario(faults: &str) -> Scenario {
          \"phases\":[{{\"name\":\"p\",\"for\":\"4m\",\"faults\":[{faults}]}}],\
          \"expect\":[{{\"measure\":\"lost-writes\",\"atMost\":0}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    read.unwrap_or_else(|found| panic!("{found:#?}")).value
+    read_scenario(&text)
 }
 
 /// Runs the scenario with a phase of this length, and with an additional client group for each load balancer.
@@ -46,8 +43,7 @@ fn simulate_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOu
         alone.through = format!("edge/api@lb-{letter}/1");
         scenario.clients.push(alone);
     }
-    let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
-    let run = started::run(&PreparedScenario::new(scenario, &manifests), seed);
+    let run = started::run(&prepare(scenario, cluster), seed);
     assert!(run.verdict.is_acceptable(), "{:?}", run.expectations);
     run
 }
@@ -55,6 +51,30 @@ fn simulate_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOu
 pub(crate) fn impact<'a>(cost: &'a FaultCost, of: &str) -> &'a ClientImpact {
     let found = cost.clients.iter().find(|impact| impact.population == of);
     found.unwrap_or_else(|| panic!("{of} is one of {:?}", cost.clients))
+}
+
+/// Asserts that a scenario with this fault has exactly one finding, with this code and text. Returns its path.
+pub(crate) fn assert_refused(fault: &str, code: &str, says: &str) -> String {
+    let found = validate(&scenario(fault), &cluster());
+    let [one] = &found[..] else {
+        panic!("{fault}: {found:#?}");
+    };
+    assert_eq!(one.code, code, "{fault}");
+    assert!(one.message.contains(says), "{fault}: {}", one.message);
+    one.path.as_str().to_owned()
+}
+
+/// Asserts that one node is NotReady from the expiry of its Lease until the fault ends, and that no request fails.
+pub(crate) fn assert_node_is_lost_and_returns(cost: &FaultCost) {
+    let [lost] = cost.not_ready[..] else {
+        panic!("its lease runs out: {cost:?}");
+    };
+    assert!((secs(30)..secs(70)).contains(&lost), "{lost}");
+    let [back] = cost.ready[..] else {
+        panic!("it is renewed: {cost:?}");
+    };
+    assert!(back < secs(15), "{back}");
+    assert_eq!(impact(cost, "all").failed, 0);
 }
 
 pub(crate) fn secs(n: u64) -> Span {
@@ -155,11 +175,8 @@ fn killed_load_balancer_restarts_before_dns_changes() {
         secs(60),
     );
     let cost = &run.series.costs[0];
-    assert!(
-        impact(cost, "a").recovery < Span::from_ms(700),
-        "{:?}",
-        cost.clients
-    );
+    let recovery = impact(cost, "a").recovery;
+    assert!(recovery < Span::from_ms(700), "{:?}", cost.clients);
     assert_eq!(impact(cost, "b").failed, 0);
 }
 
@@ -171,12 +188,8 @@ fn paused_load_balancer_accepts_connections_without_responding() {
         secs(60),
     );
     let cost = &run.series.costs[0];
-    let a = impact(cost, "a");
-    assert!(
-        a.recovery >= secs(19) && a.recovery < secs(23),
-        "{}",
-        a.recovery
-    );
+    let recovery = impact(cost, "a").recovery;
+    assert!((secs(19)..secs(23)).contains(&recovery), "{recovery}");
     assert_eq!(impact(cost, "b").failed, 0);
     let all = impact(cost, "all");
     assert!(all.failed > 0, "a taken connection is not tried elsewhere");
@@ -197,16 +210,7 @@ fn paused_kubelet_loses_the_node_and_a_killed_one_does_not() {
     let killed = simulate(&fault("kill", ""), 7, secs(120));
     assert_eq!(killed.series.costs[0].not_ready, []);
     let hung = simulate(&fault("pause", r#","for":"90s""#), 7, secs(120));
-    let cost = &hung.series.costs[0];
-    let [lost] = cost.not_ready[..] else {
-        panic!("its lease runs out: {cost:?}");
-    };
-    assert!((secs(30)..secs(70)).contains(&lost), "{lost}");
-    let [back] = cost.ready[..] else {
-        panic!("it speaks again: {cost:?}");
-    };
-    assert!(back < secs(15), "{back}");
-    assert_eq!(impact(cost, "all").failed, 0);
+    assert_node_is_lost_and_returns(&hung.series.costs[0]);
 }
 
 #[test]
@@ -261,7 +265,6 @@ fn second_name_server_responds_when_the_first_is_down() {
     let both = r#"[{"name":"ns1.example.net","endpoint":"/a"},{"name":"ns2.example.net","endpoint":"/b"}]"#;
     names.endpoint = None;
     names.name_servers = serde_json::from_str(both).unwrap();
-    let manifests = BTreeMap::from([("m".to_owned(), manifest)]);
     for what in [r#"process.pause","process":"name-server"#, "dns.outage"] {
         let impact_of = |pick: &str| {
             let fault = format!(
@@ -271,7 +274,7 @@ fn second_name_server_responds_when_the_first_is_down() {
             scenario.clients[0].caches = true;
             scenario.clients[0].timeout = "5s".parse().unwrap();
             scenario.phases[0].duration = Duration(secs(90));
-            let run = started::run(&PreparedScenario::new(scenario, &manifests), 8);
+            let run = started::run(&prepare(scenario, manifest.clone()), 8);
             impact(&run.series.costs[0], "all").clone()
         };
         // The resolver waits for the unreachable name server once, for 2 s.
@@ -310,12 +313,7 @@ fn impossible_process_fault_is_reported() {
         ),
     ];
     for (fault, code, says) in cases {
-        let found = validate(&scenario(fault), &cluster());
-        let [one] = &found[..] else {
-            panic!("{fault}: {found:#?}");
-        };
-        assert_eq!(one.code, code, "{fault}");
-        assert!(one.message.contains(says), "{fault}: {}", one.message);
+        assert_refused(fault, code, says);
     }
     let mut measured = scenario("");
     measured.round_trips = serde_json::from_str(r#"[{"between":["a","x"],"rtt":"1ms"}]"#).unwrap();
@@ -327,9 +325,8 @@ fn leader_without_responses_is_replaced_before_it_steps_down() {
     let fault = r#"{"do":"net.partition","between":[{"role":"control-plane","pick":"leader"},
         {"role":"control-plane"}],"symmetric":false,"at":"10s","for":"20s"}"#;
     // etcd's default timing, which the real machines in the measurement below used.
-    let text = CLUSTER.replace("80ms, election: 800ms", "100ms, election: 1s");
-    assert_ne!(text, CLUSTER);
-    let cluster = manifest::load(text.as_bytes(), None).manifest.unwrap();
+    let timing = ("80ms, election: 800ms", "100ms, election: 1s");
+    let cluster = edited_manifest(CLUSTER, &[timing]);
     let run = |seed| simulate_on(cluster.clone(), fault, seed, secs(40));
     let mut waits: Vec<Span> = (1..=7)
         .filter_map(|seed| run(seed).series.costs[0].election)

@@ -1,12 +1,13 @@
 //! Quiet time is skipped, but events that depend on the calendar still happen on their date.
 
 use crate::api_faults;
+use crate::inputs::{load_manifest, prepare, read_scenario};
+use crate::worlds::{KEEP, has_converged, has_exited};
 use quorate_chaos::outcome::Verdict;
 use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::{ExpectedAmount, Scenario};
+use quorate_chaos::scenario::ExpectedAmount;
 use quorate_manifest::time::{Span, Time};
 use quorate_manifest::units::Duration;
-use quorate_manifest::{document, manifest};
 use quorate_model::call::{CaRotationStage, CertificateAge};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::engine::Mode;
@@ -22,8 +23,7 @@ const DAY: Span = Span::from_secs(86_400);
 
 /// Returns the ten-year scenario, cut to its first weeks.
 fn first_weeks(weeks: u64) -> PreparedScenario {
-    let read = document::read::<Scenario>(TEN_YEARS.as_bytes(), &[]);
-    let mut scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
+    let mut scenario = read_scenario(TEN_YEARS);
     let end = Duration(DAY.times(7 * weeks));
     for phase in &mut scenario.phases {
         phase.duration = end;
@@ -33,10 +33,17 @@ fn first_weeks(weeks: u64) -> PreparedScenario {
     let expectations = &mut scenario.expect;
     // The minimum numbers of crashes and of replaced machines apply only to the full ten years.
     expectations.retain(|expected| !matches!(expected.at_least, Some(ExpectedAmount::Count(_))));
-    let cluster = manifest::load(MAINTAINED.as_bytes(), None).manifest;
-    let cluster = cluster.expect("the manifest is valid");
-    let manifests = BTreeMap::from([(scenario.manifest.clone(), cluster)]);
-    PreparedScenario::new(scenario, &manifests)
+    prepare(scenario, load_manifest(MAINTAINED))
+}
+
+/// Waits until an observation that started after the last skip finds nothing to do.
+fn converge_again(world: &mut SimWorld) {
+    let from = world.now() + Span::from_secs(10);
+    world.run_until(from + HOUR, |world| {
+        let last = world.monitor().converged().last();
+        has_converged(world) && last.is_some_and(|at| *at >= from)
+    });
+    assert!(has_converged(world), "{:#?}", world.notes());
 }
 
 #[test]
@@ -61,28 +68,19 @@ fn three_weeks_with_reboots_and_an_upgrade_take_a_few_hours() {
 
 #[test]
 fn certificates_are_renewed_before_they_expire_in_skipped_time() {
-    let interval = Span::from_secs(30);
-    let mut world = api_faults::world(1, Mode::Keep { interval });
+    let mut world = api_faults::world(1, KEEP);
     world.start_orchestrator();
     let control_planes = ["control-htz", "control-aws", "control-gcp"];
     let control_planes = control_planes.map(|pool| ResourceId::new(format!("shop/{pool}/1")));
     let mut expiries: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
     for day in 0..260 {
-        // Wait until an observation that started after the skip finds nothing to do.
-        let from = world.now() + Span::from_secs(10);
-        world.run_until(from + HOUR, |world| {
-            let last = world.monitor().converged().last();
-            world.converged_at().is_some() && last.is_some_and(|at| *at >= from)
-        });
-        assert!(world.converged_at().is_some(), "{:#?}", world.notes());
+        converge_again(&mut world);
         world.skip_time(world.skippable());
         for machine in &control_planes {
             let report = world.certificates(machine).expect("a control plane");
             assert_ne!(report.age, CertificateAge::Expired, "{machine}: {day}");
-            expiries
-                .entry(machine)
-                .or_default()
-                .insert(report.expires_s);
+            let seen = expiries.entry(machine).or_default();
+            seen.insert(report.expires_s);
         }
     }
     assert!(
@@ -96,8 +94,7 @@ fn certificates_are_renewed_before_they_expire_in_skipped_time() {
 
 #[test]
 fn cas_are_replaced_before_they_expire_in_skipped_time() {
-    let interval = Span::from_secs(30);
-    let mut world = api_faults::world(1, Mode::Keep { interval });
+    let mut world = api_faults::world(1, KEEP);
     // This gives three sets of CAs in two months, which normally takes sixteen years.
     world.set_ca_life(DAY.times(30));
     world.start_orchestrator();
@@ -105,12 +102,7 @@ fn cas_are_replaced_before_they_expire_in_skipped_time() {
     let nodes = nodes.map(|pool| ResourceId::new(format!("shop/{pool}/1")));
     let mut sets: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
     for day in 0..50 {
-        let from = world.now() + Span::from_secs(10);
-        world.run_until(from + HOUR, |world| {
-            let last = world.monitor().converged().last();
-            world.converged_at().is_some() && last.is_some_and(|at| *at >= from)
-        });
-        assert!(world.converged_at().is_some(), "{:#?}", world.notes());
+        converge_again(&mut world);
         for node in &nodes {
             let report = world.ca_report(node).expect("a node");
             assert_eq!(report.age, CertificateAge::Fresh, "{node}: {day}");
@@ -129,7 +121,7 @@ fn expiry_of_the_cas_takes_the_cluster_down() {
     let mut world = api_faults::world(2, Mode::Apply);
     world.set_ca_life(DAY.times(3));
     world.start_orchestrator();
-    world.run_until(world.now() + HOUR, |world| world.engine_exit().is_some());
+    world.run_until(world.now() + HOUR, has_exited);
     world.run(world.now() + Span::from_secs(120));
     // No orchestrator is running to replace the CAs.
     let control_plane = ResourceId::new("shop/control-htz/1");

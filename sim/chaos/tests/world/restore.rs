@@ -1,25 +1,19 @@
 //! `etcd restore` in a scenario: two of three control plane nodes are lost permanently, the third starts a new cluster,
 //! and the run reports how many acknowledged writes were lost.
 
+use crate::inputs::{THREE_CLOUDS, load_manifest, prepare, read_scenario};
 use crate::started;
 use quorate_chaos::outcome::{ExpectationOutcome, RunOutcome, Verdict};
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::scenario::Scenario;
-use quorate_manifest::document;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
-use std::collections::BTreeMap;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 const TWO_LOST: &str = "{do: node.destroy, where: {pool: control-htz}},
                         {do: node.destroy, where: {pool: control-aws}}";
 
 /// Returns the manifest with this snapshot interval.
 fn cluster(snapshots: Span) -> Manifest {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let mut manifest = loaded.manifest.expect("the manifest is sound");
+    let mut manifest = load_manifest(THREE_CLOUDS);
     let kubernetes = manifest.spec.kubernetes.as_mut();
     let etcd = &mut kubernetes.expect("it has one").etcd;
     etcd.snapshots.every = Duration(snapshots);
@@ -38,10 +32,7 @@ fn run(faults: &str, restore: &str, snapshots: Span, heals: bool) -> RunOutcome 
           expect: [{{measure: availability, of: kubectl, in: after, atLeast: 99%}},
                    {{measure: lost-writes, atMost: 9999}}]}}"
     );
-    let read = document::read::<Scenario>(text.as_bytes(), &[]);
-    let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
-    let manifests = BTreeMap::from([("m".to_owned(), cluster(snapshots))]);
-    started::run(&PreparedScenario::new(scenario, &manifests), 1)
+    started::run(&prepare(read_scenario(&text), cluster(snapshots)), 1)
 }
 
 fn outcome<'a>(run: &'a RunOutcome, name: &str) -> &'a ExpectationOutcome {

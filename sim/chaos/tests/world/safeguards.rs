@@ -2,40 +2,30 @@
 //! the manifest removes something.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_manifest::manifest::{self, Manifest};
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::worlds::{KEEP, converge_within, new_world};
+use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
-use quorate_model::random::Seed;
-use quorate_reconcile::engine::{Mode, Safeguards};
+use quorate_reconcile::engine::Safeguards;
 use quorate_reconcile::journal::JournalEntry;
-use quorate_world::world::{SimWorld, WorldSettings};
+use quorate_world::world::SimWorld;
 use std::sync::Arc;
 
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 const UPGRADED: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
 
 fn manifest(text: &str) -> Manifest {
-    let loaded = manifest::load(text.as_bytes(), None);
-    with_few_heartbeats(loaded.manifest.expect("the manifest is sound"))
+    with_few_heartbeats(load_manifest(text))
 }
 
 fn converge(world: &mut SimWorld) {
-    let limit = world.now() + Span::from_secs(2 * 3_600);
-    world.run_until(limit, |world| world.converged_at().is_some());
-    assert!(world.converged_at().is_some(), "{:#?}", world.notes());
+    converge_within(world, Span::from_secs(2 * 3_600));
     assert_eq!(world.monitor().violations(), []);
 }
 
 fn protected_world() -> SimWorld {
     let mut manifest = manifest(THREE_CLOUDS);
     manifest.spec.protect = Some(true);
-    let interval = Span::from_secs(30);
-    let mut world = SimWorld::new(&WorldSettings {
-        manifest: Arc::new(manifest),
-        seed: Seed(1),
-        mode: Mode::Keep { interval },
-        repair_timeout: Span::from_secs(300),
-        restart_delay: Span::from_secs(5),
-    });
+    let mut world = new_world(Arc::new(manifest), 1, KEEP);
     world.set_safeguards(Safeguards {
         notice: Span::from_secs(300),
         ..Safeguards::default()

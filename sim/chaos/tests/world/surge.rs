@@ -2,46 +2,33 @@
 //! fewer than normal, and end at exactly their normal size.
 
 use crate::few_heartbeats::with_few_heartbeats;
-use quorate_manifest::manifest::{self, Manifest, Role};
-use quorate_manifest::time::{Span, Time};
-use quorate_model::random::Seed;
-use quorate_reconcile::engine::Mode;
-use quorate_world::world::{SimWorld, WorldSettings};
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::worlds::{KEEP, LIMIT, has_converged, new_world};
+use quorate_manifest::manifest::{Manifest, Role};
+use quorate_manifest::time::Span;
+use quorate_world::world::SimWorld;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const OLD: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-const NEW: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
+const UPGRADED: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
 
 /// The interval at which pool sizes are sampled. It suffices because machines exist for minutes.
 const INTERVAL: Span = Span::from_secs(1);
 
-/// The deadline by which every run must be complete.
-const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
-
 fn manifest(text: &str) -> Manifest {
-    let loaded = manifest::load(text.as_bytes(), None);
-    with_few_heartbeats(loaded.manifest.expect("the manifest is sound"))
+    with_few_heartbeats(load_manifest(text))
 }
 
 #[test]
 fn pools_grow_for_an_upgrade_and_shrink_after_it() {
-    let old = Arc::new(manifest(OLD));
-    let mut new = manifest(NEW);
+    let old = Arc::new(manifest(THREE_CLOUDS));
+    let mut new = manifest(UPGRADED);
     new.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 1;
     let new = Arc::new(new);
     for seed in 1..=5 {
-        let mut world = SimWorld::new(&WorldSettings {
-            manifest: Arc::clone(&old),
-            seed: Seed(seed),
-            mode: Mode::Keep {
-                interval: Span::from_secs(30),
-            },
-            repair_timeout: Span::from_secs(300),
-            restart_delay: Span::from_secs(5),
-        });
+        let mut world = new_world(Arc::clone(&old), seed, KEEP);
         world.start_orchestrator();
-        world.run_until(LIMIT, |world| world.converged_at().is_some());
+        world.run_until(LIMIT, has_converged);
         let normal = world.machines_by_pool();
 
         world.set_manifest(&new);

@@ -1,13 +1,13 @@
 //! The search finds no failure in a cluster on three clouds, and its runs reach rare states.
 
 use crate::data;
+use crate::inputs::{THREE_CLOUDS, load_manifest};
+use crate::passing::time_of;
 use quorate_chaos::run::PreparedScenario;
 use quorate_chaos::swarm::{SwarmBlock, SwarmCorpus, SwarmSeed, SwarmWorld};
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// The number of blocks to search, and the number of runs to simulate in each.
 const BLOCKS: u64 = 8;
@@ -15,8 +15,7 @@ const RUNS: u64 = 4;
 
 #[test]
 fn cluster_on_three_clouds_recovers_from_random_faults() {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
+    let cluster = Arc::new(load_manifest(THREE_CLOUDS));
     let mut reached = BTreeSet::new();
     for number in 0..BLOCKS {
         let mut block = SwarmBlock::new(number, &SwarmCorpus::default());
@@ -43,8 +42,7 @@ fn cluster_on_three_clouds_recovers_from_random_faults() {
 
 #[test]
 fn runs_that_once_failed_pass() {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
+    let cluster = Arc::new(load_manifest(THREE_CLOUDS));
     for (seed, what) in [
         (
             "1000000021.324.327",
@@ -98,17 +96,13 @@ fn assert_passes(cluster: &Arc<Manifest>, seed: &str, what: &str) {
     let seed: SwarmSeed = seed.parse().expect("a seed");
     let world = SwarmWorld::new(cluster, "m", seed.world).expect("the mesh has room");
     let run = PreparedScenario::new(world.scenario(&seed), &world.manifests()).run(seed.world);
-    assert!(
-        run.verdict.is_acceptable(),
-        "{what}: {:#?}",
-        run.expectations
-    );
+    let expectations = &run.expectations;
+    assert!(run.verdict.is_acceptable(), "{what}: {expectations:#?}");
 }
 
 #[test]
 fn new_cas_are_due_during_the_fault_phase() {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
+    let cluster = Arc::new(load_manifest(THREE_CLOUDS));
     let number = 2_000_000_005;
     let world = SwarmWorld::new(&cluster, "m", number).expect("the mesh has room");
     let mut scenarios =
@@ -120,9 +114,6 @@ fn new_cas_are_due_during_the_fault_phase() {
     let scenario = found.expect("some run replaces them");
     let lasts = scenario.phases[0].duration.0;
     let run = PreparedScenario::new(scenario, &world.manifests()).run(number);
-    let first = run
-        .notes
-        .iter()
-        .find(|note| note.text.contains("-authorities"));
-    assert!(first.is_some_and(|note| note.at.0 < lasts.0), "{first:?}");
+    let first = time_of(&run, "-authorities");
+    assert!(first.is_some_and(|at| at.0 < lasts.0), "{first:?}");
 }

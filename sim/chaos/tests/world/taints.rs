@@ -1,7 +1,8 @@
 //! A pool that runs pods gets a NoExecute taint.
 
+use crate::inputs::load_manifest;
 use crate::passing::passing_runs;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 
 const TAINT: &str = "{ key: dedicated, value: batch, effect: NoExecute }";
 const WEB: &str = "{ name: web, replicas: 6, requests: { cpu: 500m, memory: 512Mi }, traffic: { rate: 20/s, through: front/https } }";
@@ -31,8 +32,7 @@ spec:
   workloads: [{workloads}]
 "
     );
-    let loaded = manifest::load(text.as_bytes(), None);
-    loaded.manifest.expect("the manifest is valid")
+    load_manifest(&text)
 }
 
 /// Applies the taint while clients use `web`.
@@ -52,10 +52,8 @@ expect:
   - {expect}
 "
     );
-    let (old, new) = (
-        cluster("", "", workloads),
-        cluster(TAINT, general, workloads),
-    );
+    let old = cluster("", "", workloads);
+    let new = cluster(TAINT, general, workloads);
     passing_runs(&scenario, [("old", old), ("new", new)], 2);
 }
 
@@ -79,10 +77,6 @@ fn database_on_local_volumes_is_not_evicted() {
 #[test]
 fn database_that_tolerates_the_taint_stays_while_the_others_move() {
     let db = "name: db, replicas: 3, data: { size: 1Gi }, tolerations: [{ key: dedicated, operator: Exists }]";
-    apply_taint(
-        "count: 3",
-        &format!("{WEB}, {{ {db} }}"),
-        CONVERGED,
-        DB_RUNS,
-    );
+    let workloads = format!("{WEB}, {{ {db} }}");
+    apply_taint("count: 3", &workloads, CONVERGED, DB_RUNS);
 }

@@ -1,14 +1,13 @@
 //! The loss of a node is simulated for the worst nodes, wherever a seed has placed the pods.
 
+use crate::inputs::{load_manifest, standard_failure};
 use crate::started;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::results::{ChaosCampaign, ScenarioRuns, short_summary};
 use quorate_chaos::run::{PreparedScenario, validate};
-use quorate_chaos::suite::{next_seeds, suite};
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_chaos::suite::next_seeds;
+use quorate_manifest::manifest::Manifest;
 use quorate_pages::terminal::Width;
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// Returns a cluster of eight workers, in which a lost pod is replaced after six minutes. `rest` ends the `spec`.
 fn cluster(rest: &str) -> Manifest {
@@ -24,11 +23,7 @@ spec:
     - {{ name: apps, provider: htz, region: nbg1, machineType: cx33, image: debian-12, count: 8, roles: [worker] }}
 {rest}"
     );
-    let loaded = manifest::load(text.as_bytes(), None);
-    let diagnostics = loaded.diagnostics;
-    loaded
-        .manifest
-        .unwrap_or_else(|| panic!("{diagnostics:#?}"))
+    load_manifest(&text)
 }
 
 /// No node has capacity for both pods.
@@ -42,10 +37,7 @@ fn two_single_pods(rto: &str) -> Manifest {
 }
 
 fn failure(manifest: &Manifest, name: &str) -> PreparedScenario {
-    let failures = suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room");
-    let found = failures.into_iter().find(|it| it.scenario.name == name);
-    let manifests = BTreeMap::from([("m".to_owned(), manifest.clone())]);
-    PreparedScenario::new(found.expect(name).scenario, &manifests).with_risks()
+    standard_failure(manifest, name).with_risks()
 }
 
 fn affected(run: &RunOutcome) -> Vec<&str> {
@@ -120,9 +112,7 @@ fn worst_nodes_without_a_fault_for_one_machine_are_refused() {
     let manifest = two_single_pods("2m");
     let mut scenario = failure(&manifest, "leader-killed").scenario().clone();
     scenario.worst_nodes = true;
-    let codes: Vec<_> = validate(&scenario, &manifest)
-        .iter()
-        .map(|it| it.code)
-        .collect();
+    let found = validate(&scenario, &manifest);
+    let codes: Vec<_> = found.iter().map(|it| it.code).collect();
     assert_eq!(codes, ["fault-incomplete"]);
 }

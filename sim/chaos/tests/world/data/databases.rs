@@ -1,13 +1,10 @@
 //! A database on local volumes moves one replica at a time, and loses no write.
 
 use crate::data::{LOCAL, cluster};
-use crate::passing::passing_runs;
+use crate::inputs::{prepare, standard_failure};
+use crate::passing::{count, passing_run, time_of};
 use quorate_chaos::outcome::{RunOutcome, Verdict};
-use quorate_chaos::run::PreparedScenario;
-use quorate_chaos::suite::suite;
 use quorate_manifest::manifest::{Manifest, Workload};
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// Three replicas in three zones. They lag, so that a failover would lose writes.
 fn three_replicas() -> Manifest {
@@ -22,21 +19,15 @@ fn simulate(manifest: Manifest, phases: &str, machines: u32) -> RunOutcome {
             {{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}},
             {{measure: workload-down, atMost: 10s}}, {{measure: replaced, atLeast: {machines}, atMost: {machines}}}]}}"
     );
-    passing_runs(&scenario, [("m", manifest)], 1).swap_remove(0)
-}
-
-fn count(run: &RunOutcome, text: &str) -> usize {
-    run.notes.iter().filter(|it| it.text.contains(text)).count()
+    passing_run(&scenario, manifest)
 }
 
 #[test]
 fn workers_are_replaced_with_one_switchover_and_then_upgraded() {
     let replace = "{name: p, for: 1h, until: converged, changes: [{replace: [workers]}]}";
     let run = simulate(three_replicas(), replace, 3);
-    assert_eq!(
-        (count(&run, " is removed"), count(&run, "takes over")),
-        (3, 1)
-    );
+    assert_eq!(count(&run, " is removed"), 3);
+    assert_eq!(count(&run, "takes over"), 1);
     let upgrade = "{name: q, for: 1h, until: converged, changes: [{upgrade: 1.36.0}]}";
     let mut manifest = three_replicas();
     manifest.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 0;
@@ -60,16 +51,9 @@ fn orchestrator_that_is_killed_again_and_again_finishes_the_move() {
 #[test]
 fn rollback_restores_the_old_volume_while_the_new_replica_catches_up() {
     let replace = "changes: [{replace: [workers]}]";
-    let whole = simulate(
-        three_replicas(),
-        &format!("{{name: p, for: 1h, until: converged, {replace}}}"),
-        3,
-    );
-    let removal = whole
-        .notes
-        .iter()
-        .find(|it| it.text.contains(" is removed"));
-    let removed_at = removal.expect("a replica moves").at.0 / 1_000_000_000;
+    let phase = format!("{{name: p, for: 1h, until: converged, {replace}}}");
+    let removal = time_of(&simulate(three_replicas(), &phase, 3), " is removed");
+    let removed_at = removal.expect("a replica moves").0 / 1_000_000_000;
     for delay in [1, 20] {
         let scenario = format!(
             "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
@@ -78,7 +62,7 @@ fn rollback_restores_the_old_volume_while_the_new_replica_catches_up() {
               expect: [{{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}}]}}",
             removed_at + delay
         );
-        let run = passing_runs(&scenario, [("m", three_replicas())], 1).swap_remove(0);
+        let run = passing_run(&scenario, three_replicas());
         let counts = [" is removed", "has its old volume again"].map(|it| count(&run, it));
         assert_eq!(counts, [1, 1], "{delay}");
     }
@@ -90,25 +74,17 @@ fn move_continues_when_a_person_deletes_the_claim_of_a_destroyed_worker_at_once(
         {name: p, for: 10s, changes: [{replace: [workers]}], faults: [{do: node.destroy, where: {name: workers/2}}]},
         {name: q, for: 1h, until: converged, changes: [{restoreVolumes: true}]}],
         expect: [{measure: replaced, atLeast: 2}]}";
-    let run = passing_runs(scenario, [("m", three_replicas())], 1).swap_remove(0);
+    let run = passing_run(scenario, three_replicas());
     assert_eq!(count(&run, " is removed"), 2);
 }
 
 #[test]
 fn suite_replaces_the_workers_and_leaves_the_provider() {
     let manifest = three_replicas();
-    let failures = suite(&Arc::new(manifest.clone()), "m").expect("the mesh has room");
-    let manifests = BTreeMap::from([("m".to_owned(), manifest)]);
     for name in ["workers-replaced", "provider-left", "upgrade"] {
-        let found = failures.iter().find(|it| it.scenario.name == name);
-        let scenario = found.expect(name).scenario.clone();
-        let run = PreparedScenario::new(scenario, &manifests).run(1);
-        assert_eq!(
-            run.verdict,
-            Verdict::Pass,
-            "{name}: {:?}",
-            run.diagnosis.cause
-        );
+        let run = standard_failure(&manifest, name).run(1);
+        let cause = &run.diagnosis.cause;
+        assert_eq!(run.verdict, Verdict::Pass, "{name}: {cause:?}");
     }
 }
 
@@ -123,14 +99,11 @@ fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
         let scenario = serde_json::from_value(scenario).expect("a scenario");
         // The only pod of a workload is not moved without the manifest's permission.
         let single = cluster(&[LOCAL[0], ("replicas: 2\n", "replicas: 1\n")]);
-        let manifests = BTreeMap::from([("m".to_owned(), single)]);
-        PreparedScenario::new(scenario, &manifests).run(1)
+        prepare(scenario, single).run(1)
     };
     let after_wait = leave_within("1h");
-    let wait = after_wait
-        .notes
-        .iter()
-        .rfind(|it| it.text.contains(" waits "));
+    let mut notes = after_wait.notes.iter();
+    let wait = notes.rfind(|it| it.text.contains(" waits "));
     let wait = wait.expect("etcd has made a step wait");
     let during_wait = leave_within(&format!("{}ms", wait.at.0 / 1_000_000 + 100));
     for run in [after_wait, during_wait] {
@@ -168,9 +141,8 @@ fn max_takeover_seconds(manifest: &Manifest, sets: [&[u32]; 3]) -> u64 {
             "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, expect: [{{measure: lost-volumes, atMost: 0}}],
               phases: [{{name: p, for: 9m, faults: [{faults}]}}]}}"
         );
-        let run = passing_runs(&scenario, [("m", manifest.clone())], 1).swap_remove(0);
-        let note = run.notes.iter().find(|it| it.text.contains("takes over"))?;
-        Some(note.at.0 / 1_000_000_000)
+        let run = passing_run(&scenario, manifest.clone());
+        Some(time_of(&run, "takes over")?.0 / 1_000_000_000)
     });
     seconds.max().expect("one worker has the primary")
 }

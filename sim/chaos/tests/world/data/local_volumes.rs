@@ -1,6 +1,7 @@
 //! Local volumes that no database replicates move with their pods.
 
-use super::{LOCAL, cluster, count, replaced, simulate};
+use super::{LOCAL, cluster, replaced, simulate};
+use crate::passing::count;
 use quorate_manifest::manifest::Manifest;
 
 const MOVED: &str = "has moved to";
