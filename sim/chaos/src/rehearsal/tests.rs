@@ -23,6 +23,12 @@ fn real(model: &mut Model, settings: &Migration, goal: MigrationGoal) -> Migrati
     migrate(model, settings, goal, false)
 }
 
+/// Returns the number of the first step that starts with `text`.
+fn step_number(model: &Model, text: &str) -> usize {
+    let mut steps = model.steps.iter();
+    steps.position(|it| it.1.starts_with(text)).unwrap()
+}
+
 #[test]
 fn migration_survives_each_failure_at_each_step() {
     let runs: Vec<_> = all_runs(settings(), &web(), &real).collect();
@@ -195,12 +201,8 @@ fn shift_yields_to_a_rollback_and_does_not_return_to_an_unhealthy_cluster() {
         (Distortion::Offline, "no load balancer responds", 10),
     ] {
         let mut model = Model::new(&settings(), &web(), None);
-        let result = migrate(
-            &mut Distorted(&mut model, event),
-            &settings(),
-            MigrationGoal::Share(100),
-            false,
-        );
+        let mut world = Distorted(&mut model, event);
+        let result = migrate(&mut world, &settings(), MigrationGoal::Share(100), false);
         let error = result.unwrap_err().to_string();
         assert!(error.contains(message), "{error}");
         assert_eq!(model.recorded_share().percent, percent);
@@ -241,11 +243,8 @@ fn resumed_switchover_does_not_reopen_the_source_while_the_target_is_unknown() {
     for promoted in [Old, New] {
         let mut model = Model::new(&settings, &[], None);
         real(&mut model, &settings, MigrationGoal::Data(New)).unwrap();
-        let stop = model
-            .steps
-            .iter()
-            .position(|it| it.1.starts_with("run stopWrites"));
-        model.planned_fault = Some((model.steps.len() + stop.unwrap(), Fault::KilledAfter));
+        let stop = step_number(&model, "run stopWrites");
+        model.planned_fault = Some((model.steps.len() + stop, Fault::KilledAfter));
         real(&mut model, &settings, back).unwrap_err();
         model.sleep(RESTART);
         let database = model.databases.get_mut("orders").unwrap();
@@ -265,18 +264,11 @@ fn source_that_was_reopened_by_hand_loses_no_write() {
     let (settings, goal) = (settings(), MigrationGoal::Data(New));
     let mut clean = Model::new(&settings, &[], None);
     real(&mut clean, &settings, goal).unwrap();
-    let at = clean
-        .steps
-        .iter()
-        .position(|it| it.1.starts_with("run promote"))
-        .unwrap();
+    let at = step_number(&clean, "run promote");
     let mut model = Model::new(&settings, &[], Some((at, Fault::KilledBefore)));
     real(&mut model, &settings, goal).unwrap_err();
-    model
-        .databases
-        .get_mut("orders")
-        .unwrap()
-        .execute(DataCommand::Promote, Old);
+    let database = model.databases.get_mut("orders").unwrap();
+    database.execute(DataCommand::Promote, Old);
     real(&mut model, &settings, goal).unwrap();
     model.check_goal(goal);
     assert_eq!(model.violation, None);

@@ -67,16 +67,12 @@ fn has_both_faults(run: &FailingRun) -> bool {
 /// Returns the shrunk run and the number of trials.
 fn shrunk(kind: &FailureKind, max_runs: usize) -> (FailingRun, usize) {
     let mut trials = 0;
-    let left = shrink(
-        failing_run(),
-        kind,
-        max_runs,
-        &mut |runs: &[FailingRun]| {
-            let found = runs.iter().position(has_both_faults);
-            trials += found.map_or(runs.len(), |at| at + 1);
-            found
-        },
-    );
+    let mut first_failing = |runs: &[FailingRun]| {
+        let found = runs.iter().position(has_both_faults);
+        trials += found.map_or(runs.len(), |at| at + 1);
+        found
+    };
+    let left = shrink(failing_run(), kind, max_runs, &mut first_failing);
     (left, trials)
 }
 
@@ -133,11 +129,8 @@ fn files_reproduce_the_shrunk_run() {
     let [scenario, cluster] = failure.files.as_slice() else {
         panic!("a scenario and its manifest: {failure:#?}")
     };
-    assert!(
-        scenario.name.starts_with("safety-no-orphan-"),
-        "{}",
-        scenario.name
-    );
+    let name = &scenario.name;
+    assert!(name.starts_with("safety-no-orphan-"), "{name}");
     let read = document::read::<Scenario>(scenario.text.as_bytes(), &[]);
     let read = read.unwrap_or_else(|found| panic!("{}\n{found:#?}", scenario.text));
     assert_eq!(read.value.manifest, cluster.name);

@@ -174,16 +174,9 @@ fn upgrade_may_interrupt_users_of_a_database_and_loses_none_of_its_writes() {
         "../../../../scenarios/manifests/two-coasts.yaml"
     )));
     let expected = |name: &str| -> Vec<String> {
-        let failure = failures
-            .iter()
-            .find(|one| one.scenario.name == name)
-            .unwrap();
-        failure
-            .scenario
-            .expect
-            .iter()
-            .map(crate::run::expectation_name)
-            .collect()
+        let failure = failures.iter().find(|one| one.scenario.name == name);
+        let expectations = failure.unwrap().scenario.expect.iter();
+        expectations.map(crate::run::expectation_name).collect()
     };
     assert_eq!(
         expected("upgrade"),

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::run::validate;
-use crate::scenario::ScenarioStart;
+use crate::scenario::{Scenario, ScenarioStart};
 use quorate_manifest::manifest::{self, Role};
 use quorate_world::fault::FaultVerb;
 use std::collections::BTreeSet;
@@ -28,6 +28,12 @@ fn seed(world: &SwarmWorld, faults: u64) -> SwarmSeed {
     }
 }
 
+fn valid_scenario(world: &SwarmWorld, seed: &SwarmSeed) -> Scenario {
+    let scenario = world.scenario(seed);
+    assert_eq!(validate(&scenario, world.manifest()), [], "{seed}");
+    scenario
+}
+
 #[test]
 fn every_scenario_is_valid_and_follows_from_its_seed() {
     let mut verbs = BTreeSet::new();
@@ -40,12 +46,10 @@ fn every_scenario_is_valid_and_follows_from_its_seed() {
             for faults in 1..=6 {
                 let fresh = seed(&world, faults);
                 let varied = fresh.varied_by(7).varied_by(8);
-                let scenarios = [&fresh, &varied].map(|seed| world.scenario(seed));
+                let scenarios = [&fresh, &varied].map(|seed| valid_scenario(&world, seed));
                 assert_eq!(scenarios[0], again.scenario(&fresh));
                 different.push(scenarios[0] != scenarios[1]);
                 for scenario in &scenarios {
-                    let found = validate(scenario, world.manifest());
-                    assert!(found.is_empty(), "{fresh}: {found:#?}");
                     let faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
                     verbs.extend(faults.map(|fault| fault.verb));
                     starts.insert(scenario.start == ScenarioStart::Empty);
@@ -86,18 +90,12 @@ fn every_run_of_a_changing_world_has_one_operation() {
         for number in 1..=4 {
             let world = world(text, CHANGING_WORLDS + number);
             for faults in 1..=12 {
-                let scenario = world.scenario(&seed(&world, faults).varied_by(7));
-                let found = validate(&scenario, world.manifest());
-                assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+                let scenario = valid_scenario(&world, &seed(&world, faults).varied_by(7));
                 let [change] = scenario.phases[0].changes.as_slice() else {
                     panic!("{number}.{faults}: {scenario:#?}");
                 };
-                assert!(
-                    change
-                        .apply
-                        .iter()
-                        .all(|name| world.next_manifests.contains_key(name))
-                );
+                let mut applied = change.apply.iter();
+                assert!(applied.all(|name| world.next_manifests.contains_key(name)));
                 operations.extend(change.apply.clone().or(change.upgrade.clone()));
             }
         }
@@ -120,18 +118,11 @@ fn faults_of_a_moment_come_together_in_operations_of_all_kinds() {
         for number in 1..=3 {
             let world = world(text, MOMENT_WORLDS + number);
             for faults in 1..=40 {
-                let scenario = world.scenario(&seed(&world, faults));
-                let found = validate(&scenario, world.manifest());
-                assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+                let scenario = valid_scenario(&world, &seed(&world, faults));
                 let phase = &scenario.phases[0];
-                let is_routine = |verb| {
-                    matches!(
-                        verb,
-                        FaultVerb::RebootRequired | FaultVerb::CertificateExpire
-                    )
-                };
+                let routines = [FaultVerb::RebootRequired, FaultVerb::CertificateExpire];
                 let once = phase.faults.iter().filter(|fault| fault.every.is_none());
-                let once: Vec<_> = once.filter(|fault| !is_routine(fault.verb)).collect();
+                let once: Vec<_> = once.filter(|it| !routines.contains(&it.verb)).collect();
                 for pair in once.windows(2) {
                     assert_eq!(pair[0].when, pair[1].when, "{number}.{faults}");
                     let [one, other] = [0, 1].map(|at| pair[at].at.0.as_secs());
@@ -157,8 +148,7 @@ fn procedures_are_interrupted_in_operations_of_all_kinds() {
     let (mut operations, mut verbs) = (BTreeSet::new(), BTreeSet::new());
     let world = world(MANIFESTS[0], PROCEDURE_WORLDS + 1);
     for faults in 1..=150 {
-        let scenario = world.scenario(&seed(&world, faults));
-        assert_eq!(validate(&scenario, world.manifest()), [], "{faults}");
+        let scenario = valid_scenario(&world, &seed(&world, faults));
         let phase = &scenario.phases[0];
         let name =
             |it: &crate::scenario::ScenarioChange| it.apply.clone().unwrap_or(it.name().to_owned());
@@ -189,9 +179,7 @@ fn drawn_for_storage(text: &str) -> (BTreeSet<&'static str>, BTreeSet<FaultVerb>
     for number in 1..=3 {
         let world = world(text, STORAGE_WORLDS + number);
         for faults in 1..=40 {
-            let scenario = world.scenario(&seed(&world, faults));
-            let found = validate(&scenario, world.manifest());
-            assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+            let scenario = valid_scenario(&world, &seed(&world, faults));
             changes.extend(scenario.phases[0].changes.iter().map(|it| it.name()));
             verbs.extend(scenario.phases[0].faults.iter().map(|it| it.verb));
         }
@@ -218,9 +206,7 @@ fn database_on_local_volumes_moves_in_its_own_worlds() {
     for (text, number) in MANIFESTS.into_iter().zip(1..) {
         let world = world(text, DATABASE_WORLDS + number);
         for faults in 1..=40 {
-            let scenario = world.scenario(&seed(&world, faults));
-            let found = validate(&scenario, world.manifest());
-            assert!(found.is_empty(), "{number}.{faults}: {found:#?}");
+            let scenario = valid_scenario(&world, &seed(&world, faults));
             let spec = &world.manifest().spec;
             if spec.storage.is_none() && spec.workloads.iter().any(|it| it.is_database()) {
                 changes.extend(scenario.phases[0].changes.iter().map(|it| it.name()));
@@ -240,8 +226,7 @@ fn operator_makes_every_mistake_in_a_world_with_standbys() {
         let world = world(text, OPERATOR_WORLDS + number);
         assert!(world.manifest().spec.standbys.is_some(), "{number}");
         for faults in 1..=20 {
-            let scenario = world.scenario(&seed(&world, faults));
-            assert_eq!(validate(&scenario, world.manifest()), [], "{faults}");
+            let scenario = valid_scenario(&world, &seed(&world, faults));
             verbs.extend(scenario.phases[0].faults.iter().map(|it| it.verb));
         }
     }
@@ -281,8 +266,7 @@ fn only_its_own_worlds_have_existing_subnets_and_private_workers() {
         private += pools.filter(|it| it.is_private()).count();
         operations.extend(world.next_manifests.keys().cloned());
         for faults in 1..=6 {
-            let scenario = world.scenario(&seed(&world, faults));
-            assert_eq!(validate(&scenario, world.manifest()), [], "{faults}");
+            valid_scenario(&world, &seed(&world, faults));
         }
     }
     assert!(private > 2, "{private}");

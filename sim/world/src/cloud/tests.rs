@@ -197,8 +197,7 @@ fn proxy(machine: &Resource) -> Arc<Resource> {
 
 fn balancer(machine: &Resource, name: &str) -> Arc<Resource> {
     let forwards = Vec::new();
-    let spec = ResourceSpec::LoadBalancer { forwards };
-    on(machine, name, spec)
+    on(machine, name, ResourceSpec::LoadBalancer { forwards })
 }
 
 fn call(adapter: &str, verb: Verb, resource: &Arc<Resource>) -> Call {
@@ -243,6 +242,24 @@ impl CloudFixture {
     fn provider(&mut self, verb: Verb, resource: &Arc<Resource>) -> CallResult {
         let adapter = resource.provider.clone();
         self.request(call(&adapter, verb, resource))
+    }
+
+    /// Sends a request to the provider that must fail, and returns the class of its error.
+    fn failure(&mut self, verb: Verb, resource: &Arc<Resource>) -> ErrorClass {
+        class(self.provider(verb, resource))
+    }
+
+    /// Returns the state of a machine as the API of its provider shows it.
+    fn state(&mut self, machine: &Arc<Resource>) -> MachineState {
+        state(self.provider(Verb::Await, machine))
+    }
+
+    fn delete(&mut self, resource: &Arc<Resource>) {
+        self.provider(Verb::Delete, resource).expect("accepted");
+    }
+
+    fn place(&mut self, resource: &Arc<Resource>) {
+        self.cloud.place_existing(&mut self.env, resource);
     }
 
     fn host(&mut self, verb: Verb, resource: &Arc<Resource>) -> CallResult {

@@ -82,15 +82,8 @@ fn disconnected_replica_fetches_the_writes_it_missed() {
         // Four GB of writes.
         let expected = [(at(0), true), (at(10), false), (at(10_015), true)];
         assert_eq!(database.history().in_sync, expected, "{lag}");
-        assert_eq!(
-            database
-                .history()
-                .lost_writes
-                .iter()
-                .map(|lost| lost.1)
-                .sum::<u64>(),
-            0
-        );
+        let lost = database.history().lost_writes.iter();
+        assert_eq!(lost.map(|(_, writes)| writes).sum::<u64>(), 0);
     }
 }
 
@@ -99,10 +92,8 @@ fn no_failover_while_no_complete_replica_is_connected() {
     let mut database = database(200);
     simulate(&mut database, 0..10, [true, false, false]);
     assert!(simulate(&mut database, 10..100, WITHOUT_FIRST).is_empty());
-    assert_eq!(
-        (database.primary(), database.is_serving()),
-        (Some(0), false)
-    );
+    assert_eq!(database.primary(), Some(0));
+    assert!(!database.is_serving());
 }
 
 #[test]

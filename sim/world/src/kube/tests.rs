@@ -145,6 +145,13 @@ impl KubeFixture {
         id
     }
 
+    /// Deploys one pod with a volume, and returns its workload and its machine.
+    fn deploy_stateful(&mut self, mut spec: WorkloadSpec) -> (WorkloadId, EndpointId) {
+        spec.has_volume = true;
+        let id = self.deploy(spec);
+        (id, self.kube.ready_nodes(id)[0])
+    }
+
     fn run(&mut self, span: Span) {
         let until = self.env.now() + span;
         while let Some(event) = self.env.queue.pop_until(until) {
@@ -174,11 +181,8 @@ impl KubeFixture {
 
     /// The times of the notes that satisfy `predicate`.
     fn times(&self, predicate: impl Fn(&KubeNote) -> bool) -> Vec<Time> {
-        let notes = self.env.notes.iter();
-        notes
-            .filter(|(_, note)| predicate(note))
-            .map(|(at, _)| *at)
-            .collect()
+        let notes = self.env.notes.iter().filter(|(_, note)| predicate(note));
+        notes.map(|(at, _)| *at).collect()
     }
 
     fn evictions(&self) -> Vec<Time> {
@@ -190,10 +194,8 @@ impl KubeFixture {
     }
 
     fn ready(&self, machine: EndpointId) -> bool {
-        let views = self.kube.node_statuses();
-        views
-            .iter()
-            .any(|view| view.machine == machine && view.ready)
+        let nodes = self.kube.node_statuses();
+        nodes.iter().any(|it| it.machine == machine && it.ready)
     }
 
     fn serving(&self, workload: WorkloadId) -> u32 {

@@ -188,16 +188,11 @@ fn faults_of_one_link_add_up_and_end_separately() {
 #[test]
 fn packet_loss_delays_a_connection() {
     let mut net = net();
-    net.inject_fault(
-        at(0),
-        LinkEffect::Loss {
-            permille: 500,
-            larger_than: 0,
-        },
-        any,
-        any,
-        false,
-    );
+    let loss = LinkEffect::Loss {
+        permille: 500,
+        larger_than: 0,
+    };
+    net.inject_fault(at(0), loss, any, any, false);
     let slow = (0..1_000)
         .filter_map(|_| net.packet_delay(at(0), A, B))
         .filter(|d| *d > RTO_MIN)
@@ -245,12 +240,8 @@ fn fault_counts_links_like_their_pairs() {
     for _ in 0..50 {
         let mut net = SimNet::new(Seed(1), Distances::default());
         for number in 0..rng.below(6) {
-            net.add(node(
-                &number.to_string(),
-                "htz",
-                "fsn1",
-                ProviderKind::Hetzner,
-            ));
+            let name = number.to_string();
+            net.add(node(&name, "htz", "fsn1", ProviderKind::Hetzner));
         }
         let size = net.endpoints().count() as u16;
         let sides: Vec<[bool; 2]> = (0..size)

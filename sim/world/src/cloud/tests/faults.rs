@@ -3,7 +3,11 @@
 use super::super::{ApiOutage, CallerResult, CloudFault, CloudFaultId, FaultScope};
 use super::*;
 
-fn inject(world: &mut CloudFixture, scope: FaultScope, fault: CloudFault) -> CloudFaultId {
+fn inject(world: &mut CloudFixture, provider: &str, fault: CloudFault) -> CloudFaultId {
+    inject_in(world, FaultScope::provider(provider), fault)
+}
+
+fn inject_in(world: &mut CloudFixture, scope: FaultScope, fault: CloudFault) -> CloudFaultId {
     world.cloud.inject_fault(&mut world.env, scope, fault)
 }
 
@@ -20,32 +24,20 @@ fn describe_finds_a_machine_whose_create_response_was_lost() {
         let mut world = world(seed);
         world.network("dig");
         let lost = CloudFault::LostReplies { rate: 1.0 };
-        let fault = inject(&mut world, FaultScope::provider("dig"), lost);
+        let fault = inject(&mut world, "dig", lost);
         let machine = machine_at("dig", 1);
-        assert_eq!(
-            class(world.provider(Verb::Create, &machine)),
-            ErrorClass::Unknown
-        );
+        assert_eq!(world.failure(Verb::Create, &machine), ErrorClass::Unknown);
         lift(&mut world, fault);
-        let done = world.env.notes.iter().any(|note| {
-            matches!(
-                note,
-                CloudNote::Lost {
-                    was_executed: true,
-                    ..
-                }
-            )
-        });
+        let mut notes = world.env.notes.iter();
+        let done =
+            notes.any(|it| matches!(it, CloudNote::Lost { was_executed, .. } if *was_executed));
         match world.provider(Verb::Await, &machine) {
             Ok(Reply::Exists(_)) if done => created += 1,
             Ok(Reply::Absent) if !done => absent += 1,
             other => panic!("done: {done}, but {other:?}"),
         }
-        let key = (
-            AdapterId::Provider("dig".into()),
-            Verb::Create,
-            CallerResult::NoResponse,
-        );
+        let adapter = AdapterId::Provider("dig".into());
+        let key = (adapter, Verb::Create, CallerResult::NoResponse);
         assert_eq!(world.cloud.request_results()[&key], 1);
     }
     assert!(created > 15 && absent > 15, "{created} made, {absent} not");
@@ -68,15 +60,10 @@ fn repeated_create_without_idempotency_makes_a_second_machine() {
         panic!("a list")
     };
     assert_eq!(list.len(), 3, "both machines and the network");
-    world
-        .provider(Verb::Delete, &machine_at("ops", 1))
-        .expect("accepted");
+    world.delete(&machine_at("ops", 1));
     world.advance(Span::from_secs(100));
-    assert_eq!(
-        world.count(&machine_at("ops", 1)),
-        0,
-        "both go by their label"
-    );
+    let left = world.count(&machine_at("ops", 1));
+    assert_eq!(left, 0, "both go by their label");
 }
 
 #[test]
@@ -87,11 +74,7 @@ fn machines_run_while_the_api_is_down() {
     ] {
         let mut world = world(2);
         let machine = world.up("htz", 1);
-        let fault = inject(
-            &mut world,
-            FaultScope::provider("htz"),
-            CloudFault::ControlDown(down),
-        );
+        let fault = inject(&mut world, "htz", CloudFault::ControlDown(down));
         let before = world.env.now();
         assert_eq!(class(world.list("htz")), ErrorClass::Retryable);
         let took = world.env.now().since(before).as_secs();
@@ -99,10 +82,7 @@ fn machines_run_while_the_api_is_down() {
         world.host(Verb::Create, &os(&machine)).expect("ssh works");
         assert!(world.is_up(&machine));
         lift(&mut world, fault);
-        assert_eq!(
-            state(world.provider(Verb::Await, &machine)),
-            MachineState::Running
-        );
+        assert_eq!(world.state(&machine), MachineState::Running);
     }
 }
 
@@ -115,11 +95,8 @@ fn unreachable_api_executes_requests_in_flight() {
         let event = world.env.queue.pop().expect("the request travels");
         world.cloud.handle(&mut world.env, event);
     }
-    inject(
-        &mut world,
-        FaultScope::provider("azr"),
-        CloudFault::ControlDown(ApiOutage::Unreachable),
-    );
+    let unreachable = CloudFault::ControlDown(ApiOutage::Unreachable);
+    inject(&mut world, "azr", unreachable);
     world.advance(Span::from_secs(60));
     assert!(!world.env.responses.contains_key(&id));
     assert_eq!(world.count(&network), 1);
@@ -131,7 +108,7 @@ fn slow_api_responds_late_and_never_after_the_deadline() {
     let slow = CloudFault::LateReplies {
         delay: Span::from_secs(30),
     };
-    let fault = inject(&mut world, FaultScope::provider("htz"), slow);
+    let fault = inject(&mut world, "htz", slow);
     let before = world.env.now();
     world.list("htz").expect("it answers");
     let took = world.env.now().since(before).as_secs();
@@ -148,26 +125,17 @@ fn slow_api_responds_late_and_never_after_the_deadline() {
 fn no_machine_boots_while_the_data_plane_is_down() {
     let mut world = world(4);
     world.network("gcp");
-    let fault = inject(
-        &mut world,
-        FaultScope::provider("gcp").region("r1"),
-        CloudFault::DataDown,
-    );
+    let scope = FaultScope::provider("gcp").region("r1");
+    let fault = inject_in(&mut world, scope, CloudFault::DataDown);
     let machine = machine_at("gcp", 1);
     expect_exists(world.provider(Verb::Create, &machine));
     world.advance(Span::from_secs(900));
-    assert_eq!(
-        state(world.provider(Verb::Await, &machine)),
-        MachineState::Building
-    );
+    assert_eq!(world.state(&machine), MachineState::Building);
     lift(&mut world, fault);
     world.advance(Span::from_secs(100));
     assert!(world.is_up(&machine));
-    let fault = inject(
-        &mut world,
-        FaultScope::provider("gcp").zone("z1"),
-        CloudFault::DataDown,
-    );
+    let scope = FaultScope::provider("gcp").zone("z1");
+    let fault = inject_in(&mut world, scope, CloudFault::DataDown);
     assert!(world.cloud.reboot(&mut world.env, &machine.id));
     world.advance(Span::from_secs(900));
     assert!(!world.is_up(&machine));
@@ -180,11 +148,10 @@ fn no_machine_boots_while_the_data_plane_is_down() {
 fn list_fails_when_one_used_region_is_down() {
     let mut world = world(5);
     let down = CloudFault::ControlDown(ApiOutage::Unavailable);
-    let fault = inject(&mut world, FaultScope::provider("htz").region("r1"), down);
+    let scope = FaultScope::provider("htz").region("r1");
+    let fault = inject_in(&mut world, scope, down);
     assert_eq!(world.list("htz"), Ok(Reply::List(Vec::new())));
-    world
-        .cloud
-        .place_existing(&mut world.env, &network_at("htz"));
+    world.place(&network_at("htz"));
     assert_eq!(class(world.list("htz")), ErrorClass::Retryable);
     lift(&mut world, fault);
     world.list("htz").expect("a list");
@@ -193,11 +160,7 @@ fn list_fails_when_one_used_region_is_down() {
 #[test]
 fn throttled_api_has_a_smaller_burst() {
     let mut world = world(6);
-    let fault = inject(
-        &mut world,
-        FaultScope::provider("dig"),
-        CloudFault::Throttle { divisor: 125 },
-    );
+    let fault = inject(&mut world, "dig", CloudFault::Throttle { divisor: 125 });
     let machine = machine_at("dig", 1);
     let outcomes = [(); 4].map(|()| world.provider(Verb::Await, &machine));
     assert_eq!(outcomes[0], Ok(Reply::Absent));
@@ -216,7 +179,7 @@ fn rate_fault_limits_requests_until_it_ends() {
         burst: 2,
         interval: Span::from_secs(60),
     };
-    let fault = inject(&mut world, FaultScope::provider("lab"), rate);
+    let fault = inject(&mut world, "lab", rate);
     let machine = machine_at("lab", 1);
     let outcomes = [(); 3].map(|()| world.provider(Verb::Await, &machine));
     assert_eq!(outcomes[..2], [Ok(Reply::Absent), Ok(Reply::Absent)]);
@@ -231,11 +194,7 @@ fn rate_fault_limits_requests_until_it_ends() {
 #[test]
 fn failed_requests_are_not_executed() {
     let mut world = world(7);
-    let fault = inject(
-        &mut world,
-        FaultScope::provider("htz"),
-        CloudFault::Errors { rate: 1.0 },
-    );
+    let fault = inject(&mut world, "htz", CloudFault::Errors { rate: 1.0 });
     let outcome = world.provider(Verb::Create, &network_at("htz"));
     assert_eq!(class(outcome), ErrorClass::Retryable);
     assert_eq!(world.count(&network_at("htz")), 0);
@@ -247,16 +206,12 @@ fn failed_requests_are_not_executed() {
 fn quota_and_stock_out_have_their_classes_and_scopes() {
     let mut world = world(8);
     world.up("htz", 1);
-    let quota = inject(
-        &mut world,
-        FaultScope::provider("htz"),
-        CloudFault::Quota { machines: 1 },
-    );
+    let quota = inject(&mut world, "htz", CloudFault::Quota { machines: 1 });
     let outcome = world.provider(Verb::Create, &machine_at("htz", 2));
     assert_eq!(class(outcome), ErrorClass::Quota);
     lift(&mut world, quota);
     let scope = FaultScope::provider("htz").zone("z0").machine_type("small");
-    let stock = inject(&mut world, scope, CloudFault::StockOut);
+    let stock = inject_in(&mut world, scope, CloudFault::StockOut);
     let outcome = world.provider(Verb::Create, &machine_at("htz", 2));
     assert_eq!(class(outcome), ErrorClass::Capacity);
     expect_exists(world.provider(Verb::Create, &machine_at("htz", 3)));
@@ -280,13 +235,8 @@ fn an_account_has_its_own_quota() {
         expect_exists(world.provider(Verb::Create, &machine_at("lab", nth)));
     }
     let third = machine_at("lab", 3);
-    assert_eq!(
-        class(world.provider(Verb::Create, &third)),
-        ErrorClass::Quota
-    );
-    world
-        .provider(Verb::Delete, &machine_at("lab", 1))
-        .expect("accepted");
+    assert_eq!(world.failure(Verb::Create, &third), ErrorClass::Quota);
+    world.delete(&machine_at("lab", 1));
     world.advance(Span::from_secs(20));
     expect_exists(world.provider(Verb::Create, &third));
 }
@@ -296,11 +246,7 @@ fn builds_can_be_slow_or_fail() {
     let up_after = |factor: Option<f64>| {
         let mut world = world(9);
         if let Some(factor) = factor {
-            inject(
-                &mut world,
-                FaultScope::provider("lab"),
-                CloudFault::Slow { factor },
-            );
+            inject(&mut world, "lab", CloudFault::Slow { factor });
         }
         expect_exists(world.provider(Verb::Create, &machine_at("lab", 1)));
         world.advance(Span::from_secs(400));
@@ -312,15 +258,12 @@ fn builds_can_be_slow_or_fail() {
 
     let mut world = world(9);
     let fails = CloudFault::FailedBuilds { rate: 1.0 };
-    let fault = inject(&mut world, FaultScope::provider("lab"), fails);
+    let fault = inject(&mut world, "lab", fails);
     let machine = machine_at("lab", 1);
     expect_exists(world.provider(Verb::Create, &machine));
     lift(&mut world, fault);
     world.advance(Span::from_secs(60));
-    assert_eq!(
-        state(world.provider(Verb::Await, &machine)),
-        MachineState::Error
-    );
+    assert_eq!(world.state(&machine), MachineState::Error);
     assert!(!world.is_up(&machine));
 }
 

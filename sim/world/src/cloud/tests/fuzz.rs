@@ -1,7 +1,7 @@
 //! Random calls during random faults: nothing panics, no response is duplicated or late, and the same seed gives the
 //! same run.
 
-use super::super::{ApiOutage, CloudFault, FaultScope};
+use super::super::{ApiOutage, CallerResult, CloudFault, FaultScope};
 use super::*;
 use proptest::prelude::*;
 use quorate_model::random::SeededRng;
@@ -78,17 +78,11 @@ fn run(seed: u64) -> String {
     let mut world = world(seed);
     let mut rng = Seed(seed).stream("fuzz", "dice");
     for nth in 0..3 {
-        world
-            .cloud
-            .place_existing(&mut world.env, &static_host(nth, "box"));
+        world.place(&static_host(nth, "box"));
     }
     for provider in ["htz", "aws", "azr", "dig", "lab"] {
-        world
-            .cloud
-            .place_existing(&mut world.env, &network_at(provider));
-        world
-            .cloud
-            .place_existing(&mut world.env, &machine_at(provider, 1));
+        world.place(&network_at(provider));
+        world.place(&machine_at(provider, 1));
     }
     let mut active_faults = Vec::new();
     for _ in 0..150 {
@@ -140,23 +134,15 @@ fn run(seed: u64) -> String {
 /// Checks that every call got a response or was counted as lost, and that no request is left.
 fn assert_settled(world: &CloudFixture) {
     assert_eq!(world.cloud.requests_in_flight(), 0);
-    assert_eq!(
-        world.cloud.request_results().values().sum::<u64>(),
-        world.calls
-    );
-    let is_lost =
-        |result: &super::super::CallerResult| *result == super::super::CallerResult::NoResponse;
-    let tally = world.cloud.request_results().iter();
-    let lost = tally.filter(|((_, _, result), _)| is_lost(result));
+    let results = world.cloud.request_results();
+    assert_eq!(results.values().sum::<u64>(), world.calls);
+    let results = results.iter();
+    let lost = results.filter(|((_, _, result), _)| *result == CallerResult::NoResponse);
     let lost: u64 = lost.map(|(_, count)| count).sum();
     assert_eq!(lost + world.env.responses.len() as u64, world.calls);
     let mut addresses = BTreeSet::new();
-    for machine in world.cloud.machines() {
-        assert!(
-            addresses.insert(machine.address),
-            "two have {}",
-            machine.address
-        );
+    for address in world.cloud.machines().map(|it| it.address) {
+        assert!(addresses.insert(address), "two have {address}");
     }
 }
 

@@ -4,8 +4,8 @@ use super::*;
 use quorate_model::call::MachineReport;
 use quorate_model::resource::Kind;
 
-fn installed_kinds(outcome: CallResult) -> Vec<Kind> {
-    match outcome {
+fn installed_kinds(world: &mut CloudFixture, machine: &Arc<Resource>) -> Vec<Kind> {
+    match world.host(Verb::Probe, machine) {
         Ok(Reply::Machine(MachineReport { installed, .. })) => {
             installed.iter().map(|(k, _)| *k).collect()
         }
@@ -15,8 +15,14 @@ fn installed_kinds(outcome: CallResult) -> Vec<Kind> {
 
 fn add_static_host(world: &mut CloudFixture) -> Arc<Resource> {
     let host = static_host(1, "192.0.2.1");
-    world.cloud.place_existing(&mut world.env, &host);
+    world.place(&host);
     host
+}
+
+/// Starts to prepare a machine, and does not wait for the response.
+fn start_install(world: &mut CloudFixture, machine: &Resource) -> CallId {
+    let install = call("hosts", Verb::Create, &os(machine));
+    world.send(install, Span::from_secs(600))
 }
 
 fn last_change(world: &CloudFixture) -> &CloudEffect {
@@ -36,13 +42,8 @@ fn install_takes_its_time_and_needs_prerequisites() {
         (balancer(&host, "api"), 4..12),
     ];
     for (resource, _) in &steps[1..5] {
-        let outcome = world.host(Verb::Create, resource);
-        assert_eq!(
-            class(outcome),
-            ErrorClass::NotFound,
-            "{} comes too soon",
-            resource.id
-        );
+        let error = class(world.host(Verb::Create, resource));
+        assert_eq!(error, ErrorClass::NotFound, "{} is early", resource.id);
     }
     for (resource, expected) in &steps {
         let before = world.env.now();
@@ -61,7 +62,7 @@ fn install_takes_its_time_and_needs_prerequisites() {
         Kind::LoadBalancer,
         Kind::ApiProxy,
     ];
-    assert_eq!(installed_kinds(world.host(Verb::Probe, &host)), all);
+    assert_eq!(installed_kinds(&mut world, &host), all);
     assert_eq!(world.cloud.installed(&host.id).count(), 6);
 
     let changes = world.env.changes.len();
@@ -120,7 +121,7 @@ fn ssh_needs_a_path_and_a_booted_machine_at_the_address() {
     assert_eq!(class(probe(&mut world)), ErrorClass::Retryable);
     assert_eq!(world.env.now().since(before).as_secs(), 10);
     world.advance(Span::from_secs(120));
-    assert_eq!(installed_kinds(probe(&mut world)), []);
+    assert_eq!(installed_kinds(&mut world, &machine), []);
     world.env.unreachable.insert(machine.id.clone());
     assert_eq!(class(probe(&mut world)), ErrorClass::Retryable);
     world.env.unreachable.clear();
@@ -133,21 +134,13 @@ fn ssh_needs_a_path_and_a_booted_machine_at_the_address() {
 fn machine_work_is_locked_and_outlives_its_caller() {
     let mut world = world(5);
     let host = add_static_host(&mut world);
-    world.send(
-        call("hosts", Verb::Create, &os(&host)),
-        Span::from_secs(600),
-    );
+    start_install(&mut world, &host);
     world.advance(Span::from_secs(2));
     world.cloud.drop_callers();
-    assert_eq!(
-        class(world.host(Verb::Create, &os(&host))),
-        ErrorClass::Busy
-    );
+    let second = world.host(Verb::Create, &os(&host));
+    assert_eq!(class(second), ErrorClass::Busy);
     world.advance(Span::from_secs(200));
-    assert_eq!(
-        installed_kinds(world.host(Verb::Probe, &host)),
-        [Kind::Host]
-    );
+    assert_eq!(installed_kinds(&mut world, &host), [Kind::Host]);
 }
 
 type MachineHit = fn(&mut SimCloud, &mut TestCloudEnv, &ResourceId) -> bool;
@@ -167,10 +160,7 @@ fn machine_lost_during_work_gives_no_response() {
         let machine = world.up("lab", 1);
         let plane = control_plane(&machine);
         world.cloud.mark_installed(&machine.id, Arc::clone(&plane));
-        let id = world.send(
-            call("hosts", Verb::Create, &os(&machine)),
-            Span::from_secs(600),
-        );
+        let id = start_install(&mut world, &machine);
         world.advance(Span::from_secs(1));
         assert!(hit(&mut world.cloud, &mut world.env, &machine.id), "{name}");
         world.advance(Span::from_secs(200));
@@ -185,11 +175,8 @@ fn machine_lost_during_work_gives_no_response() {
         if keeps_disk {
             world.cloud.start(&mut world.env, &machine.id);
             world.advance(Span::from_secs(60));
-            assert_eq!(
-                world.host(Verb::Create, &os(&machine)),
-                Ok(Reply::Done),
-                "{name}"
-            );
+            let again = world.host(Verb::Create, &os(&machine));
+            assert_eq!(again, Ok(Reply::Done), "{name}");
         }
     }
 }
@@ -199,10 +186,7 @@ fn machine_lost_during_login_is_not_changed() {
     for (name, hit, _) in HITS {
         let mut world = world(6);
         let machine = world.up("lab", 1);
-        let id = world.send(
-            call("hosts", Verb::Create, &os(&machine)),
-            Span::from_secs(600),
-        );
+        let id = start_install(&mut world, &machine);
         assert!(hit(&mut world.cloud, &mut world.env, &machine.id), "{name}");
         world.advance(Span::from_secs(100));
         let outcome = world.env.responses[&id].1.clone();
@@ -222,19 +206,12 @@ fn power_changes_are_reported_and_shown_by_the_api() {
         class(world.host(Verb::Probe, &machine)),
         ErrorClass::Retryable
     );
-    assert_eq!(
-        state(world.provider(Verb::Await, &machine)),
-        MachineState::Running
-    );
+    assert_eq!(world.state(&machine), MachineState::Running);
     let CloudFixture { cloud, env, .. } = &mut world;
     assert!(cloud.resume(env, id));
     assert!(cloud.kill(env, id) && !cloud.stop(env, id));
-    let running = MachineState::Running;
-    assert_eq!(
-        state(world.provider(Verb::Await, &machine)),
-        running,
-        "it knows not"
-    );
+    let shown = world.state(&machine);
+    assert_eq!(shown, MachineState::Running, "the API does not know");
     let CloudFixture { cloud, env, .. } = &mut world;
     assert!(cloud.start(env, id) && !cloud.start(env, id));
     assert!(cloud.stop(env, id) && !cloud.kill(env, id));
@@ -249,10 +226,7 @@ fn power_changes_are_reported_and_shown_by_the_api() {
             hard: false
         }
     );
-    assert_eq!(
-        state(world.provider(Verb::Await, &machine)),
-        MachineState::Stopped
-    );
+    assert_eq!(world.state(&machine), MachineState::Stopped);
     assert_eq!(world.provider(Verb::Update, &machine), Ok(Reply::Done));
     world.advance(Span::from_secs(60));
     assert!(world.is_up(&machine), "an update switches it on");
@@ -265,10 +239,7 @@ fn power_changes_are_reported_and_shown_by_the_api() {
 fn paused_work_ends_after_the_pause() {
     let mut world = world(8);
     let host = add_static_host(&mut world);
-    let id = world.send(
-        call("hosts", Verb::Create, &os(&host)),
-        Span::from_secs(600),
-    );
+    let id = start_install(&mut world, &host);
     world.advance(Span::from_secs(2));
     assert!(world.cloud.pause(&mut world.env, &host.id));
     world.advance(Span::from_secs(300));
@@ -291,7 +262,7 @@ fn spot_machine_is_reclaimed_after_its_notice() {
         *spot = true;
     }
     let spot = Arc::new(spot);
-    world.cloud.place_existing(&mut world.env, &spot);
+    world.place(&spot);
     assert!(world.cloud.reclaim(&mut world.env, &spot.id));
     world.advance(Span::from_secs(29));
     assert!(world.is_up(&spot));
@@ -312,10 +283,7 @@ fn installed_objects_are_labelled() {
     let plane = control_plane(&host);
     assert_eq!(class(world.host(Verb::Create, &plane)), ErrorClass::Invalid);
     assert!(world.cloud.mark_installed(&host.id, Arc::clone(&plane)));
-    assert_eq!(
-        installed_kinds(world.host(Verb::Probe, &host)),
-        [Kind::ControlPlane]
-    );
+    assert_eq!(installed_kinds(&mut world, &host), [Kind::ControlPlane]);
     assert!(world.cloud.unmark_installed(&host.id, &plane.id));
     assert!(!world.cloud.unmark_installed(&host.id, &plane.id));
     let unknown = ResourceId::new("shop/unknown/1");

@@ -11,10 +11,9 @@ fn stopped_machine_starts_with_what_was_installed() {
         let machine = world.up("htz", 1);
         world.host(Verb::Create, &os(&machine)).unwrap();
         assert!(world.cloud.stop(&mut world.env, &machine.id));
-        let shown = |world: &mut CloudFixture| state(world.provider(Verb::Await, &machine));
-        assert_eq!(shown(&mut world), MachineState::Stopped);
+        assert_eq!(world.state(&machine), MachineState::Stopped);
         assert_eq!(world.provider(verb, &machine), Ok(Reply::Done));
-        assert_eq!(shown(&mut world), MachineState::Running);
+        assert_eq!(world.state(&machine), MachineState::Running);
         world.advance(BOOT);
         assert!(world.is_up(&machine));
         assert_eq!(world.cloud.installed(&machine.id).count(), 1);
@@ -51,12 +50,12 @@ fn lost_machine_and_static_host_cannot_be_started() {
     let machine = world.up("htz", 1);
     assert!(world.cloud.destroy(&mut world.env, &machine.id));
     let host = static_host(1, "192.0.2.1");
-    world.cloud.place_existing(&mut world.env, &host);
+    world.place(&host);
     assert!(world.cloud.stop(&mut world.env, &host.id));
-    let shown = state(world.provider(Verb::Await, &host));
+    let shown = world.state(&host);
     assert_eq!(shown, MachineState::Running, "nothing shows that it is off");
     for verb in [Verb::Start, Verb::Restart] {
-        assert_eq!(class(world.provider(verb, &machine)), ErrorClass::NotFound);
-        assert_eq!(class(world.provider(verb, &host)), ErrorClass::Invalid);
+        assert_eq!(world.failure(verb, &machine), ErrorClass::NotFound);
+        assert_eq!(world.failure(verb, &host), ErrorClass::Invalid);
     }
 }

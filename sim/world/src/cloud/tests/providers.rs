@@ -59,15 +59,9 @@ fn idempotency_token_is_bound_to_its_parameters() {
         *machine_type = "large".into();
     }
     let larger = Arc::new(larger);
-    assert_eq!(
-        class(world.provider(Verb::Create, &larger)),
-        ErrorClass::Invalid
-    );
-    assert_eq!(
-        class(world.provider(Verb::Update, &larger)),
-        ErrorClass::Invalid
-    );
-    world.provider(Verb::Delete, &machine).expect("accepted");
+    assert_eq!(world.failure(Verb::Create, &larger), ErrorClass::Invalid);
+    assert_eq!(world.failure(Verb::Update, &larger), ErrorClass::Invalid);
+    world.delete(&machine);
     assert_eq!(
         state(world.provider(Verb::Create, &machine)),
         MachineState::Error
@@ -107,23 +101,17 @@ fn machine_is_built_boots_and_is_deleted() {
         let running = expect_exists(world.provider(Verb::Await, &machine));
         assert_eq!(running.state, MachineState::Running);
         let address = running.address.expect("it is public");
-        let up = world
-            .env
-            .changes
-            .iter()
-            .find_map(|(at, change)| match change {
-                CloudEffect::MachineUp { address: a, .. } if *a == address => Some(*at),
-                _ => None,
-            });
+        let mut changes = world.env.changes.iter();
+        let up = changes.find_map(|(at, change)| match change {
+            CloudEffect::MachineUp { address: a, .. } if *a == address => Some(*at),
+            _ => None,
+        });
         let up = up.expect("the world was told").since(Time::ZERO).as_secs();
         let fastest = if provider == "lab" { 7 } else { 17 };
         assert!((fastest..250).contains(&up), "{provider}: up after {up} s");
 
         let network = network_at(provider);
-        assert_eq!(
-            class(world.provider(Verb::Delete, &network)),
-            ErrorClass::Busy
-        );
+        assert_eq!(world.failure(Verb::Delete, &network), ErrorClass::Busy);
         assert_eq!(world.provider(Verb::Delete, &machine), Ok(Reply::Done));
         assert!(world.cloud.machine(&machine.id).is_none());
         world.advance(Span::from_secs(400));
@@ -144,20 +132,15 @@ fn machine_addresses_are_unique_and_independent_of_other_machines() {
     let mut alone = world(5);
     let mut among = world(5);
     for nth in 1..2_000 {
-        among
-            .cloud
-            .place_existing(&mut among.env, &machine_at("htz", nth));
+        among.place(&machine_at("htz", nth));
     }
     for machine in among.cloud.machines() {
-        assert!(
-            all.insert(machine.address),
-            "{} is given twice",
-            machine.address
-        );
+        let address = machine.address;
+        assert!(all.insert(address), "{address} is given twice");
         assert_eq!(machine.account.name, "htz");
     }
     let last = machine_at("htz", 1);
-    alone.cloud.place_existing(&mut alone.env, &last);
+    alone.place(&last);
     let address_in = |world: &CloudFixture| world.cloud.machine(&last.id).map(|it| it.address);
     assert_eq!(address_in(&alone), address_in(&among));
 }
@@ -176,11 +159,8 @@ fn too_many_requests_are_refused_until_the_bucket_fills() {
         .filter_map(|id| world.env.responses[id].1.as_ref().err().cloned())
         .collect();
     // 250 are allowed at once, and a few more during the second in which they arrive.
-    assert!(
-        (40..=50).contains(&refused.len()),
-        "{} refused",
-        refused.len()
-    );
+    let count = refused.len();
+    assert!((40..=50).contains(&count), "{count} refused");
     let longest = refused.iter().filter_map(|fault| fault.retry_after).max();
     assert!(longest > Some(Span::ZERO) && longest <= Some(Span::from_ms(240)));
     assert_eq!(world.provider(Verb::Await, &cluster), Ok(Reply::Absent));
@@ -209,13 +189,9 @@ fn exceeded_limit_refuses_requests_for_the_penalty() {
         world.send(call("cfl", Verb::Await, &name), Span::from_secs(60));
     }
     world.advance(Span::from_secs(5));
-    let fault = world.provider(Verb::Await, &name).expect_err("shut");
-    assert!(
-        fault.retry_after > Some(Span::from_secs(200)),
-        "{:?}",
-        fault.retry_after
-    );
-    world.advance(fault.retry_after.expect("it says when"));
+    let error = world.provider(Verb::Await, &name).expect_err("shut");
+    assert!(error.retry_after > Some(Span::from_secs(200)), "{error:?}");
+    world.advance(error.retry_after.expect("it says when"));
     assert_eq!(world.provider(Verb::Await, &name), Ok(Reply::Absent));
 }
 
@@ -244,10 +220,7 @@ fn reads_lag_behind_writes_by_a_bounded_time() {
 fn a_machine_needs_its_network() {
     let mut world = world(7);
     let machine = machine_at("htz", 1);
-    assert_eq!(
-        class(world.provider(Verb::Create, &machine)),
-        ErrorClass::NotFound
-    );
+    assert_eq!(world.failure(Verb::Create, &machine), ErrorClass::NotFound);
     expect_exists(world.provider(Verb::Create, &machine_at("lab", 1)));
 }
 
@@ -255,27 +228,16 @@ fn a_machine_needs_its_network() {
 fn static_hosts_exist_and_cannot_be_deleted() {
     let mut world = world(8);
     let named = static_host(2, "box.example.com");
-    world
-        .cloud
-        .place_existing(&mut world.env, &static_host(1, "192.0.2.7"));
-    world.cloud.place_existing(&mut world.env, &named);
+    world.place(&static_host(1, "192.0.2.7"));
+    world.place(&named);
     let host = static_host(1, "192.0.2.7");
     let shown = expect_exists(world.provider(Verb::Await, &host));
     assert_eq!(shown.state, MachineState::Running);
     assert_eq!(shown.address, Some([192, 0, 2, 7].into()));
-    assert!(
-        expect_exists(world.provider(Verb::Await, &named))
-            .address
-            .is_some()
-    );
-    assert_eq!(
-        class(world.provider(Verb::Create, &host)),
-        ErrorClass::Invalid
-    );
-    assert_eq!(
-        class(world.provider(Verb::Delete, &host)),
-        ErrorClass::Invalid
-    );
+    let resolved = expect_exists(world.provider(Verb::Await, &named));
+    assert!(resolved.address.is_some());
+    assert_eq!(world.failure(Verb::Create, &host), ErrorClass::Invalid);
+    assert_eq!(world.failure(Verb::Delete, &host), ErrorClass::Invalid);
     assert_eq!(world.cloud.owned().count(), 0);
     assert!(!world.cloud.destroy(&mut world.env, &host.id));
     assert!(world.is_up(&host));
@@ -325,25 +287,15 @@ fn published_records_are_those_of_the_last_version() {
         "the label knows the addresses"
     );
     assert_ne!(fingerprint, both.spec.fingerprint_with(&[]));
-    assert_eq!(
-        class(world.provider(Verb::Create, &one)),
-        ErrorClass::Exists
-    );
+    assert_eq!(world.failure(Verb::Create, &one), ErrorClass::Exists);
     for (nth, at) in [(1, "192.0.2.1"), (2, "192.0.2.2")] {
-        world
-            .cloud
-            .place_existing(&mut world.env, &static_host(nth, at));
+        world.place(&static_host(nth, at));
     }
     let placed = resource("shop/dns/www", "cfl", both.spec.clone());
-    world.cloud.place_existing(&mut world.env, &placed);
-    assert_eq!(
-        expect_exists(world.provider(Verb::Await, &placed)).fingerprint,
-        fingerprint
-    );
-    world.provider(Verb::Delete, &one).expect("accepted");
-    let id = one.id.clone();
-    assert_eq!(
-        changes(&world).last(),
-        Some(&CloudEffect::RecordsGone { id })
-    );
+    world.place(&placed);
+    let shown = expect_exists(world.provider(Verb::Await, &placed));
+    assert_eq!(shown.fingerprint, fingerprint);
+    world.delete(&one);
+    let gone = CloudEffect::RecordsGone { id: one.id.clone() };
+    assert_eq!(changes(&world).last(), Some(&gone));
 }

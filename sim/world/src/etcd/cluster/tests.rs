@@ -7,6 +7,8 @@ use super::*;
 use crate::etcd::comparison::uniform_env::UniformEnv;
 use crate::etcd::member_id::ConfigChange;
 use crate::etcd::version::EtcdRelease;
+use ConfigChange::{AddLearner, AddVoter, Promote, Remove};
+use MembershipRequest::{Change, MoveLeader};
 use quorate_manifest::time::Span;
 
 const V3_4: EtcdOptions = EtcdOptions::of(EtcdRelease::new(4, 23));
@@ -35,11 +37,15 @@ fn elected(options: EtcdOptions, voters: usize, seed: u64) -> (SimEtcd, UniformE
     (etcd, env, leader)
 }
 
+/// Returns the follower with the lowest number in a cluster of three.
+fn first_follower(leader: MemberId) -> MemberId {
+    let mut followers = MemberSet::first(3).without(leader);
+    followers.next().expect("there are three")
+}
+
 fn time_of(env: &UniformEnv, expected: impl Fn(&EtcdNote) -> bool) -> Option<Time> {
-    env.notes
-        .iter()
-        .find(|(_, note)| expected(note))
-        .map(|(at, _)| *at)
+    let (at, _) = env.notes.iter().find(|(_, note)| expected(note))?;
+    Some(*at)
 }
 
 fn completed(env: &UniformEnv, of: u64) -> Option<bool> {
@@ -62,10 +68,8 @@ fn leader_stays_without_faults() {
         let (mut etcd, mut env, leader) = elected(options, 5, 1);
         let term = etcd.status(leader).term;
         env.run(&mut etcd, secs(600));
-        assert_eq!(
-            (etcd.leader(), etcd.status(leader).term),
-            (Some(leader), term)
-        );
+        assert_eq!(etcd.leader(), Some(leader));
+        assert_eq!(etcd.status(leader).term, term);
         assert_eq!(etcd.connected_voters(leader, env.now()), 5);
         assert_eq!(etcd.started().len(), 5);
     }
@@ -91,16 +95,11 @@ fn leader_that_receives_no_responses_steps_down() {
             let (before, at) = (etcd.status(new).term, env.now());
             env.run(&mut etcd, at + Span::from_secs(60));
             assert_eq!((etcd.leader(), etcd.status(new).term), (Some(new), before));
+            let old_term = etcd.status(leader).term;
             if options.pre_vote {
-                assert!(
-                    etcd.status(leader).term <= before,
-                    "pre-vote raises no term"
-                );
+                assert!(old_term <= before, "pre-vote raises no term");
             } else {
-                assert!(
-                    etcd.status(leader).term > term + 20,
-                    "it stood again and again"
-                );
+                assert!(old_term > term + 20, "it stood again and again");
             }
         }
     }
@@ -127,10 +126,7 @@ fn acknowledged_writes_are_missing_where_they_did_not_arrive() {
 fn isolated_member_deposes_the_leader_only_without_pre_vote() {
     for (options, seed) in (0..40).map(|seed| ([V3_4, V3_5][seed as usize % 2], seed)) {
         let (mut etcd, mut env, leader) = elected(options, 3, seed);
-        let alone = MemberSet::first(3)
-            .without(leader)
-            .next()
-            .expect("there are three");
+        let alone = first_follower(leader);
         let term = etcd.status(leader).term;
         env.isolate(alone, MemberSet::first(3));
         env.run(&mut etcd, secs(150));
@@ -162,8 +158,7 @@ fn reconnected_member_recovers_within_seconds() {
             env.heal();
             let clean = |etcd: &SimEtcd| MemberSet::first(3).all(|m| etcd.status(m).healthy);
             while !clean(&etcd) || etcd.leader() == Some(leader) && env.now() < secs(23) {
-                let next = env.now() + Span::from_ms(10);
-                env.run(&mut etcd, next);
+                env.run(&mut etcd, env.now() + Span::from_ms(10));
             }
             env.now().since(secs(22)).as_ms()
         })
@@ -182,10 +177,7 @@ fn reconnected_member_recovers_within_seconds() {
 #[test]
 fn write_needs_a_quorum() {
     let (mut etcd, mut env, leader) = elected(V3_5, 3, 4);
-    let follower = MemberSet::first(3)
-        .without(leader)
-        .next()
-        .expect("there are three");
+    let follower = first_follower(leader);
     etcd.propose(&mut env, follower, 7).expect("it runs");
     env.run(&mut etcd, ms(10_200));
     assert_eq!(completed(&env, 7), Some(true));
@@ -210,23 +202,12 @@ fn a_write_without_a_leader_waits_for_one() {
     let (mut etcd, mut env, leader) = elected(V3_5, 3, 5);
     etcd.crash(&mut env, leader);
     env.run(&mut etcd, ms(12_500));
-    let survivor = MemberSet::first(3)
-        .without(leader)
-        .next()
-        .expect("there are three");
-    etcd.crash(
-        &mut env,
-        MemberSet::first(3)
-            .without(leader)
-            .without(survivor)
-            .next()
-            .expect("3"),
-    );
+    let survivor = first_follower(leader);
+    let mut others = MemberSet::first(3).without(leader).without(survivor);
+    etcd.crash(&mut env, others.next().expect("there are three"));
     env.run(&mut etcd, ms(15_000));
-    assert_eq!(
-        (etcd.leader(), etcd.status(survivor).healthy),
-        (None, false)
-    );
+    assert_eq!(etcd.leader(), None);
+    assert!(!etcd.status(survivor).healthy);
     etcd.propose(&mut env, survivor, 1).expect("it runs");
     etcd.start(&mut env, leader);
     env.run(&mut etcd, secs(21));
@@ -237,31 +218,12 @@ fn a_write_without_a_leader_waits_for_one() {
 fn member_is_replaced_through_a_learner() {
     let (mut etcd, mut env, leader) = elected(V3_5, 3, 6);
     let new = etcd.provision().expect("there is room");
-    let change = |change| MembershipRequest::Change(change);
-    etcd.request(
-        &mut env,
-        leader,
-        1,
-        change(ConfigChange::Promote(new)),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 1, Change(Promote(new)), &allow_all);
     assert_eq!(outcome(&env, 1), Some(Err(MembershipError::NotFound)));
-    etcd.request(
-        &mut env,
-        leader,
-        2,
-        change(ConfigChange::AddLearner(new)),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 2, Change(AddLearner(new)), &allow_all);
     env.run(&mut etcd, secs(11));
     assert_eq!(outcome(&env, 2), Some(Ok(())));
-    etcd.request(
-        &mut env,
-        leader,
-        3,
-        change(ConfigChange::Promote(new)),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 3, Change(Promote(new)), &allow_all);
     assert_eq!(
         outcome(&env, 3),
         Some(Err(MembershipError::LearnerNotReady))
@@ -269,45 +231,29 @@ fn member_is_replaced_through_a_learner() {
     etcd.start(&mut env, new);
     env.run(&mut etcd, secs(13));
     assert!(etcd.status(new).healthy && etcd.config().learners.contains(new));
-    etcd.request(
-        &mut env,
-        leader,
-        4,
-        change(ConfigChange::Promote(new)),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 4, Change(Promote(new)), &allow_all);
     env.run(&mut etcd, secs(14));
-    assert_eq!(
-        (outcome(&env, 4), etcd.config().voters.len()),
-        (Some(Ok(())), 4)
-    );
+    assert_eq!(outcome(&env, 4), Some(Ok(())));
+    assert_eq!(etcd.config().voters.len(), 4);
     // The view for the rules: the new voter is connected, but not for 5 s yet.
     let young = etcd.view(leader, new, ms(12_000));
     assert!(
         young.target_connected && !young.connected.contains(new) && young.started.contains(new)
     );
-    etcd.request(
-        &mut env,
-        leader,
-        5,
-        change(ConfigChange::Remove(leader)),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 5, Change(Remove(leader)), &allow_all);
     env.run(&mut etcd, secs(20));
     assert_eq!(outcome(&env, 5), Some(Ok(())));
     assert!(!etcd.status(leader).running, "a removed member stops");
     assert!(etcd.leader().is_some_and(|l| l != leader));
-    assert_eq!(
-        (etcd.config().voters.len(), etcd.violations().len()),
-        (3, 0)
-    );
+    assert_eq!(etcd.config().voters.len(), 3);
+    assert_eq!(etcd.violations().len(), 0);
 }
 
 #[test]
 fn last_member_that_is_killed_after_a_removal_leads_again() {
     let (mut etcd, mut env, leader) = elected(V3_5, 2, 6);
     let other = etcd.config().voters.without(leader).next().expect("two");
-    let removal = MembershipRequest::Change(ConfigChange::Remove(other));
+    let removal = Change(Remove(other));
     etcd.request(&mut env, leader, 1, removal, &allow_all);
     env.run(&mut etcd, secs(20));
     assert_eq!(outcome(&env, 1), Some(Ok(())));
@@ -325,7 +271,7 @@ fn membership_change_follows_the_given_rules() {
         assert_eq!((view.connected.len(), view.config.voters.len()), (3, 3));
         Err(MembershipError::Unhealthy)
     };
-    let request = MembershipRequest::Change(ConfigChange::AddVoter(new));
+    let request = Change(AddVoter(new));
     etcd.request(&mut env, leader, 1, request, &unhealthy);
     env.run(&mut etcd, secs(12));
     assert_eq!(outcome(&env, 1), Some(Err(MembershipError::Unhealthy)));
@@ -335,30 +281,13 @@ fn membership_change_follows_the_given_rules() {
 #[test]
 fn move_leader_causes_no_leaderless_time() {
     let (mut etcd, mut env, leader) = elected(V3_5, 3, 8);
-    let target = MemberSet::first(3)
-        .without(leader)
-        .next()
-        .expect("there are three");
-    etcd.request(
-        &mut env,
-        target,
-        1,
-        MembershipRequest::MoveLeader(target),
-        &allow_all,
-    );
+    let target = first_follower(leader);
+    etcd.request(&mut env, target, 1, MoveLeader(target), &allow_all);
     assert_eq!(outcome(&env, 1), Some(Err(MembershipError::NotLeader)));
-    etcd.request(
-        &mut env,
-        leader,
-        2,
-        MembershipRequest::MoveLeader(target),
-        &allow_all,
-    );
+    etcd.request(&mut env, leader, 2, MoveLeader(target), &allow_all);
     env.run(&mut etcd, ms(10_300));
-    assert_eq!(
-        (outcome(&env, 2), etcd.leader()),
-        (Some(Ok(())), Some(target))
-    );
+    assert_eq!(outcome(&env, 2), Some(Ok(())));
+    assert_eq!(etcd.leader(), Some(target));
     etcd.stop(&mut env, target);
     env.run(&mut etcd, ms(10_600));
     assert!(
@@ -377,10 +306,8 @@ fn paused_leader_is_replaced_and_resumes_as_follower() {
     assert_ne!(new, leader);
     etcd.resume(&mut env, leader);
     env.run(&mut etcd, secs(24));
-    assert_eq!(
-        (etcd.leader(), etcd.status(leader).leader),
-        (Some(new), Some(new))
-    );
+    assert_eq!(etcd.leader(), Some(new));
+    assert_eq!(etcd.status(leader).leader, Some(new));
 }
 
 #[test]
@@ -403,18 +330,15 @@ fn leader_stays_while_every_disk_is_slow() {
         MemberSet::first(3).for_each(|member| env.set_disk(member, Span::from_secs(2)));
         for write in 0..30 {
             etcd.propose(&mut env, leader, write).expect("it runs");
-            let next = env.now() + Span::from_secs(1);
-            env.run(&mut etcd, next);
+            env.run(&mut etcd, env.now() + Span::from_secs(1));
         }
         assert_eq!(time_of(&env, |n| matches!(n, EtcdNote::Leads { .. })), None);
         assert!(completed(&env, 20).is_some(), "seed {seed}: writes end");
         // With fast disks again, the leader's clock runs normally.
         MemberSet::first(3).for_each(|member| env.set_disk(member, Span::from_ms(2)));
-        let next = env.now() + Span::from_secs(30);
-        env.run(&mut etcd, next);
+        env.run(&mut etcd, env.now() + Span::from_secs(30));
         etcd.propose(&mut env, leader, 99).expect("it runs");
-        let next = env.now() + Span::from_ms(100);
-        env.run(&mut etcd, next);
+        env.run(&mut etcd, env.now() + Span::from_ms(100));
         assert_eq!(completed(&env, 99), Some(true), "seed {seed}");
     }
 }
@@ -427,30 +351,21 @@ fn member_far_behind_receives_a_snapshot() {
         ..V3_5
     };
     let (mut etcd, mut env, leader) = elected(options, 3, 11);
-    let away = MemberSet::first(3)
-        .without(leader)
-        .next()
-        .expect("there are three");
+    let away = first_follower(leader);
     etcd.crash(&mut env, away);
     for write in 0..1_000 {
         etcd.propose(&mut env, leader, write).expect("it runs");
-        let next = env.now() + Span::from_ms(20);
-        env.run(&mut etcd, next);
+        env.run(&mut etcd, env.now() + Span::from_ms(20));
     }
     etcd.start(&mut env, away);
-    let at = env.now() + Span::from_secs(3);
-    env.run(&mut etcd, at);
+    env.run(&mut etcd, env.now() + Span::from_secs(3));
     assert_eq!(etcd.status(away).applied, etcd.status(leader).applied);
     for write in 1_000..1_300 {
         etcd.propose(&mut env, leader, write).expect("it runs");
-        let next = env.now() + Span::from_ms(20);
-        env.run(&mut etcd, next);
+        env.run(&mut etcd, env.now() + Span::from_ms(20));
     }
-    assert!(
-        etcd.entries_in_memory() < 250,
-        "{} entries are held",
-        etcd.entries_in_memory()
-    );
+    let entries = etcd.entries_in_memory();
+    assert!(entries < 250, "{entries} entries are held");
     assert!(etcd.violations().is_empty(), "{:?}", etcd.violations());
 }
 

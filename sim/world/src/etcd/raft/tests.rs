@@ -67,27 +67,17 @@ fn entry_of_an_old_term_is_not_committed_by_counting() {
         term: 2,
         body,
     };
-    member.step(
-        &response(RaftMessageBody::VoteResponse { granted: true }),
-        &mut entries,
-        &mut out,
-    );
+    let vote = response(RaftMessageBody::VoteResponse { granted: true });
+    member.step(&vote, &mut entries, &mut out);
     assert_eq!(member.role(), RaftRole::Leader);
     let written = member.state_to_write();
     member.mark_persisted(&written, &mut entries, &mut out);
     // A majority has entry 1, from term 1; only entry 2, from this term, may commit both.
-    member.step(
-        &response(RaftMessageBody::AppendResponse { last: 1 }),
-        &mut entries,
-        &mut out,
-    );
-    assert_eq!(member.committed(), 0);
-    member.step(
-        &response(RaftMessageBody::AppendResponse { last: 2 }),
-        &mut entries,
-        &mut out,
-    );
-    assert_eq!(member.committed(), 2);
+    for (last, committed) in [(1, 0), (2, 2)] {
+        let appended = response(RaftMessageBody::AppendResponse { last });
+        member.step(&appended, &mut entries, &mut out);
+        assert_eq!(member.committed(), committed);
+    }
 }
 
 #[test]

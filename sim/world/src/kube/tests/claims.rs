@@ -1,17 +1,14 @@
 //! Tests of StatefulSet pods, for each class and state of their volumes.
 
 use super::*;
-use crate::ids::EndpointId;
 
 /// Deploys one pod with a volume. Returns the fixture, the workload and the pod's machine.
 fn stateful(volumes: VolumeClass) -> (KubeFixture, WorkloadId, EndpointId) {
     let mut fixture = fixture(5, &[("a", 3)]);
-    let db = fixture.deploy(WorkloadSpec {
-        has_volume: true,
+    let (db, machine) = fixture.deploy_stateful(WorkloadSpec {
         volumes,
         ..spec("db", 1)
     });
-    let machine = fixture.kube.ready_nodes(db)[0];
     (fixture, db, machine)
 }
 

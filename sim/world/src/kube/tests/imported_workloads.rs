@@ -64,13 +64,8 @@ fn webhook_needs_a_second_pod_to_admit_its_own_replacement() {
         fixture.kill(fixture.kube.ready_nodes(policy)[0]);
         fixture.run(secs(900));
         assert_eq!(fixture.serving(policy), serving);
-        assert_eq!(
-            fixture
-                .kube
-                .webhook_refusal(policy)
-                .map(|it| it.is_deadlock),
-            deadlock
-        );
+        let refusal = fixture.kube.webhook_refusal(policy);
+        assert_eq!(refusal.map(|it| it.is_deadlock), deadlock);
     }
 }
 

@@ -1,7 +1,6 @@
 //! Tests of node failure detection, taints, evictions, zones, and the volumes of dead nodes.
 
 use super::*;
-use crate::ids::EndpointId;
 
 /// The times from the loss of a node with one pod until the node is NotReady, the pod is evicted, and another node
 /// serves.
@@ -83,11 +82,7 @@ fn volume_is_detached_from_a_dead_node_after_six_minutes() {
 #[test]
 fn the_out_of_service_taint_frees_pods_and_volumes_at_once() {
     let mut fixture = fixture(5, &[("a", 3)]);
-    let db = fixture.deploy(WorkloadSpec {
-        has_volume: true,
-        ..spec("db", 1)
-    });
-    let machine = fixture.kube.ready_nodes(db)[0];
+    let (db, machine) = fixture.deploy_stateful(spec("db", 1));
     fixture.kill(machine);
     fixture.kube.set_out_of_service(&mut fixture.env, machine);
     fixture.until(|fixture| !fixture.ready(machine));
@@ -100,16 +95,18 @@ fn the_out_of_service_taint_frees_pods_and_volumes_at_once() {
 #[test]
 fn volume_follows_a_pod_from_a_live_node() {
     let mut fixture = fixture(5, &[("a", 3)]);
-    let db = fixture.deploy(WorkloadSpec {
-        has_volume: true,
-        ..spec("db", 1)
-    });
-    let machine = fixture.kube.ready_nodes(db)[0];
+    let (db, machine) = fixture.deploy_stateful(spec("db", 1));
     fixture.kube.drain(&mut fixture.env, machine);
     fixture.until(|fixture| fixture.serving(db) == 0);
     let moved = fixture.until(|fixture| fixture.serving(db) == 1);
     within(moved, 5, 30);
     assert_ne!(fixture.kube.ready_nodes(db), [machine]);
+}
+
+fn renew_lease(fixture: &mut KubeFixture, machine: EndpointId) {
+    let epoch = fixture.kube.node(machine).unwrap().epoch;
+    let renewal = KubeEvent::Lease { machine, epoch };
+    fixture.kube.handle(&mut fixture.env, renewal);
 }
 
 /// Kills machines simultaneously, with equal renewal times, so that one check finds them all.
@@ -178,20 +175,13 @@ fn no_pod_is_evicted_while_all_nodes_are_unreachable() {
     no_renewals.lease = secs(100_000);
     let defaults = std::mem::replace(&mut fixture.kube.settings, no_renewals);
     fixture.run(secs(900));
-    assert!(
-        (0..9)
-            .map(EndpointId)
-            .all(|machine| !fixture.ready(machine))
-    );
+    assert!((0..9).all(|machine| !fixture.ready(EndpointId(machine))));
     assert!(fixture.evictions().is_empty());
     assert_eq!(fixture.serving(web), 6);
     assert_eq!(fixture.kube.counts(web).ready, 0);
     fixture.kube.settings = defaults;
     for machine in (0..9).map(EndpointId) {
-        let epoch = fixture.kube.node(machine).unwrap().epoch;
-        fixture
-            .kube
-            .handle(&mut fixture.env, KubeEvent::Lease { machine, epoch });
+        renew_lease(&mut fixture, machine);
     }
     fixture.run(secs(600));
     assert!(fixture.evictions().is_empty());
@@ -212,10 +202,7 @@ fn unreachable_zones_are_evicted_once_another_zone_returns() {
     fixture.run(secs(600));
     assert_eq!(fixture.taints(), []);
     for machine in (6..9).map(EndpointId) {
-        let epoch = fixture.kube.node(machine).unwrap().epoch;
-        fixture
-            .kube
-            .handle(&mut fixture.env, KubeEvent::Lease { machine, epoch });
+        renew_lease(&mut fixture, machine);
     }
     fixture.run(secs(400));
     assert_eq!(fixture.taints().len(), 6);
@@ -276,11 +263,8 @@ fn pods_of_a_deleted_node_are_garbage_collected() {
         4,
         "the controller has not checked yet"
     );
-    within(
-        fixture.until(|fixture| fixture.kube.counts(web).ready < 4),
-        40,
-        61,
-    );
+    let noticed = fixture.until(|it| it.kube.counts(web).ready < 4);
+    within(noticed, 40, 61);
     within(fixture.until(|fixture| fixture.serving(web) == 4), 3, 30);
     fixture.env.dead.clear();
     fixture.add(EndpointId(3), "a", false);

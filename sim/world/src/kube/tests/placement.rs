@@ -1,7 +1,6 @@
 //! Tests of scheduling, scaling and draining.
 
 use super::*;
-use crate::ids::EndpointId;
 use quorate_manifest::manifest::{Domain, Spread, WhenUnsatisfiable};
 use quorate_model::call::{BlockingBudget, BudgetCause};
 
@@ -18,10 +17,8 @@ fn spread(fixture: &KubeFixture, workload: WorkloadId) -> BTreeMap<EndpointId, u
 fn halves(fixture: &KubeFixture, workload: WorkloadId) -> [usize; 2] {
     let machines = spread(fixture, workload);
     [(3, 5), (5, u16::MAX)].map(|(from, to)| {
-        machines
-            .range(EndpointId(from)..EndpointId(to))
-            .map(|(_, pods)| pods)
-            .sum()
+        let half = machines.range(EndpointId(from)..EndpointId(to));
+        half.map(|(_, pods)| pods).sum()
     })
 }
 
@@ -143,13 +140,8 @@ fn a_dead_node_is_drained_when_its_pods_are_evicted_and_a_missing_one_at_once() 
     fixture.kube.drain(&mut fixture.env, EndpointId(99));
     fixture.run(secs(3));
     let all: Vec<_> = fixture.env.drained.iter().map(|d| (d.1, d.2)).collect();
-    assert_eq!(
-        all,
-        [
-            (EndpointId(3), DrainOutcome::Done),
-            (EndpointId(99), DrainOutcome::Done)
-        ]
-    );
+    let done = [3, 99].map(|machine| (EndpointId(machine), DrainOutcome::Done));
+    assert_eq!(all, done);
     fixture.run(secs(30));
     assert_eq!(fixture.serving(web), 4);
 }
@@ -191,16 +183,10 @@ fn strict_spread_waits_for_capacity_but_not_for_a_lost_domain() {
     for (rule, ready) in [(DoNotSchedule, 5), (ScheduleAnyway, 6)] {
         let mut fixture = fixture(1, &[("a", 2), ("b", 2)]);
         // `base` uses six of the eight cores at `a`.
-        fixture.deploy(spec_with(
-            "base",
-            6,
-            json!({"nodeSelector": {PROVIDER: "a"}}),
-        ));
-        let web = fixture.deploy(spec_with(
-            "web",
-            6,
-            json!({"spread": spread_over(Domain::Provider, 1, rule)}),
-        ));
+        let only_at_a = json!({"nodeSelector": {PROVIDER: "a"}});
+        fixture.deploy(spec_with("base", 6, only_at_a));
+        let fields = json!({"spread": spread_over(Domain::Provider, 1, rule)});
+        let web = fixture.deploy(spec_with("web", 6, fields));
         fixture.run(secs(60));
         let counts = fixture.kube.counts(web);
         assert_eq!(
@@ -208,11 +194,7 @@ fn strict_spread_waits_for_capacity_but_not_for_a_lost_domain() {
             (ready, 6 - ready),
             "{rule:?}"
         );
-        let machines = spread(&fixture, web);
-        let at_a: usize = machines
-            .range(EndpointId(3)..EndpointId(5))
-            .map(|(_, pods)| pods)
-            .sum();
+        let [at_a, _] = halves(&fixture, web);
         assert_eq!(at_a, 2, "as many as there is room for");
         // `a` is gone, so its pods no longer limit the other failure domains.
         fixture.kill(EndpointId(3));
@@ -230,15 +212,8 @@ fn only_a_strict_spread_is_kept_before_a_preference() {
     // The preference weighs as much as the best spread, so only the one pod that must be elsewhere is placed there.
     assert_eq!(halves(&fixture, web), [5, 1]);
     let by_node = fixture.deploy(spec_with("even", 4, json!({"prefer": {"provider": "home"}, "spread": spread_over(Domain::Node, 1, WhenUnsatisfiable::DoNotSchedule)})));
-    assert_eq!(
-        spread(&fixture, by_node),
-        BTreeMap::from([
-            (EndpointId(3), 1),
-            (EndpointId(4), 1),
-            (EndpointId(5), 1),
-            (EndpointId(6), 1)
-        ])
-    );
+    let one_each = [3, 4, 5, 6].map(|machine| (EndpointId(machine), 1));
+    assert_eq!(spread(&fixture, by_node), BTreeMap::from(one_each));
 }
 
 #[test]
@@ -265,11 +240,8 @@ fn one_pod_stays_away_from_the_preferred_provider() {
     let by_node = spread_over(Domain::Node, 2, WhenUnsatisfiable::DoNotSchedule);
     for own in [None, by_node] {
         let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
-        let web = fixture.deploy(spec_with(
-            "web",
-            3,
-            json!({"prefer": {"provider": "home"}, "spread": own}),
-        ));
+        let fields = json!({"prefer": {"provider": "home"}, "spread": own});
+        let web = fixture.deploy(spec_with("web", 3, fields));
         assert_eq!(halves(&fixture, web), [2, 1], "{own:?}");
         assert_eq!(spread(&fixture, web).len(), 3, "{own:?}");
     }
@@ -279,11 +251,8 @@ fn one_pod_stays_away_from_the_preferred_provider() {
 fn single_pod_is_on_any_node_by_the_seed_although_one_is_the_emptiest() {
     let nodes = (0..30).flat_map(|seed| {
         let mut fixture = fixture(seed, &[("a", 1), ("b", 1), ("c", 1)]);
-        fixture.deploy(spec_with(
-            "base",
-            2,
-            json!({"nodeSelector": {PROVIDER: "a"}}),
-        ));
+        let only_at_a = json!({"nodeSelector": {PROVIDER: "a"}});
+        fixture.deploy(spec_with("base", 2, only_at_a));
         let redis = fixture.deploy(spec("redis", 1));
         spread(&fixture, redis).into_keys()
     });

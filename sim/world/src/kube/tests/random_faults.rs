@@ -2,7 +2,6 @@
 
 use super::pod::PodPhase;
 use super::*;
-use crate::ids::EndpointId;
 use quorate_model::random::SeededRng;
 
 /// Checks all incremental counts against a scan of all pods.
@@ -58,11 +57,19 @@ fn assert_no_shared_volume(fixture: &KubeFixture) {
     }
 }
 
+/// Registers a node with the role and the zone that it had at the start.
+fn register(fixture: &mut KubeFixture, machine: EndpointId) {
+    match machine.0 {
+        0..3 => fixture.add(machine, &format!("cp{}", machine.0), true),
+        3..6 => fixture.add(machine, "a", false),
+        _ => fixture.add(machine, "b", false),
+    }
+}
+
 /// Makes a random change. Returns whether it may detach a volume from a running container.
 fn disturb(fixture: &mut KubeFixture, draw: &mut SeededRng) -> bool {
     let machine = EndpointId(draw.below(9) as u16);
     let workload = WorkloadId(draw.below(2) as u16);
-    let zone = if machine.0 < 6 { "a" } else { "b" };
     match draw.below(13) {
         0 | 1 => fixture.kill(machine),
         2 | 3 if fixture.env.dead.contains(&machine) => fixture.boot(machine),
@@ -75,8 +82,7 @@ fn disturb(fixture: &mut KubeFixture, draw: &mut SeededRng) -> bool {
             .scale(&mut fixture.env, workload, draw.below(9) as u32),
         8 => drop(fixture.kube.drain(&mut fixture.env, machine)),
         9 => fixture.kube.remove_node(&mut fixture.env, machine),
-        10 if machine.0 >= 3 => fixture.add(machine, zone, false),
-        10 => fixture.add(machine, &format!("cp{}", machine.0), true),
+        10 => register(fixture, machine),
         11 => {
             fixture.kube.set_out_of_service(&mut fixture.env, machine);
             return true;
@@ -92,10 +98,9 @@ fn random_faults_keep_counts_consistent_and_the_cluster_recovers() {
     for seed in 0..150 {
         let mut fixture = fixture(seed, &[("a", 3), ("b", 3)]);
         fixture.deploy(spec("web", 6));
-        let data = spec("db", 3);
         fixture.deploy(WorkloadSpec {
             has_volume: true,
-            ..data
+            ..spec("db", 3)
         });
         let mut draw = Seed(seed).stream("chaos", "test");
         let mut forced = false;
@@ -118,11 +123,9 @@ fn random_faults_keep_counts_consistent_and_the_cluster_recovers() {
             assert_eq!(counts.ready, counts.desired, "seed {seed} {counts:?}");
             assert_eq!(fixture.serving(workload), counts.desired, "seed {seed}");
             let machines = fixture.kube.ready_nodes(workload);
-            assert!(
-                (0..9)
-                    .map(EndpointId)
-                    .all(|via| fixture.kube.endpoints(via, workload) == machines)
-            );
+            for via in (0..9).map(EndpointId) {
+                assert_eq!(fixture.kube.endpoints(via, workload), machines);
+            }
         }
     }
 }
@@ -134,11 +137,6 @@ fn heal(fixture: &mut KubeFixture) {
         if fixture.env.dead.contains(&machine) {
             fixture.boot(machine);
         }
-        let zone = if machine.0 < 6 { "a" } else { "b" };
-        if machine.0 < 3 {
-            fixture.add(machine, &format!("cp{}", machine.0), true);
-        } else {
-            fixture.add(machine, zone, false);
-        }
+        register(fixture, machine);
     }
 }

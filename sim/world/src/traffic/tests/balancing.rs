@@ -50,12 +50,10 @@ fn recovery_after_power_loss(seed: u64, forward: ForwardSettings, is_leader: boo
     let probes = [1, 2].map(EndpointId).map(|load_balancer| {
         lab.clients(PopulationSettings {
             target: ClientTarget::LoadBalancer(load_balancer),
-            kind: RequestKind::ApiWrite,
-            interval: ms(100),
             arrivals: Arrivals::Regular,
             request_timeout: ms(1_500),
             connect_timeout: None,
-            ..PopulationSettings::default()
+            ..requests(RequestKind::ApiWrite, ms(100))
         })
     });
     let mut rng = Seed(seed).stream("power", "test");
@@ -87,9 +85,9 @@ fn recovery_after_power_loss(seed: u64, forward: ForwardSettings, is_leader: boo
 
 fn median_ms(forward: ForwardSettings, is_leader: bool) -> u64 {
     let runs = (0..101).map(|seed| recovery_after_power_loss(seed, forward, is_leader));
-    let mut clean: Vec<_> = runs.map(|span| span.as_ms()).collect();
-    clean.sort_unstable();
-    clean[clean.len() / 2]
+    let mut recoveries: Vec<_> = runs.map(|span| span.as_ms()).collect();
+    recoveries.sort_unstable();
+    recoveries[recoveries.len() / 2]
 }
 
 #[test]
@@ -125,47 +123,31 @@ fn without_a_leader_only_checks_that_leave_etcd_out_keep_their_backends() {
             elected: lost + secs(30),
         });
         lab.run(secs(10));
-        assert_eq!(
-            !lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)),
-            empty,
-            "{probe:?}"
-        );
+        assert_eq!(!lab.has_live_backend(), empty, "{probe:?}");
         let clients = lab.clients(PopulationSettings {
             kind: RequestKind::ApiRead,
             ..PopulationSettings::default()
         });
         lab.run(secs(2));
         let causes = lab.traffic.stats(clients).failed_by_cause;
-        assert_eq!(
-            causes[RequestError::NoBackend as usize] > 50,
-            empty,
-            "{probe:?}"
-        );
+        let refused = causes[RequestError::NoBackend as usize];
+        assert_eq!(refused > 50, empty, "{probe:?}");
         lab.run(secs(30));
-        assert!(lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
+        assert!(lab.has_live_backend());
     }
 }
 
 /// Returns the failed requests and the highest latency in ms, if a backend refuses connections or is unreachable.
 fn lose_backend(settings: ForwardSettings, is_unreachable: bool) -> (u64, u64) {
     let mut lab = TrafficFixture::new(2, settings, record(60));
-    let clients = lab.clients(PopulationSettings {
-        kind: RequestKind::ApiRead,
-        interval: ms(100),
-        ..PopulationSettings::default()
-    });
+    let clients = lab.clients(requests(RequestKind::ApiRead, ms(100)));
     lab.run(secs(5) + ms(1));
     if is_unreachable {
         for load_balancer in BALANCERS {
-            lab.env.cut.insert((
-                PathEnd::Machine(load_balancer),
-                PathEnd::Machine(EndpointId(12)),
-            ));
+            lab.cut(load_balancer, EndpointId(12));
         }
     } else {
-        lab.env
-            .stopped
-            .insert((EndpointId(12), MachineService::Api));
+        lab.stop(EndpointId(12), MachineService::Api);
     }
     lab.run(secs(20));
     let stats = lab.traffic.stats(clients);
@@ -201,11 +183,9 @@ fn redispatch_retries_a_lost_backend_at_another() {
 fn removed_backend_loses_no_request() {
     let mut lab = TrafficFixture::new(3, haproxy_default(), record(60));
     let clients = lab.clients(PopulationSettings {
-        kind: RequestKind::ApiWrite,
-        interval: ms(2),
         keep_alive: 0.5,
         connections: 20,
-        ..PopulationSettings::default()
+        ..requests(RequestKind::ApiWrite, ms(2))
     });
     lab.run(secs(5));
     for load_balancer in BALANCERS {
@@ -237,29 +217,20 @@ fn a_backend_marked_down_closes_its_connections() {
             ..haproxy_tuned()
         };
         let mut lab = TrafficFixture::new(4, settings, record(60));
-        let clients = lab.clients(PopulationSettings {
-            kind: RequestKind::ApiWrite,
-            interval: Span::from_us(500),
-            ..PopulationSettings::default()
-        });
+        let clients = lab.clients(requests(RequestKind::ApiWrite, Span::from_us(500)));
         lab.run(secs(5));
         let fault = lab.now();
         lab.power_off(EndpointId(12));
         lab.run(secs(40));
         let stats = lab.traffic.stats(clients);
         let reset = stats.failed_by_cause[RequestError::Reset as usize];
-        (
-            reset,
-            stats
-                .last_failure_after(fault, lab.now(), None)
-                .expect("some were under way"),
-        )
+        (reset, lab.recovery(clients, fault))
     };
-    let (reset, clean) = shut(true);
-    assert!(reset > 0 && clean < secs(2), "{reset} reset, {clean}");
-    let (reset, clean) = shut(false);
+    let (reset, recovery) = shut(true);
+    assert!(reset > 0 && recovery < secs(2), "{reset} reset, {recovery}");
+    let (reset, recovery) = shut(false);
     assert_eq!(
-        (reset, clean.as_secs()),
+        (reset, recovery.as_secs()),
         (0, 29),
         "they wait until the timeout ends"
     );
@@ -273,16 +244,13 @@ fn restarted_load_balancer_considers_its_backends_up_until_a_check() {
         lab.env.unready.insert(machine);
     }
     lab.run(secs(5));
-    assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
+    assert!(!lab.has_live_backend());
     lab.power_off(EndpointId(1));
     lab.run(secs(2));
-    assert!(
-        lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)),
-        "its memory is gone"
-    );
+    assert!(lab.has_live_backend(), "its memory is gone");
     lab.power_on(EndpointId(1));
     lab.run(secs(2));
-    assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
+    assert!(!lab.has_live_backend());
 }
 
 #[test]
@@ -314,7 +282,7 @@ fn changed_checks_find_what_the_same_checks_find_from_the_start() {
             lab.traffic
                 .set_forward(&mut lab.env, EndpointId(1), ListenerId(0), hasty);
             lab.run(secs(5));
-            let up = lab.traffic.has_live_backend(EndpointId(1), ListenerId(0));
+            let up = lab.has_live_backend();
             assert_eq!(up, stays_up, "from {first:?} to {hasty:?}");
         }
     }
@@ -341,12 +309,10 @@ fn service_errors_reach_the_client_and_a_missing_response_times_out() {
     lab.env.fails = false;
     lab.env.election = None;
     lab.run(secs(45));
-    let causes = lab.traffic.stats(reads).failed_by_cause;
-    assert!(causes[RequestError::Error as usize] > 10);
-    assert_eq!(
-        causes[RequestError::Error as usize],
-        lab.traffic.stats(reads).failed()
-    );
+    let stats = lab.traffic.stats(reads);
+    let errors = stats.failed_by_cause[RequestError::Error as usize];
+    assert!(errors > 10);
+    assert_eq!(errors, stats.failed());
     let lost = &lab.traffic.stats(writes).failures;
     assert!(lost.len() > 10);
     for failed in lost {
@@ -380,17 +346,15 @@ fn short_election_marks_no_backend_down() {
 
 #[test]
 fn prefer_with_etcd_avoids_api_servers_without_etcd() {
-    let clean_after = |prefer_whole, without: &[EndpointId]| {
+    let recovery_and_servers = |prefer_with_etcd, without: &[EndpointId]| {
         let settings = ForwardSettings {
-            prefer_with_etcd: prefer_whole,
+            prefer_with_etcd,
             ..haproxy_tuned()
         };
         let mut lab = TrafficFixture::new(11, settings, record(60));
         let writers = lab.clients(PopulationSettings {
-            kind: RequestKind::ApiWrite,
-            interval: ms(20),
             request_timeout: secs(1),
-            ..PopulationSettings::default()
+            ..requests(RequestKind::ApiWrite, ms(20))
         });
         lab.run(secs(5));
         let fault = lab.now();
@@ -401,16 +365,14 @@ fn prefer_with_etcd_avoids_api_servers_without_etcd() {
         assert!(fell.is_empty(), "they are alive: {fell:?}");
         let served = &lab.env.served_by[lab.env.served_by.len() - 100..];
         let asked: std::collections::BTreeSet<_> = served.iter().copied().collect();
-        let stats = lab.traffic.stats(writers);
-        let clean = stats.last_failure_after(fault, lab.now(), None);
-        (clean.expect("some were under way"), asked.len())
+        (lab.recovery(writers, fault), asked.len())
     };
-    let (clean, asked) = clean_after(true, &[EndpointId(12)]);
+    let (recovery, asked) = recovery_and_servers(true, &[EndpointId(12)]);
     // Two checks without a response, and the timeout of the requests that started before the second check.
-    assert!(clean < secs(3) && asked == 2, "{clean}, {asked}");
-    let (clean, asked) = clean_after(false, &[EndpointId(12)]);
-    assert!(clean > secs(29) && asked == 3, "{clean}, {asked}");
-    let (_, asked) = clean_after(true, &BACKENDS);
+    assert!(recovery < secs(3) && asked == 2, "{recovery}, {asked}");
+    let (recovery, asked) = recovery_and_servers(false, &[EndpointId(12)]);
+    assert!(recovery > secs(29) && asked == 3, "{recovery}, {asked}");
+    let (_, asked) = recovery_and_servers(true, &BACKENDS);
     assert_eq!(asked, 3, "the servers' own answers are better than none");
 }
 
@@ -426,13 +388,11 @@ fn a_server_that_refuses_is_tried_again_after_a_pause() {
     // Wait until all backends are fully up, so that ten seconds of failed checks mark none of them down.
     lab.run(secs(60));
     for machine in BACKENDS {
-        lab.env.stopped.insert((machine, MachineService::Api));
+        lab.stop(machine, MachineService::Api);
     }
     let clients = lab.clients(PopulationSettings {
-        kind: RequestKind::ApiRead,
-        interval: ms(500),
         arrivals: Arrivals::Regular,
-        ..PopulationSettings::default()
+        ..requests(RequestKind::ApiRead, ms(500))
     });
     lab.run(secs(10));
     let stats = lab.traffic.stats(clients);
@@ -455,25 +415,19 @@ fn keep_alive_connection_to_a_backend_marked_down_is_reopened() {
         };
         let mut lab = TrafficFixture::new(9, settings, record(60));
         let clients = lab.clients(PopulationSettings {
-            kind: RequestKind::ApiRead,
             keep_alive: 1.0,
             connections: 30,
-            interval: ms(40),
-            ..PopulationSettings::default()
+            ..requests(RequestKind::ApiRead, ms(40))
         });
         lab.run(secs(30));
         let fault = lab.now();
         for load_balancer in BALANCERS {
-            lab.env.cut.insert((
-                PathEnd::Machine(load_balancer),
-                PathEnd::Machine(EndpointId(12)),
-            ));
+            lab.cut(load_balancer, EndpointId(12));
         }
         lab.run(secs(60));
         let stats = lab.traffic.stats(clients);
         let took = stats.failures.iter().map(|one| one.end.since(one.start));
-        let clean = stats.last_failure_after(fault, lab.now(), None);
-        (clean.expect("some were under way"), took.max())
+        (lab.recovery(clients, fault), took.max())
     };
     let (closed, _) = cut_backend(true, None);
     assert!(closed < secs(2), "{closed}");
@@ -489,11 +443,7 @@ fn keep_alive_connection_to_a_backend_marked_down_is_reopened() {
 #[test]
 fn a_client_beyond_a_partition_does_not_hear_that_its_connection_was_closed() {
     let mut lab = TrafficFixture::new(10, haproxy_tuned(), record(60));
-    let clients = lab.clients(PopulationSettings {
-        kind: RequestKind::ApiWrite,
-        interval: ms(3),
-        ..PopulationSettings::default()
-    });
+    let clients = lab.clients(requests(RequestKind::ApiWrite, ms(3)));
     lab.run(secs(5));
     lab.power_off(EndpointId(12));
     for load_balancer in BALANCERS {

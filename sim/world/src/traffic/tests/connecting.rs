@@ -5,14 +5,10 @@ use crate::ids::EndpointId;
 use crate::traffic::*;
 use quorate_manifest::time::Span;
 
-/// One client with this operating system that sends one request at a time to `target`.
-fn single_client(
-    os: ClientOs,
-    connect_timeout: Option<Span>,
-    target: ClientTarget,
-) -> PopulationSettings {
+/// One client with this operating system that sends one request at a time to the first load balancer.
+fn single_client(os: ClientOs, connect_timeout: Option<Span>) -> PopulationSettings {
     PopulationSettings {
-        target,
+        target: ClientTarget::LoadBalancer(EndpointId(1)),
         interval: secs(1_000),
         arrivals: Arrivals::Regular,
         os_mix: vec![(os, 1)],
@@ -36,11 +32,7 @@ fn blackholed_address_costs_the_connect_timeout_of_the_system() {
         for (timeout, expected_ms) in [(None, error_ms), (Some(secs(3)), 3_000)] {
             let mut lab = TrafficFixture::ingress(1);
             lab.power_off(EndpointId(1));
-            let clients = lab.clients(single_client(
-                os,
-                timeout,
-                ClientTarget::LoadBalancer(EndpointId(1)),
-            ));
+            let clients = lab.clients(single_client(os, timeout));
             lab.run(secs(1_500));
             let failures = &lab.traffic.stats(clients).failures;
             let [failed] = failures[..] else {
@@ -57,21 +49,14 @@ fn refused_connection_costs_one_round_trip() {
     let extra_ms = |stop: fn(&mut TrafficFixture)| {
         let mut lab = TrafficFixture::ingress(3);
         stop(&mut lab);
-        let clients = lab.clients(PopulationSettings {
-            interval: ms(100),
-            ..PopulationSettings::default()
-        });
+        let clients = lab.clients(requests(RequestKind::Ingress, ms(100)));
         lab.run(secs(20));
         let stats = lab.traffic.stats(clients);
         assert_eq!(stats.failed(), 0, "the next address works");
         stats.latency_us().max() / 1_000
     };
     let healthy_ms = extra_ms(|_| {});
-    let refused_ms = extra_ms(|lab| {
-        lab.env
-            .stopped
-            .insert((EndpointId(1), MachineService::LoadBalancer));
-    });
+    let refused_ms = extra_ms(|lab| lab.stop(EndpointId(1), MachineService::LoadBalancer));
     let blackholed_ms = extra_ms(|lab| lab.power_off(EndpointId(1)));
     assert!(
         refused_ms <= healthy_ms + 2 * 2 * CLIENT_MS,
@@ -84,10 +69,7 @@ fn refused_connection_costs_one_round_trip() {
 fn one_of_three_connections_tries_the_dead_address_first() {
     let mut lab = TrafficFixture::ingress(4);
     lab.power_off(EndpointId(2));
-    let clients = lab.clients(PopulationSettings {
-        interval: ms(5),
-        ..PopulationSettings::default()
-    });
+    let clients = lab.clients(requests(RequestKind::Ingress, ms(5)));
     lab.run(secs(20));
     lab.traffic.stop(clients);
     lab.run(secs(5));
@@ -104,10 +86,7 @@ fn only_working_address_is_first_second_or_third_equally_often() {
         for machine in dead {
             lab.power_off(EndpointId(machine));
         }
-        let clients = lab.clients(PopulationSettings {
-            interval: ms(5),
-            ..PopulationSettings::default()
-        });
+        let clients = lab.clients(requests(RequestKind::Ingress, ms(5)));
         lab.run(secs(20));
         lab.traffic.stop(clients);
         lab.run(secs(10));
@@ -126,11 +105,7 @@ fn only_working_address_is_first_second_or_third_equally_often() {
 fn reopened_path_is_used_at_the_next_retransmission() {
     let mut lab = TrafficFixture::ingress(5);
     lab.power_off(EndpointId(1));
-    let clients = lab.clients(single_client(
-        ClientOs::LinuxOld,
-        None,
-        ClientTarget::LoadBalancer(EndpointId(1)),
-    ));
+    let clients = lab.clients(single_client(ClientOs::LinuxOld, None));
     lab.run(secs(1_000) + ms(3_500));
     lab.power_on(EndpointId(1));
     lab.run(secs(20));
@@ -148,9 +123,7 @@ fn happy_eyeballs_helps_only_with_two_address_families() {
             dual_stack,
             ..record(60)
         };
-        let check = quorate_manifest::manifest::BackendCheck::default();
-        let kind = quorate_manifest::manifest::LbKind::Ingress;
-        let mut lab = TrafficFixture::new(6, ForwardSettings::of(kind, &check), lab_record);
+        let mut lab = TrafficFixture::new(6, ingress_settings(), lab_record);
         lab.power_off(EndpointId(1));
         let clients = lab.clients(PopulationSettings {
             interval: ms(20),
@@ -194,9 +167,7 @@ fn short_cut_costs_retransmissions_and_a_lost_machine_the_request() {
                 lab.power_off(machine);
             } else {
                 for load_balancer in BALANCERS {
-                    lab.env
-                        .cut
-                        .insert((PathEnd::Machine(machine), PathEnd::Machine(load_balancer)));
+                    lab.cut(machine, load_balancer);
                 }
             }
         }
@@ -207,10 +178,8 @@ fn short_cut_costs_retransmissions_and_a_lost_machine_the_request() {
         }
         lab.run(secs(10));
         let stats = lab.traffic.stats(clients);
-        (
-            stats.failed_by_cause[RequestError::Reset as usize],
-            stats.failed(),
-        )
+        let reset = stats.failed_by_cause[RequestError::Reset as usize];
+        (reset, stats.failed())
     };
     assert_eq!(run(false), (0, 0), "answers are sent again");
     let (reset, failed) = run(true);
@@ -234,9 +203,8 @@ fn keep_alive_connections_wait_for_a_dead_load_balancer_until_timeout() {
     lab.power_off(EndpointId(1));
     lab.run(secs(30));
     let stats = lab.traffic.stats(clients);
-    let clean = stats.last_failure_after(fault, lab.now(), None);
-    let clean = clean.expect("requests on its connections fail");
-    assert!(clean > secs(2) && clean < secs(6), "{clean}");
+    let recovery = lab.recovery(clients, fault);
+    assert!(recovery > secs(2) && recovery < secs(6), "{recovery}");
     assert!(stats.failed_by_cause[RequestError::Timeout as usize] == stats.failed());
     // A reused connection needs one round trip, a new one three.
     let kept_us = stats.latency_us().value_at_quantile(0.5);
@@ -258,9 +226,7 @@ fn os_mix_follows_its_weights() {
         ],
         ..PopulationSettings::default()
     });
-    lab.env
-        .stopped
-        .insert((EndpointId(9), MachineService::LoadBalancer));
+    lab.stop(EndpointId(9), MachineService::LoadBalancer);
     lab.run(secs(50));
     let failures = &lab.traffic.stats(clients).failures;
     for (os, tenths) in [

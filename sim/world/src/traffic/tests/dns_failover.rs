@@ -3,11 +3,11 @@
 use super::fixture::*;
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::traffic::*;
-use quorate_manifest::manifest::{BackendCheck, LbKind};
 use quorate_manifest::time::{Span, Time};
 
-fn forward() -> ForwardSettings {
-    ForwardSettings::of(LbKind::Ingress, &BackendCheck::default())
+/// Returns the times at which the address of the first load balancer left the record set.
+fn first_address_left(lab: &TrafficFixture) -> Vec<Time> {
+    lab.noted(|n| matches!(n, TrafficNote::AddressLeft { machine, .. } if machine.0 == 1))
 }
 
 /// Clients that time out before they can try a second address.
@@ -23,31 +23,19 @@ fn impatient(interval_ms: u64) -> PopulationSettings {
 #[test]
 fn dns_failover_takes_detection_plus_remaining_ttl_plus_connect_timeout() {
     let mut left_after = Vec::new();
-    let mut clean_after = Vec::new();
+    let mut recoveries = Vec::new();
     let mut per_resolver_ms = Vec::new();
     for seed in 0..60 {
-        let mut lab = TrafficFixture::new(seed, forward(), record(60));
+        let mut lab = TrafficFixture::ingress(seed);
         let clients = lab.clients(impatient(50));
         lab.run(secs(120) + ms(seed * 171));
         let fault = lab.now();
         lab.power_off(EndpointId(1));
         lab.run(secs(120));
-        let left = lab.noted(|n| {
-            matches!(
-                n,
-                TrafficNote::AddressLeft {
-                    machine: EndpointId(1),
-                    ..
-                }
-            )
-        });
+        let left = first_address_left(&lab);
         left_after.push(left[0].since(fault));
         let stats = lab.traffic.stats(clients);
-        clean_after.push(
-            stats
-                .last_failure_after(fault, lab.now(), None)
-                .expect("requests fail"),
-        );
+        recoveries.push(lab.recovery(clients, fault));
         // After the address is removed, the cached answers that contain it expire uniformly over the TTL.
         let late = stats.failures.iter().filter(|f| f.start > left[0]);
         per_resolver_ms.extend(late.map(|f| f.start.since(left[0]).as_ms()));
@@ -65,7 +53,7 @@ fn dns_failover_takes_detection_plus_remaining_ttl_plus_connect_timeout() {
     let mean_ms = left_after.iter().map(|s| s.as_ms()).sum::<u64>() / left_after.len() as u64;
     assert!((25_500..28_500).contains(&mean_ms), "{mean_ms}");
     // The last of a hundred resolvers keeps the dead address almost for the whole TTL.
-    let worst = clean_after.iter().max().expect("sixty runs");
+    let worst = recoveries.iter().max().expect("sixty runs");
     assert!(*worst > secs(85) && *worst <= secs(32 + 60 + 3), "{worst}");
     // Failures decrease linearly with expiry: their mean is at a third of the TTL.
     let mean_ms = per_resolver_ms.iter().sum::<u64>() / per_resolver_ms.len() as u64;
@@ -77,7 +65,7 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
     let mut total = Span::ZERO;
     let runs = 200;
     for seed in 0..runs {
-        let mut lab = TrafficFixture::new(seed, forward(), record(60));
+        let mut lab = TrafficFixture::ingress(seed);
         lab.traffic.add_resolvers(ResolverSettings {
             count: 1,
             ..resolvers()
@@ -91,10 +79,7 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
         let fault = lab.now();
         lab.power_off(EndpointId(1));
         lab.run(secs(110));
-        let stats = lab.traffic.stats(clients);
-        total += stats
-            .last_failure_after(fault, lab.now(), None)
-            .expect("requests fail");
+        total += lab.recovery(clients, fault);
     }
     // 5 + 20 + 2 s of detection, 30 s of TTL, 3 s of connecting.
     let mean_ms = total.as_ms() / runs;
@@ -103,47 +88,28 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
 
 #[test]
 fn live_backend_probe_detects_failed_backends() {
-    for (probe, leaves) in [
-        (DnsProbe::Handshake, 0),
-        (
-            DnsProbe::LiveBackend {
-                listener: ListenerId(0),
-            },
-            1,
-        ),
-    ] {
-        let mut lab = TrafficFixture::new(
-            2,
-            forward(),
-            RecordSettings {
-                probe,
-                ..record(60)
-            },
-        );
+    let listener = ListenerId(0);
+    let live_backend = DnsProbe::LiveBackend { listener };
+    for (probe, leaves) in [(DnsProbe::Handshake, 0), (live_backend, 1)] {
+        let settings = RecordSettings {
+            probe,
+            ..record(60)
+        };
+        let mut lab = TrafficFixture::new(2, ingress_settings(), settings);
         lab.run(secs(10));
         for machine in BACKENDS {
-            lab.env
-                .cut
-                .insert((PathEnd::Machine(EndpointId(1)), PathEnd::Machine(machine)));
+            lab.cut(EndpointId(1), machine);
         }
         lab.run(secs(60));
-        let left = lab.noted(|n| {
-            matches!(
-                n,
-                TrafficNote::AddressLeft {
-                    machine: EndpointId(1),
-                    ..
-                }
-            )
-        });
+        let left = first_address_left(&lab);
         assert_eq!(left.len(), leaves, "{probe:?}");
-        assert!(!lab.traffic.has_live_backend(EndpointId(1), ListenerId(0)));
+        assert!(!lab.has_live_backend());
     }
 }
 
 #[test]
 fn address_returns_after_as_many_good_checks_as_bad_ones() {
-    let mut lab = TrafficFixture::new(3, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(3);
     lab.run(secs(20));
     lab.power_off(EndpointId(2));
     lab.run(secs(60));
@@ -158,19 +124,9 @@ fn address_returns_after_as_many_good_checks_as_bad_ones() {
     lab.run(secs(19));
     assert_eq!(lab.traffic.published(RecordId(0)), [1, 3].map(EndpointId));
     lab.run(secs(20));
-    assert_eq!(
-        lab.traffic.published(RecordId(0)),
-        [1, 2, 3].map(EndpointId)
-    );
-    let entered = lab.noted(|n| {
-        matches!(
-            n,
-            TrafficNote::AddressEntered {
-                machine: EndpointId(2),
-                ..
-            }
-        )
-    });
+    assert_eq!(lab.traffic.published(RecordId(0)), BALANCERS);
+    let entered =
+        lab.noted(|n| matches!(n, TrafficNote::AddressEntered { machine, .. } if machine.0 == 2));
     assert!(entered[0] >= back + secs(20), "{}", entered[0]);
 }
 
@@ -181,7 +137,7 @@ fn changed_record_settings_take_effect() {
         check: None,
         ..checked
     };
-    let mut lab = TrafficFixture::new(9, forward(), unchecked);
+    let mut lab = TrafficFixture::new(9, ingress_settings(), unchecked);
     lab.power_off(EndpointId(2));
     lab.run(secs(60));
     assert_eq!(
@@ -208,21 +164,15 @@ fn changed_record_settings_take_effect() {
 
 #[test]
 fn all_addresses_are_published_when_all_are_unhealthy() {
-    let mut lab = TrafficFixture::new(4, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(4);
     lab.run(secs(5));
     for machine in BALANCERS {
         lab.power_off(machine);
     }
     lab.run(secs(60));
     assert_eq!(lab.traffic.published(RecordId(0)), BALANCERS);
-    let notes = lab.noted(|n| {
-        matches!(
-            n,
-            TrafficNote::AllAddressesUnhealthy {
-                record: RecordId(0)
-            }
-        )
-    });
+    let notes =
+        lab.noted(|n| matches!(n, TrafficNote::AllAddressesUnhealthy { record } if record.0 == 0));
     assert_eq!(notes.len(), 1);
     lab.power_on(EndpointId(3));
     lab.run(secs(60));
@@ -241,7 +191,7 @@ fn dns_outage(lab: &mut TrafficFixture, settings: PopulationSettings) -> (u16, T
 
 #[test]
 fn cached_answers_bridge_a_dns_outage_until_the_ttl_ends() {
-    let mut lab = TrafficFixture::new(5, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(5);
     let (clients, fault) = dns_outage(&mut lab, PopulationSettings::default());
     let stats = lab.traffic.stats(clients);
     let bad: Vec<_> = stats.failures.iter().map(|f| f.cause).collect();
@@ -259,15 +209,14 @@ fn cached_answers_bridge_a_dns_outage_until_the_ttl_ends() {
     lab.traffic.set_dns_planes(&mut lab.env, 0, true, true);
     let healed = lab.now();
     lab.run(secs(30));
-    let stats = lab.traffic.stats(clients);
-    let clean = stats.last_failure_after(healed, lab.now(), None);
-    assert!(clean.is_some_and(|clean| clean <= secs(8)), "{clean:?}");
+    let recovery = lab.recovery(clients, healed);
+    assert!(recovery <= secs(8), "{recovery}");
 }
 
 #[test]
 fn stale_answers_and_extended_ttls_bridge_a_dns_outage() {
     for (max_stale, extending_share) in [(Some(secs(3_600)), 0.0), (None, 1.0)] {
-        let mut lab = TrafficFixture::new(6, forward(), record(60));
+        let mut lab = TrafficFixture::ingress(6);
         lab.traffic.add_resolvers(ResolverSettings {
             max_stale,
             extending_share,
@@ -286,7 +235,7 @@ fn stale_answers_and_extended_ttls_bridge_a_dns_outage() {
 
 #[test]
 fn records_change_only_after_the_dns_control_plane_is_back() {
-    let mut lab = TrafficFixture::new(7, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(7);
     lab.traffic.set_dns_planes(&mut lab.env, 0, false, true);
     lab.power_off(EndpointId(1));
     lab.traffic
@@ -300,29 +249,22 @@ fn records_change_only_after_the_dns_control_plane_is_back() {
 
 #[test]
 fn some_resolvers_extend_the_ttl() {
-    let mut lab = TrafficFixture::new(8, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(8);
     lab.traffic.add_resolvers(ResolverSettings {
         count: 2_000,
         ..ResolverSettings::default()
     });
     let clients = lab.clients(PopulationSettings {
         resolver_group: 1,
-        connect_timeout: None,
-        request_timeout: secs(3),
-        interval: ms(5),
-        ..PopulationSettings::default()
+        ..impatient(5)
     });
     lab.run(secs(120));
     lab.power_off(EndpointId(1));
     lab.run(secs(30 + 60 + 120));
     // Only resolvers that extend the TTL still have the dead address, and one client in three uses it.
-    let (ok, all) = {
-        let end = lab.now();
-        let until = Time(end.0 - secs(5).0);
-        lab.traffic
-            .stats(clients)
-            .between(Time(until.0 - secs(60).0), until)
-    };
+    let until = Time(lab.now().0 - secs(5).0);
+    let from = Time(until.0 - secs(60).0);
+    let (ok, all) = lab.traffic.stats(clients).between(from, until);
     let share = (all - ok) as f64 / all as f64;
     assert!((0.020..0.040).contains(&share), "{share}");
 }
@@ -331,7 +273,7 @@ fn some_resolvers_extend_the_ttl() {
 fn ttl_floor_keeps_a_short_lived_answer() {
     // (minimum TTL, whether requests still fail after a cache with a TTL of 2 s has dropped the dead address)
     for (floor_secs, fails_longer) in [(0, false), (600, true)] {
-        let mut lab = TrafficFixture::new(9, forward(), record(2));
+        let mut lab = TrafficFixture::new(9, ingress_settings(), record(2));
         lab.traffic.add_resolvers(ResolverSettings {
             ttl_floor: secs(floor_secs),
             ..resolvers()
@@ -344,22 +286,18 @@ fn ttl_floor_keeps_a_short_lived_answer() {
         let fault = lab.now();
         lab.power_off(EndpointId(1));
         lab.run(secs(90));
-        let clean = lab
-            .traffic
-            .stats(clients)
-            .last_failure_after(fault, lab.now(), None);
-        let clean = clean.expect("requests fail");
+        let recovery = lab.recovery(clients, fault);
         assert_eq!(
-            clean > secs(32 + 2 + 3),
+            recovery > secs(32 + 2 + 3),
             fails_longer,
-            "floor {floor_secs} s: {clean}"
+            "floor {floor_secs} s: {recovery}"
         );
     }
 }
 
 #[test]
 fn lookup_queries_unresponsive_name_servers_several_times() {
-    let mut lab = TrafficFixture::new(10, forward(), record(60));
+    let mut lab = TrafficFixture::ingress(10);
     lab.traffic.set_dns_planes(&mut lab.env, 0, true, false);
     let clients = lab.clients(PopulationSettings {
         interval: secs(50),

@@ -3,6 +3,7 @@
 use crate::ids::{EndpointId, ListenerId};
 use crate::kernel::SimQueue;
 use crate::traffic::*;
+use quorate_manifest::manifest::{BackendCheck, DnsCheck, LbKind};
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeSet;
 
@@ -151,13 +152,27 @@ pub(super) fn record(ttl_secs: u64) -> RecordSettings {
     RecordSettings {
         provider: 0,
         ttl: secs(ttl_secs),
-        check: Some(quorate_manifest::manifest::DnsCheck::default()),
+        check: Some(DnsCheck::default()),
         reads_rank: false,
         probe: DnsProbe::LiveBackend {
             listener: ListenerId(0),
         },
         publish_delay: Span::ZERO,
         dual_stack: false,
+    }
+}
+
+/// The default settings of a listener for workloads.
+pub(super) fn ingress_settings() -> ForwardSettings {
+    ForwardSettings::of(LbKind::Ingress, &BackendCheck::default())
+}
+
+/// Clients that send requests of this kind, on average one in each `interval`.
+pub(super) fn requests(kind: RequestKind, interval: Span) -> PopulationSettings {
+    PopulationSettings {
+        kind,
+        interval,
+        ..PopulationSettings::default()
     }
 }
 
@@ -189,9 +204,7 @@ impl TrafficFixture {
 
     /// The default fixture for workloads.
     pub(super) fn ingress(seed: u64) -> Self {
-        let check = quorate_manifest::manifest::BackendCheck::default();
-        let kind = quorate_manifest::manifest::LbKind::Ingress;
-        Self::new(seed, ForwardSettings::of(kind, &check), record(60))
+        Self::new(seed, ingress_settings(), record(60))
     }
 
     pub(super) fn clients(&mut self, settings: PopulationSettings) -> u16 {
@@ -227,11 +240,31 @@ impl TrafficFixture {
         self.traffic.changed(&mut self.env);
     }
 
+    /// Drops all packets from one machine to another.
+    pub(super) fn cut(&mut self, from: EndpointId, to: EndpointId) {
+        let path = (PathEnd::Machine(from), PathEnd::Machine(to));
+        self.env.cut.insert(path);
+    }
+
+    /// Stops a service on a machine, so that its port refuses connections.
+    pub(super) fn stop(&mut self, machine: EndpointId, service: MachineService) {
+        self.env.stopped.insert((machine, service));
+    }
+
+    /// Whether the first load balancer considers any backend up.
+    pub(super) fn has_live_backend(&self) -> bool {
+        self.traffic.has_live_backend(EndpointId(1), ListenerId(0))
+    }
+
+    /// Returns the time from `fault` to the end of the last failed request. Some request must have failed.
+    pub(super) fn recovery(&self, clients: u16, fault: Time) -> Span {
+        let stats = self.traffic.stats(clients);
+        let recovery = stats.last_failure_after(fault, self.now(), None);
+        recovery.expect("requests fail")
+    }
+
     pub(super) fn noted(&self, predicate: impl Fn(&TrafficNote) -> bool) -> Vec<Time> {
-        let notes = self.env.notes.iter();
-        notes
-            .filter(|(_, n)| predicate(n))
-            .map(|(at, _)| *at)
-            .collect()
+        let notes = self.env.notes.iter().filter(|(_, note)| predicate(note));
+        notes.map(|(at, _)| *at).collect()
     }
 }

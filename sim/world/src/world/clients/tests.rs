@@ -92,10 +92,8 @@ fn every_change_of_a_path_rolls_requests_back() {
         json!({"role": "control-plane"}),
         json!({"pool": "workers-aws"}),
     ];
-    let applied = start_fault(
-        &mut world,
-        &json!({"do": "net.partition", "between": sides}),
-    );
+    let fault = json!({"do": "net.partition", "between": sides});
+    let applied = start_fault(&mut world, &fault);
     assert!(world.scale("web", 9));
     run_checked(&mut world, 25);
     world.end_fault(applied);
@@ -119,20 +117,15 @@ fn fast_path_gives_the_results_of_the_stages_with_fewer_events() {
     let simulate = |polls: bool| {
         let mut world = shop(400);
         let arrivals = |world: &SimWorld| {
-            world
-                .events_by_kind()
-                .find(|it| it.0 == "request arrival")
-                .unwrap()
-                .1
+            let mut kinds = world.events_by_kind();
+            kinds.find(|it| it.0 == "request arrival").unwrap().1
         };
         world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
         let before = arrivals(&world);
         world.run(world.now() + Span::from_secs(60));
         let events = arrivals(&world) - before;
-        start_fault(
-            &mut world,
-            &json!({"do": "node.kill", "where": {"pool": "lb-aws"}}),
-        );
+        let fault = json!({"do": "node.kill", "where": {"pool": "lb-aws"}});
+        start_fault(&mut world, &fault);
         (events, results(world))
     };
     let ((few, ahead), (many, staged)) = (simulate(false), simulate(true));
@@ -151,18 +144,13 @@ fn fast_path_gives_the_results_of_the_stages_with_fewer_events() {
         );
     }
     // The requests in flight when their load balancer dies fail.
-    assert!(staged.failed() >= 5, "{}", staged.failed());
-    assert!(
-        ahead.failed().abs_diff(staged.failed()) * 2 <= staged.failed(),
-        "{} and {}",
-        ahead.failed(),
-        staged.failed()
-    );
+    let (failed, expected) = (ahead.failed(), staged.failed());
+    assert!(expected >= 5, "{expected}");
+    let is_close = failed.abs_diff(expected) * 2 <= expected;
+    assert!(is_close, "{failed} and {expected}");
     for failed in &ahead.failures {
-        assert_eq!(
-            (failed.cause, failed.end.since(failed.start)),
-            (RequestError::Timeout, TIMEOUT)
-        );
+        assert_eq!(failed.cause, RequestError::Timeout);
+        assert_eq!(failed.end.since(failed.start), TIMEOUT);
     }
 }
 
@@ -170,10 +158,8 @@ fn fast_path_gives_the_results_of_the_stages_with_fewer_events() {
 fn requests_meet_a_dead_pod_as_often_as_in_their_stages() {
     let delayed = |polls: bool| {
         let mut world = shop(400);
-        start_fault(
-            &mut world,
-            &json!({"do": "node.kill", "where": {"role": "worker", "pick": "one"}}),
-        );
+        let fault = json!({"do": "node.kill", "where": {"role": "worker", "pick": "one"}});
+        start_fault(&mut world, &fault);
         world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
         world.run(world.now() + Span::from_secs(30));
         let slow = results(world).latency_us();
@@ -206,10 +192,8 @@ fn all_clients_get_their_share_of_a_failing_backend() {
             json!({"role": "load-balancer"}),
             json!({"role": "worker", "pick": "one"}),
         ];
-        start_fault(
-            &mut world,
-            &json!({"do": "net.partition", "between": sides}),
-        );
+        let fault = json!({"do": "net.partition", "between": sides});
+        start_fault(&mut world, &fault);
         world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
         // Requests avoid the fast path until enough time has passed since the last failure.
         world.run(world.now() + TIMEOUT + RECOVERY_PERIOD + Span::from_secs(5));

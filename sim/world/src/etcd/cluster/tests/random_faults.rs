@@ -28,22 +28,17 @@ fn run_with_random_faults(
             14 => without_request(|| etcd.pause(&mut env, one)),
             15..18 => without_request(|| etcd.resume(&mut env, one)),
             18 => without_request(|| etcd.stop(&mut env, one)),
-            19 if n < 12 => etcd
-                .provision()
-                .map(|m| MembershipRequest::Change(ConfigChange::AddLearner(m))),
-            20 => Some(MembershipRequest::Change(ConfigChange::Promote(one))),
-            21 if etcd.config().voters.len() > 3 => {
-                Some(MembershipRequest::Change(ConfigChange::Remove(one)))
-            }
-            22 => Some(MembershipRequest::MoveLeader(one)),
+            19 if n < 12 => etcd.provision().map(|m| Change(AddLearner(m))),
+            20 => Some(Change(Promote(one))),
+            21 if etcd.config().voters.len() > 3 => Some(Change(Remove(one))),
+            22 => Some(MoveLeader(one)),
             _ => None,
         };
         if let (Some(request), Some(leader)) = (request, etcd.leader()) {
             etcd.request(&mut env, leader, write, request, &allow_all);
         }
         let _: MembershipResult = etcd.propose(&mut env, other, write);
-        let next = env.now() + Span::from_ms(draws.below(600));
-        env.run(&mut etcd, next);
+        env.run(&mut etcd, env.now() + Span::from_ms(draws.below(600)));
     }
     let mut chain = HashChain::default();
     for (at, note) in &env.notes {
@@ -69,31 +64,23 @@ fn random_faults_break_no_safety_rule_and_the_cluster_recovers() {
         };
         let (mut etcd, mut env, _) =
             run_with_random_faults(compacting, 3 + 2 * (seed as usize % 2), seed);
-        assert!(
-            etcd.violations().is_empty(),
-            "seed {seed}: {:?}",
-            etcd.violations()
-        );
+        let violations = etcd.violations();
+        assert!(violations.is_empty(), "seed {seed}: {violations:?}");
         env.heal();
         etcd.members()
             .for_each(|member| etcd.resume(&mut env, member));
         etcd.config()
             .all()
             .for_each(|member| etcd.start(&mut env, member));
-        let at = env.now() + Span::from_secs(20);
-        env.run(&mut etcd, at);
+        env.run(&mut etcd, env.now() + Span::from_secs(20));
         let leader = etcd
             .leader()
             .unwrap_or_else(|| panic!("seed {seed}: no leader"));
         etcd.propose(&mut env, leader, 10_000).expect("it runs");
-        let at = env.now() + Span::from_secs(1);
-        env.run(&mut etcd, at);
+        env.run(&mut etcd, env.now() + Span::from_secs(1));
         assert_eq!(completed(&env, 10_000), Some(true), "seed {seed}");
-        assert!(
-            etcd.violations().is_empty(),
-            "seed {seed}: {:?}",
-            etcd.violations()
-        );
+        let violations = etcd.violations();
+        assert!(violations.is_empty(), "seed {seed}: {violations:?}");
         let ok =
             |(_, note): &&(Time, EtcdNote)| matches!(note, EtcdNote::Completed { ok: true, .. });
         done += env.notes.iter().filter(ok).count();

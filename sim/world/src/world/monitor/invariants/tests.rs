@@ -86,10 +86,8 @@ fn data_of_a_voter_stay_and_no_second_cluster_starts() {
 #[test]
 fn converged_node_has_no_process_with_old_files() {
     let mut world = built();
-    assert_eq!(
-        violation_text(&world, |it| it.observer().check_processes()),
-        ""
-    );
+    let found = violation_text(&world, |it| it.observer().check_processes());
+    assert_eq!(found, "");
     let worker = world.shared.find(&ResourceId::new("shop/workers-htz/1"));
     world.with_node(worker.unwrap(), |node, _| {
         node.put(paths::KUBELET_CONFIG, "new")
@@ -118,10 +116,8 @@ fn only_another_minor_version_needs_a_drain() {
 #[test]
 fn converged_pool_has_no_more_machines_than_the_manifest_allows() {
     let mut world = built();
-    assert_eq!(
-        violation_text(&world, |it| it.observer().check_pool_sizes()),
-        ""
-    );
+    let found = violation_text(&world, |it| it.observer().check_pool_sizes());
+    assert_eq!(found, "");
     world.driver.manifest_of_plan = with_workers(&world, |pool| pool.count = Some(1));
     let wrong = violation_text(&world, |it| it.observer().check_pool_sizes());
     assert_eq!(wrong, "workers-htz has 2 machines, not 1");
@@ -147,14 +143,10 @@ fn old_workers_wait_for_their_replacements() {
         wrong,
         "workers-htz/1 is deleted before another worker is ready"
     );
-    assert!(
-        violation_text(&world, |it| it.observer().check_drain(&new))
-            .starts_with("new/1 is drained while new/")
-    );
-    assert_eq!(
-        violation_text(&world, |it| it.observer().check_drain(&old)),
-        ""
-    );
+    let wrong = violation_text(&world, |it| it.observer().check_drain(&new));
+    assert!(wrong.starts_with("new/1 is drained while new/"));
+    let found = violation_text(&world, |it| it.observer().check_drain(&old));
+    assert_eq!(found, "");
     wait_for(&mut world, |world| world.converged_at().is_some());
     assert_eq!(violation_text(&world, |_| ()), "");
 }
