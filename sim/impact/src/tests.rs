@@ -5,15 +5,13 @@ mod scope;
 
 use super::LossVerdict::{DoesNotSurvive, Survives, Unknown};
 use super::*;
-use quorate_kubernetes::Objects;
+use crate::needs::tests::fixture::{assess_checked, read};
 use quorate_placement::label;
 use serde_json::{Value, json};
 
-const READY: &str = r#"[{"type": "Ready", "status": "True"}]"#;
-
 /// A node of 4 cores in the zone of its first letter.
 fn node(name: &str) -> Value {
-    let ready: Value = serde_json::from_str(READY).unwrap();
+    let ready = json!([{"type": "Ready", "status": "True"}]);
     json!({"apiVersion": "v1", "kind": "Node",
         "metadata": {"name": name, "labels": {label::ZONE: &name[..1]}},
         "status": {"allocatable": {"cpu": 4, "pods": 110}, "conditions": ready}})
@@ -21,7 +19,7 @@ fn node(name: &str) -> Value {
 
 /// A pod of a ReplicaSet, in its own namespace.
 fn pod(app: &str, node: &str, mut spec: Value) -> Value {
-    let ready: Value = serde_json::from_str(READY).unwrap();
+    let ready = json!([{"type": "Ready", "status": "True"}]);
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": app, "controller": true});
     spec["nodeName"] = node.into();
@@ -29,8 +27,15 @@ fn pod(app: &str, node: &str, mut spec: Value) -> Value {
         "metadata": {"name": format!("{app}-{node}"), "namespace": app, "labels": {"app": app}, "ownerReferences": [owner]}})
 }
 
-fn object(api_version: &str, kind: &str, name: &str, spec: Value) -> Value {
+/// An object in the namespace of its own name. `kind` includes the API version.
+fn object(kind: &str, name: &str, spec: Value) -> Value {
+    let (api_version, kind) = kind.rsplit_once('/').unwrap();
     json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": name}, "spec": spec})
+}
+
+/// A pod of `web` without requests.
+fn web(node: &str) -> Value {
+    pod("web", node, json!({}))
 }
 
 fn cpu(cores: u32, priority: i32) -> Value {
@@ -42,12 +47,21 @@ fn webhooks(kind: &str, webhooks: &[Value]) -> Value {
     json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": webhooks.len().to_string()}, "webhooks": webhooks})
 }
 
-fn read(all: &[Value]) -> Objects {
-    let mut objects = Objects::default();
-    objects
-        .read(&mut json!(all).to_string().as_bytes())
-        .unwrap();
-    objects
+/// A webhook for all pods, and its Service, which selects the pods of `gate`.
+fn gate_webhook() -> [Value; 2] {
+    let hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
+        "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
+    let spec = json!({"selector": {"app": "gate"}});
+    [
+        webhooks("Mutating", &[hook]),
+        object("v1/Service", "gate", spec),
+    ]
+}
+
+fn etcd_node(name: &str) -> Value {
+    let mut node = node(name);
+    node["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
+    node
 }
 
 fn assessed_with(all: &[Value], change: impl FnOnce(&mut LossOptions)) -> Assessment {
@@ -57,7 +71,7 @@ fn assessed_with(all: &[Value], change: impl FnOnce(&mut LossOptions)) -> Assess
         ..LossOptions::default()
     };
     change(&mut options);
-    crate::needs::tests::fixture::assess_checked(&read(all), &options)
+    assess_checked(&read(all), &options)
 }
 
 fn assessed(all: &[Value]) -> Assessment {
@@ -95,7 +109,7 @@ fn expect<'a>(
 
 #[test]
 fn pod_recovers_after_detection_taint_toleration_and_startup() {
-    let found = cluster(&[pod("web", "a1", json!({}))]);
+    let found = cluster(&[web("a1")]);
     expect(&found, "node-a1", Survives, "recovers after 6m25s");
     expect(&found, "zone-a", Survives, "recovers after 6m35s");
     assert_eq!(found.verdict, Survives);
@@ -103,12 +117,8 @@ fn pod_recovers_after_detection_taint_toleration_and_startup() {
         let own = json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": seconds}]});
         cluster(&[pod("web", "a1", own)])
     };
-    expect(
-        &stays(Value::Null),
-        "node-a1",
-        DoesNotSurvive,
-        "indefinitely",
-    );
+    let found = stays(Value::Null);
+    expect(&found, "node-a1", DoesNotSurvive, "indefinitely");
     let long = json!({"key": label::UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 900});
     let found = cluster(&[pod("web", "a1", json!({"tolerations": [long]}))]);
     expect(&found, "node-a1", DoesNotSurvive, "16m25s, later than 10m");
@@ -140,24 +150,16 @@ fn only_known_controllers_replace_a_pod() {
 
 #[test]
 fn volume_stays_attached_and_is_stranded_with_its_zone() {
-    let mut volume = object(
-        "v1",
-        "PersistentVolume",
-        "pv",
-        json!({"accessModes": ["ReadWriteOnce"]}),
-    );
+    let spec = json!({"accessModes": ["ReadWriteOnce"]});
+    let mut volume = object("v1/PersistentVolume", "pv", spec);
     volume["metadata"]["labels"] = json!({label::ZONE: "a"});
     let claim = object(
-        "v1",
-        "PersistentVolumeClaim",
+        "v1/PersistentVolumeClaim",
         "db",
         json!({"volumeName": "pv"}),
     );
-    let db = pod(
-        "db",
-        "a1",
-        json!({"volumes": [{"persistentVolumeClaim": {"claimName": "db"}}]}),
-    );
+    let spec = json!({"volumes": [{"persistentVolumeClaim": {"claimName": "db"}}]});
+    let db = pod("db", "a1", spec);
     let found = cluster(&[volume.clone(), claim.clone(), db.clone()]);
     expect(&found, "node-a1", DoesNotSurvive, "stays attached");
     assert_eq!(
@@ -165,12 +167,8 @@ fn volume_stays_attached_and_is_stranded_with_its_zone() {
         ["db/db"]
     );
     volume["spec"]["csi"] = json!({"driver": "driver.longhorn.io"});
-    expect(
-        &cluster(&[volume, claim, db]),
-        "node-b1",
-        Unknown,
-        "longhorn",
-    );
+    let found = cluster(&[volume, claim, db]);
+    expect(&found, "node-b1", Unknown, "longhorn");
 }
 
 #[test]
@@ -201,12 +199,8 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
         "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}]});
     let mut all = vec![pod("web", "a1", spread.clone()), pod("web", "b1", spread)];
     assert_eq!(cluster(&all).verdict, Survives);
-    all.push(object(
-        "policy/v1",
-        "PodDisruptionBudget",
-        "web",
-        json!({"maxUnavailable": 0, "selector": selector}),
-    ));
+    let spec = json!({"maxUnavailable": 0, "selector": selector});
+    all.push(object("policy/v1/PodDisruptionBudget", "web", spec));
     let found = assessed_with(&complete(&all), |it| it.strict_budgets = true);
     expect(
         &found,
@@ -223,45 +217,25 @@ fn partly_lost_zone_evicts_nothing() {
     for unreachable in &mut all {
         unreachable["status"]["conditions"] = json!([]);
     }
-    all.push(pod("web", "a1", json!({})));
-    expect(
-        &cluster(&all),
-        "node-a1",
-        DoesNotSurvive,
-        "while 3 of the 4 nodes",
-    );
+    all.push(web("a1"));
+    let found = cluster(&all);
+    expect(&found, "node-a1", DoesNotSurvive, "while 3 of the 4 nodes");
 }
 
 #[test]
 fn lost_webhook_that_fails_closed_keeps_pods_waiting() {
     let with = |field: &str, value: Value| {
-        let mut hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
-            "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
-        hook[field] = value;
-        let service = object(
-            "v1",
-            "Service",
-            "gate",
-            json!({"selector": {"app": "gate"}}),
-        );
-        cluster(&[
-            webhooks("Mutating", &[hook]),
-            service,
-            pod("gate", "a1", json!({})),
-            pod("web", "a1", json!({})),
-        ])
+        let [mut hooks, service] = gate_webhook();
+        hooks["webhooks"][0][field] = value;
+        cluster(&[hooks, service, pod("gate", "a1", json!({})), web("a1")])
     };
     let closed = with("failurePolicy", "Fail".into());
     assert_eq!(
         expect(&closed, "node-a1", DoesNotSurvive, "h fails closed").lost_webhooks,
         ["webhook h"]
     );
-    expect(
-        &with("failurePolicy", "Ignore".into()),
-        "node-a1",
-        Survives,
-        "6m25s",
-    );
+    let open = with("failurePolicy", "Ignore".into());
+    expect(&open, "node-a1", Survives, "6m25s");
     let only_web = with("objectSelector", json!({"matchLabels": {"app": "web"}}));
     expect(
         &only_web,
@@ -269,25 +243,19 @@ fn lost_webhook_that_fails_closed_keeps_pods_waiting() {
         Survives,
         "web/web loses its only pod and recovers after 7m05s",
     );
-    expect(
-        &with("namespaceSelector", json!({"matchLabels": {"a": "b"}})),
-        "node-a1",
-        Unknown,
-        "webhook h",
-    );
-    expect(
-        &with("matchConditions", json!([{}])),
-        "node-a1",
-        Unknown,
-        "webhook h",
-    );
+    for (field, value) in [
+        ("namespaceSelector", json!({"matchLabels": {"a": "b"}})),
+        ("matchConditions", json!([{}])),
+    ] {
+        expect(&with(field, value), "node-a1", Unknown, "webhook h");
+    }
 }
 
 #[test]
 fn what_is_not_known_never_counts_as_survived() {
     let found = cluster(&[pod("web", "a1", json!({"schedulerName": "volcano"}))]);
     expect(&found, "node-a1", Unknown, "the scheduler volcano");
-    let mut all = vec![node("a1"), node("a2"), pod("web", "a1", json!({}))];
+    let mut all = vec![node("a1"), node("a2"), web("a1")];
     expect(&assessed(&all), "node-a1", Unknown, "one namespace");
     all.push(pod("other", "a2", json!({})));
     let found = assessed(&all);
@@ -302,34 +270,22 @@ fn what_is_not_known_never_counts_as_survived() {
 
 #[test]
 fn etcd_needs_its_quorum() {
-    let mut all = ["a3", "a4", "b2"].map(node).to_vec();
-    for member in &mut all {
-        member["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
-    }
-    let found = cluster(&all);
+    let found = cluster(&["a3", "a4", "b2"].map(etcd_node));
     expect(&found, "zone-a", DoesNotSurvive, "etcd keeps 1 of 3");
-    assert!(
-        opening(&ImpactReport::new(&found, "dump"))
-            .about_steps
-            .contains("control plane nodes")
-    );
-    assert_eq!(
-        found
-            .losses
-            .iter()
-            .filter(|it| it.verdict != Survives)
-            .count(),
-        1
-    );
+    let steps = opening(&ImpactReport::new(&found, "dump")).about_steps;
+    assert!(steps.contains("control plane nodes"));
+    let failed = found.losses.iter().filter(|it| it.verdict != Survives);
+    assert_eq!(failed.count(), 1);
 }
 
 #[test]
 fn names_stay_text_in_every_output() {
     let found = cluster(&[pod("<b>\u{1b}\"", "a1", json!({"schedulerName": "a"}))]);
-    let page = page(&ImpactReport::new(&found, "dump"), "1", PageUse::Web);
+    let report = ImpactReport::new(&found, "dump");
+    let page = page(&report, "1", PageUse::Web);
     for text in [
-        junit(&ImpactReport::new(&found, "dump")),
-        quorate_pages::html_with_opening(&page, &opening(&ImpactReport::new(&found, "dump"))),
+        junit(&report),
+        quorate_pages::html_with_opening(&page, &opening(&report)),
         quorate_pages::markdown(&page),
     ] {
         assert!(
@@ -337,10 +293,7 @@ fn names_stay_text_in_every_output() {
             "{text}"
         );
     }
-    let text = quorate_pages::terminal::summary(
-        &summary(&ImpactReport::new(&found, "dump")),
-        quorate_pages::terminal::Width::Unlimited,
-    );
+    let text = summary_text(&found);
     assert!(text.contains("<b>\u{fffd}") && !text.contains('\u{1b}'));
 }
 
@@ -368,10 +321,9 @@ fn opening_names_a_workload_once_for_its_node_and_its_zone() {
     assert_eq!(opening.steps.len(), 1);
 }
 
-fn advises(found: &Assessment, words: &str) -> bool {
+fn summary_text(found: &Assessment) -> String {
     let width = quorate_pages::terminal::Width::Unlimited;
     quorate_pages::terminal::summary(&summary(&ImpactReport::new(found, "dump")), width)
-        .contains(words)
 }
 
 #[test]
@@ -381,20 +333,14 @@ fn advice_to_add_or_spread_replicas_helps() {
         let pods = nodes.iter().map(|node| pod("web", node, stays.clone()));
         cluster(&Vec::from_iter(pods))
     };
-    assert!(advises(&on(&["a1"]), "Add replicas"));
-    assert!(advises(&on(&["a1", "a2"]), "or spread them"));
+    assert!(summary_text(&on(&["a1"])).contains("Add replicas"));
+    assert!(summary_text(&on(&["a1", "a2"])).contains("or spread them"));
     assert_eq!(on(&["a1", "b1"]).verdict, Survives);
 }
 
 #[test]
 fn advice_to_spread_the_control_plane_helps() {
-    let on = |names: [&str; 3]| {
-        let mut all = names.map(node);
-        for member in &mut all {
-            member["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
-        }
-        cluster(&all)
-    };
-    assert!(advises(&on(["a3", "a4", "b2"]), "spread the control plane"));
+    let on = |names: [&str; 3]| cluster(&names.map(etcd_node));
+    assert!(summary_text(&on(["a3", "a4", "b2"])).contains("spread the control plane"));
     assert_eq!(on(["a3", "b2", "c1"]).verdict, Survives);
 }

@@ -14,7 +14,7 @@ fn default_fixes(dump: &Dump) -> Vec<Fix> {
 
 /// Merges the text of all patches into the objects, checks that nothing fails, and returns the commands.
 #[track_caller]
-fn repaired(dump: &Dump, options: &LossOptions) -> String {
+fn repaired_with(dump: &Dump, options: &LossOptions) -> String {
     let patches: Vec<_> = fixes_with(dump, options)
         .into_iter()
         .flat_map(|it| it.patches)
@@ -36,6 +36,11 @@ fn repaired(dump: &Dump, options: &LossOptions) -> String {
     overlay(&mut objects, read(&Vec::from_iter(change)));
     expect(&assess(&objects, options), &[]);
     patches.into_iter().map(|it| it.command + "\n").collect()
+}
+
+#[track_caller]
+fn repaired(dump: &Dump) -> String {
+    repaired_with(dump, &LossOptions::default())
 }
 
 fn urgent() -> App {
@@ -78,7 +83,7 @@ fn shown_patches_repair_the_cluster() {
             r"patch 'deployment/it'\''s;' -n",
         ),
     ] {
-        let commands = repaired(&small().run(app, nodes), &LossOptions::default());
+        let commands = repaired(&small().run(app, nodes));
         assert!(commands.contains(words), "{commands}");
     }
 }
@@ -98,12 +103,8 @@ fn replicas_are_raised_at_the_autoscaler() {
             r#""minReplicaCount":2"#,
         ),
     ] {
-        let dump = small().run(urgent(), "a1").and(object(
-            kind,
-            "shop/web",
-            json!({"scaleTargetRef": target, most: 5}),
-        ));
-        let commands = repaired(&dump, &LossOptions::default());
+        let autoscaler = object(kind, "shop/web", json!({"scaleTargetRef": target, most: 5}));
+        let commands = repaired(&small().run(urgent(), "a1").and(autoscaler));
         assert!(
             commands.contains(words) && !commands.contains("\"replicas\""),
             "{commands}"
@@ -119,10 +120,10 @@ fn workload_behind_a_webhook_gets_the_patch_of_the_webhook() {
             .run(gate, "a1")
             .webhook("policy/gate")
     };
-    let commands = repaired(&with(deployment("policy/gate")), &LossOptions::default());
+    let commands = repaired(&with(deployment("policy/gate")));
     assert_eq!(commands.matches("deployment/gate").count(), 2, "{commands}");
     let single = deployment("policy/gate").with(json!({"strategy": {"type": "Recreate"}}));
-    assert!(repaired(&with(single), &LossOptions::default()).contains("NotIn"));
+    assert!(repaired(&with(single)).contains("NotIn"));
 }
 
 #[test]
@@ -137,26 +138,21 @@ fn budget_is_loosened_only_for_pods_without_data() {
             .run(app, "a1 b1")
             .budget("shop/web", "app=web", "maxUnavailable", 0)
     };
-    assert!(repaired(&with(deployment("shop/web")), &options).contains(r#""maxUnavailable":1"#));
-    assert!(
-        fixes_with(&with(stateful("shop/web").disks()), &options)[0]
-            .patches
-            .is_empty()
-    );
+    let commands = repaired_with(&with(deployment("shop/web")), &options);
+    assert!(commands.contains(r#""maxUnavailable":1"#));
+    let fixes = fixes_with(&with(stateful("shop/web").disks()), &options);
+    assert!(fixes[0].patches.is_empty());
 }
 
 #[test]
 fn no_patch_risks_data() {
     let shared = json!({"accessModes": ["ReadWriteMany"]});
+    let mounting = || small().run(urgent().pod(mount("data")), "a1");
     for dump in [
         small().run(stateful("db/store").disks(), "a1"),
         small().run(deployment("db/redis").in_zone_a(), "a1"),
-        small()
-            .run(urgent().pod(mount("data")), "a1")
-            .disk("shop/data", "a1"),
-        small()
-            .run(urgent().pod(mount("data")), "a1")
-            .volume("shop/data", shared),
+        mounting().disk("shop/data", "a1"),
+        mounting().volume("shop/data", shared),
         small().run(
             urgent().with(json!({"strategy": {"type": "Recreate"}})),
             "a1",
@@ -178,10 +174,7 @@ fn patch_that_takes_the_capacity_of_another_workload_is_rejected() {
         .nodes("a1 b1 c1", "", "")
         .run(urgent().cpu(3), "a1");
     assert!(default_fixes(&dump)[0].summary.contains("2 replicas"));
-    let commands = repaired(
-        &dump.run(deployment("shop/cart").cpu(3), "b1"),
-        &LossOptions::default(),
-    );
+    let commands = repaired(&dump.run(deployment("shop/cart").cpu(3), "b1"));
     assert!(
         commands.contains("tolerationSeconds") && !commands.contains("replicas"),
         "{commands}"
@@ -193,5 +186,5 @@ fn many_workloads_are_fixed_in_one_batch() {
     let dump = (0..70).fold(small(), |dump, at| {
         dump.run(deployment(&format!("shop/web{at}")).in_zone_a(), "a1")
     });
-    assert_eq!(repaired(&dump, &LossOptions::default()).lines().count(), 70);
+    assert_eq!(repaired(&dump).lines().count(), 70);
 }

@@ -1,6 +1,7 @@
 //! Tests of several controllers that form one application, and of several that only appear to.
 
 use super::tests::fixture::*;
+use crate::LossVerdict::DoesNotSurvive;
 use crate::{LossOptions, LossVerdict};
 use quorate_kubernetes::software::Requirements;
 use quorate_placement::label;
@@ -35,19 +36,12 @@ fn monitors_of_rook_need_a_majority() {
     let agents = ceph(small(), "crashcollector", "a1 b1");
     expect(&ceph(agents, "mon", "a1 b1 c1").assess(), &[]);
     let found = ceph(small(), "mon", "a1 a1 c1").assess();
-    let monitors = "Ceph rook/rook-ceph-mon";
-    expect(
-        &found,
-        &[
-            &format!("node-a1 {monitors}"),
-            &format!("zone-a {monitors}"),
-        ],
-    );
-    assert!(
-        hit(&found, "node-a1", "mon")
-            .cause
-            .contains("1 of 3 Ceph monitors")
-    );
+    let monitors = [
+        "node-a1 Ceph rook/rook-ceph-mon",
+        "zone-a Ceph rook/rook-ceph-mon",
+    ];
+    expect(&found, &monitors);
+    expect_cause(&found, "node-a1", "mon", "1 of 3 Ceph monitors");
     assert!(accepts(&["Deployment rook/rook-ceph-mon-0"], &found));
     assert!(!accepts(&["Deployment rook/rook-ceph-osd-0"], &found));
 }
@@ -60,15 +54,9 @@ fn osds_survive_the_loss_of_one_node_among_three() {
         &on("a1 a2 b1 b1 c1 c1"),
         &["zone-a Ceph rook/rook-ceph-osd?"],
     );
-    assert_eq!(
-        hit(&on("a1 b1"), "node-a1", "osd").verdict,
-        LossVerdict::Unknown
-    );
+    expect_verdict(&on("a1 b1"), "node-a1", "osd", LossVerdict::Unknown);
     // The fourth OSD is pending.
-    assert_eq!(
-        hit(&on("a1 b1 c1 "), "node-a1", "osd").verdict,
-        LossVerdict::Unknown
-    );
+    expect_verdict(&on("a1 b1 c1 "), "node-a1", "osd", LossVerdict::Unknown);
 }
 
 #[test]
@@ -119,19 +107,15 @@ fn deployments_for_each_zone_behind_one_service_are_replicas() {
         min_available: Some(100),
         ..LossOptions::default()
     };
-    assert_eq!(
-        hit(&dump.assess_with(&all), "zone-a", "Group shop/web").verdict,
-        LossVerdict::DoesNotSurvive
-    );
+    let found = dump.assess_with(&all);
+    expect_verdict(&found, "zone-a", "Group shop/web", DoesNotSurvive);
     for alone in [
         dump.service("shop/first", "zone=0"),
         behind(&["a1", "a2", "b1"]),
         per_zone(deployment, "tier=web", &["a1", "b1"]).headless("shop/web", "tier=web"),
     ] {
-        assert_eq!(
-            hit(&alone.assess(), "zone-a", "part-0").verdict,
-            LossVerdict::DoesNotSurvive
-        );
+        let found = alone.assess();
+        expect_verdict(&found, "zone-a", "part-0", DoesNotSurvive);
     }
 }
 
@@ -139,13 +123,13 @@ fn deployments_for_each_zone_behind_one_service_are_replicas() {
 fn stateful_sets_that_may_be_shards_do_not_pass_until_they_are_declared_a_group() {
     let sets = per_zone(stateful, "tier=db", &["a1", "b1", "c1"]);
     let verdict = |dump: &Dump| hit(&dump.assess(), "zone-a", "part-0").verdict;
-    assert_eq!(verdict(&sets), LossVerdict::DoesNotSurvive);
+    assert_eq!(verdict(&sets), DoesNotSurvive);
     let mut owned = sets.clone();
     for set in owned.0.iter_mut().filter(|it| it["kind"] == "StatefulSet") {
         set["metadata"]["ownerReferences"] = json!([{"apiVersion": "example.com/v1", "kind": "Store", "name": "db", "controller": true}]);
     }
     let addressed = owned.clone().service("shop/first", "zone=0");
-    assert_eq!(verdict(&addressed), LossVerdict::DoesNotSurvive);
+    assert_eq!(verdict(&addressed), DoesNotSurvive);
     let file = Requirements::read("workloads: [{match: shop/part-*, group: db}]");
     let declared = LossOptions {
         requirements: file.unwrap(),
@@ -158,11 +142,7 @@ fn stateful_sets_that_may_be_shards_do_not_pass_until_they_are_declared_a_group(
     ] {
         let found = dump.assess();
         assert_eq!(found.verdict, LossVerdict::Unknown);
-        assert!(
-            hit(&found, "zone-a", "part-0")
-                .cause
-                .contains("quorate.dev/group")
-        );
+        expect_cause(&found, "zone-a", "part-0", "quorate.dev/group");
         expect(&dump.assess_with(&declared), &[]);
     }
 }

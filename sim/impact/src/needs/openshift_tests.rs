@@ -22,14 +22,10 @@ fn bare(metadata: &Value, node: &str) -> Dump {
 #[test]
 fn guard_pods_only_pace_drains() {
     let within = |namespace: &str| {
+        let path = format!("{namespace}/guard");
         small()
-            .run(app("v1/Pod", &format!("{namespace}/guard")), "a1 a2 b1")
-            .budget(
-                &format!("{namespace}/guard"),
-                "app=guard",
-                "minAvailable",
-                2,
-            )
+            .run(app("v1/Pod", &path), "a1 a2 b1")
+            .budget(&path, "app=guard", "minAvailable", 2)
             .assess()
     };
     expect(&within("openshift-etcd"), &[]);
@@ -42,10 +38,7 @@ fn catalog_pod_is_replaced_without_a_controller() {
         .service("shop/community", "olm.catalogSource=community")
         .assess();
     expect(&found, &[]);
-    assert_eq!(
-        hit(&found, "node-a1", "bare-0").back_after_seconds,
-        Some(385)
-    );
+    expect_seconds(&found, "node-a1", "bare-0", 385);
 }
 
 #[test]
@@ -54,16 +47,10 @@ fn replication_controller_acts_like_a_replica_set() {
     let found = dump.assess();
     expect(&found, &[]);
     assert_eq!(found.unknowns, []);
-    assert_eq!(hit(&found, "zone-a", "web-7").back_after_seconds, Some(395));
+    expect_seconds(&found, "zone-a", "web-7", 395);
     let objects = read(&dump.0);
-    let selector = objects
-        .controllers
-        .values()
-        .next()
-        .unwrap()
-        .selector
-        .as_ref();
-    assert_eq!(selector.unwrap().match_labels["app"], "web-7");
+    let selector = &objects.controllers.values().next().unwrap().selector;
+    assert_eq!(selector.as_ref().unwrap().match_labels["app"], "web-7");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests of realistic clusters on EKS, GKE and AKS. Each test first lists the weaknesses that were planted.
 
 use super::tests::fixture::*;
+use crate::LossVerdict;
 use serde_json::json;
 
 fn daemon(path: &str) -> App {
@@ -99,14 +100,9 @@ fn regional_gke() {
             let path = format!("search/{name}");
             let set =
                 stateful(&path).labels(&format!("{eck}/cluster-name=logs,{eck}/node-{role}=true"));
-            let headless = object(
-                "v1/Service",
-                &path,
-                json!({"clusterIP": "None", "selector": {"app": name}}),
-            );
             dump = dump
                 .run(set.disks(), &format!("{zone}{node}"))
-                .and(headless);
+                .headless(&path, &format!("app={name}"));
         }
     }
     let found = dump
@@ -118,10 +114,7 @@ fn regional_gke() {
         )
         .assess();
     expect(&found, &faults);
-    assert_eq!(
-        hit(&found, "zone-a", "db/users").back_after_seconds,
-        Some(55)
-    );
+    expect_seconds(&found, "zone-a", "db/users", 55);
     assert!(found.blocked_drains.is_empty());
 }
 
@@ -179,23 +172,16 @@ fn aks() {
         .run(stateful("apisix/etcd").disks(), "a2 b2 c1");
     let found = dump.assess();
     expect(&found, &faults);
-    assert_eq!(
-        hit(&found, "node-a1", "redis-node").back_after_seconds,
-        Some(60)
-    );
+    expect_seconds(&found, "node-a1", "redis-node", 60);
 }
 
 #[test]
 fn shards_without_replicas_are_unknown_until_a_need_is_declared() {
     let verdict = |app: App| small().run(app.disks(), "a1 b1 c1").assess().verdict;
-    let all = [
-        stateful("search/qdrant"),
-        stateful("search/qdrant").declare("needs", "2"),
-    ];
-    assert_eq!(
-        all.map(verdict),
-        [crate::LossVerdict::Unknown, crate::LossVerdict::Survives]
-    );
+    let qdrant = || stateful("search/qdrant");
+    assert_eq!(verdict(qdrant()), LossVerdict::Unknown);
+    let declared = qdrant().declare("needs", "2");
+    assert_eq!(verdict(declared), LossVerdict::Survives);
 }
 
 #[test]

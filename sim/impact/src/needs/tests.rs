@@ -8,28 +8,16 @@ use serde_json::json;
 #[test]
 fn quorum_in_one_zone_does_not_survive() {
     let on = |nodes| {
-        small()
-            .run(
-                stateful("queue/jobs")
-                    .labels("app.kubernetes.io/component=rabbitmq")
-                    .disks(),
-                nodes,
-            )
-            .assess()
+        let rabbitmq = stateful("queue/jobs").labels("app.kubernetes.io/component=rabbitmq");
+        small().run(rabbitmq.disks(), nodes).assess()
     };
     let found = on("a1 a2 c1");
     expect(&found, &["zone-a StatefulSet queue/jobs"]);
-    assert!(
-        hit(&found, "zone-a", "jobs")
-            .cause
-            .contains("1 of 3 RabbitMQ members")
-    );
+    expect_cause(&found, "zone-a", "jobs", "1 of 3 RabbitMQ members");
     expect(&on("a1 b1 c1"), &[]);
     // Two pending members count toward the size of the majority.
-    assert_eq!(
-        hit(&on("a1 b1 c1  "), "node-b1", "jobs").verdict,
-        LossVerdict::DoesNotSurvive
-    );
+    let found = on("a1 b1 c1  ");
+    expect_verdict(&found, "node-b1", "jobs", LossVerdict::DoesNotSurvive);
 }
 
 #[test]
@@ -44,16 +32,9 @@ fn unknown_set_that_loses_half_does_not_pass_until_its_need_is_declared() {
     expect(&with(ledger().declare("needs", "50%")), &[]);
     let misspelled = with(ledger().declare("needs", "most"));
     assert_eq!(misspelled.verdict, LossVerdict::Unknown);
-    assert!(
-        hit(&misspelled, "node-b1", "ledger")
-            .cause
-            .contains("but it is `most`")
-    );
-    assert!(
-        hit(&with(ledger().declare("needs", "5")), "node-b1", "ledger")
-            .cause
-            .contains("only 4")
-    );
+    expect_cause(&misspelled, "node-b1", "ledger", "but it is `most`");
+    let too_many = with(ledger().declare("needs", "5"));
+    expect_cause(&too_many, "node-b1", "ledger", "only 4");
 }
 
 /// In the lab, writes stopped for 83 s with the operator on a surviving node. The worst case must not
@@ -72,20 +53,11 @@ fn cloudnative_pg_fails_over_as_in_the_lab() {
 #[test]
 fn cloudnative_pg_needs_its_operator_and_a_standby() {
     let found = small().cloudnative_pg("a1 b1 c1", "a1").assess();
-    assert_eq!(
-        hit(&found, "node-a1", "db/orders").back_after_seconds,
-        Some(385 + 42)
-    );
+    expect_seconds(&found, "node-a1", "db/orders", 385 + 42);
     let found = small().cloudnative_pg("a1 b1 c1", "").assess();
-    assert_eq!(
-        hit(&found, "node-a1", "db/orders").verdict,
-        LossVerdict::Unknown
-    );
+    expect_verdict(&found, "node-a1", "db/orders", LossVerdict::Unknown);
     let found = small().cloudnative_pg("a1", "b1").assess();
-    assert_eq!(
-        hit(&found, "zone-a", "db/orders").verdict,
-        LossVerdict::DoesNotSurvive
-    );
+    expect_verdict(&found, "zone-a", "db/orders", LossVerdict::DoesNotSurvive);
     assert_eq!(found.blocked_drains[0].budget, "db/orders-primary");
 }
 
@@ -103,10 +75,7 @@ fn role_of_unknown_software_is_unknown_until_its_failover_is_declared() {
     );
     let found = with(stateful("db/store").declare("failover", "2m"));
     expect(&found, &[]);
-    assert_eq!(
-        hit(&found, "node-a1", "db/store").back_after_seconds,
-        Some(120)
-    );
+    expect_seconds(&found, "node-a1", "db/store", 120);
     let first = "statefulset.kubernetes.io/pod-name=store-0";
     let fixed = small()
         .run(stateful("db/store"), &format!("a1:{first} b1 c1"))
@@ -126,14 +95,10 @@ fn kafka_is_evaluated_by_role_across_node_pools_and_not_by_its_budget() {
         spread.assess_with(&strict).verdict,
         LossVerdict::DoesNotSurvive
     );
-    expect(
-        &small().kafka("a1 b1 c1", "a1 a2 c1").assess(),
-        &["zone-a Kafka kafka/events"],
-    );
-    expect(
-        &small().kafka("a1 a2 c1", "a1 b1 c1").assess(),
-        &["zone-a Kafka kafka/events?"],
-    );
+    let found = small().kafka("a1 b1 c1", "a1 a2 c1").assess();
+    expect(&found, &["zone-a Kafka kafka/events"]);
+    let found = small().kafka("a1 a2 c1", "a1 b1 c1").assess();
+    expect(&found, &["zone-a Kafka kafka/events?"]);
 }
 
 #[test]
@@ -156,15 +121,11 @@ fn share_of_pods_is_required_only_on_request() {
         json!({"quorate.dev/budget": "yes"});
     assert_eq!(misspelled.assess().verdict, LossVerdict::Unknown);
     let unmet = ["zone-a PodDisruptionBudget shop/web"];
-    expect(
-        &with(web().declare("budget", "required"), "maxUnavailable", 1).assess(),
-        &unmet,
-    );
+    let declared = with(web().declare("budget", "required"), "maxUnavailable", 1);
+    expect(&declared.assess(), &unmet);
     expect(&with(web(), "minAvailable", 3).assess(), &unmet);
-    expect(
-        &with(web().declare("budget", "drains"), "minAvailable", 3).assess(),
-        &[],
-    );
+    let declared = with(web().declare("budget", "drains"), "minAvailable", 3);
+    expect(&declared.assess(), &[]);
 }
 
 #[test]
@@ -192,12 +153,8 @@ fn pods_that_are_meant_to_vanish_are_a_note() {
     let found = dump.assess();
     expect(&found, &[]);
     assert!(found.blocked_drains.is_empty());
-    assert!(
-        found
-            .assumptions
-            .iter()
-            .any(|it| it.contains("Pod ci/runner-0"))
-    );
+    let mut assumptions = found.assumptions.iter();
+    assert!(assumptions.any(|it| it.contains("Pod ci/runner-0")));
     for needed in [
         dump.clone().service("ci/api", "app=runner"),
         dump.clone().run(app("v1/Pod", "shop/bare"), "a1"),
@@ -285,6 +242,6 @@ fn change_that_is_appended_to_a_dump_does_not_pass() {
         .assess();
     assert_eq!(found.verdict, LossVerdict::Unknown);
     for name in ["web", "ledger"] {
-        assert!(hit(&found, "zone-a", name).cause.contains("--overlay"));
+        expect_cause(&found, "zone-a", name, "--overlay");
     }
 }

@@ -19,6 +19,10 @@ fn assessed(dump: &Dump, change: &[Value]) -> Assessment {
     found
 }
 
+fn verdict(dump: &Dump, change: App) -> LossVerdict {
+    assessed(dump, &[change.0]).verdict
+}
+
 fn web(replicas: u32) -> App {
     deployment("shop/web").with(json!({"replicas": replicas}))
 }
@@ -60,19 +64,12 @@ fn new_image_moves_no_pod() {
 fn autoscaler_owns_the_replicas() {
     let scaler = |min: u32| {
         let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"});
-        object(
-            "autoscaling/v2/HorizontalPodAutoscaler",
-            "shop/web",
-            json!({"scaleTargetRef": target, "minReplicas": min, "maxReplicas": 9}),
-        )
+        let spec = json!({"scaleTargetRef": target, "minReplicas": min, "maxReplicas": 9});
+        object("autoscaling/v2/HorizontalPodAutoscaler", "shop/web", spec)
     };
     let dump = small().run(web(3), "a1 b1 c1");
-    assert_eq!(
-        changed(&dump, &[deployment("shop/web").cpu(1).0])
-            .pods
-            .len(),
-        3
-    );
+    let without_replicas = deployment("shop/web").cpu(1);
+    assert_eq!(changed(&dump, &[without_replicas.0]).pods.len(), 3);
     assert_eq!(changed(&dump, &[web(0).0]).pods.len(), 0);
     let dump = dump.and(scaler(2));
     assert_eq!(changed(&dump, &[web(1).0]).pods.len(), 3);
@@ -83,16 +80,9 @@ fn autoscaler_owns_the_replicas() {
 fn pods_that_fit_nowhere_fail_unless_a_pool_grows() {
     let found = assessed(&small(), &[web(6).cpu(3).0]);
     assert_eq!(found.verdict, LossVerdict::DoesNotSurvive);
-    assert!(
-        hit(&found, "node-a1", "web")
-            .cause
-            .contains("has 2 pending pods")
-    );
+    expect_cause(&found, "node-a1", "web", "has 2 pending pods");
     let dump = Dump::new().nodes("a1 b1", "aws", "karpenter.sh/nodepool=all");
-    assert_eq!(
-        assessed(&dump, &[web(6).cpu(3).0]).verdict,
-        LossVerdict::Unknown
-    );
+    assert_eq!(verdict(&dump, web(6).cpu(3)), LossVerdict::Unknown);
     let found = assessed(
         &dump.and(object("karpenter.sh/v1/NodePool", "all", json!({}))),
         &[web(6).cpu(3).0],
@@ -103,17 +93,10 @@ fn pods_that_fit_nowhere_fail_unless_a_pool_grows() {
 #[test]
 fn pods_that_may_not_start_are_unknown() {
     let gated = web(4).pod(json!({"schedulingGates": [{"name": "wait"}]}));
-    assert_eq!(assessed(&small(), &[gated.0]).verdict, LossVerdict::Unknown);
-    let limited = small().and(object(
-        "v1/ResourceQuota",
-        "shop/all",
-        json!({"hard": {"pods": 3}}),
-    ));
-    assert!(
-        hit(&assessed(&limited, &[web(4).0]), "node-a1", "web")
-            .cause
-            .contains("exceed the ResourceQuota")
-    );
+    assert_eq!(verdict(&small(), gated), LossVerdict::Unknown);
+    let quota = object("v1/ResourceQuota", "shop/all", json!({"hard": {"pods": 3}}));
+    let found = assessed(&small().and(quota), &[web(4).0]);
+    expect_cause(&found, "node-a1", "web", "exceed the ResourceQuota");
 }
 
 #[test]
@@ -128,14 +111,8 @@ fn injected_sidecars_keep_their_requests() {
         .as_array_mut()
         .unwrap()
         .push(json!({"resources": {"requests": {"cpu": 1}}}));
-    assert_eq!(
-        assessed(&dump, &[web(1).cpu(3).0]).verdict,
-        LossVerdict::Survives
-    );
-    assert_eq!(
-        assessed(&dump, &[web(1).cpu(4).0]).verdict,
-        LossVerdict::DoesNotSurvive
-    );
+    assert_eq!(verdict(&dump, web(1).cpu(3)), LossVerdict::Survives);
+    assert_eq!(verdict(&dump, web(1).cpu(4)), LossVerdict::DoesNotSurvive);
 }
 
 #[test]
@@ -172,11 +149,8 @@ fn daemon_set_uses_capacity_on_the_nodes_that_it_selects() {
 fn what_is_not_evaluated_is_named() {
     let dump = small().run(web(1), "a1").cloudnative_pg("a1 b1 c1", "b1");
     let database = |instances: u32| {
-        object(
-            "postgresql.cnpg.io/v1/Cluster",
-            "db/orders",
-            json!({"instances": instances}),
-        )
+        let spec = json!({"instances": instances});
+        object("postgresql.cnpg.io/v1/Cluster", "db/orders", spec)
     };
     for (change, words) in [
         (deployment("/web").0, "`--overlay-namespace shop`"),
@@ -200,8 +174,5 @@ fn what_is_not_evaluated_is_named() {
 fn second_namespace_does_not_complete_a_partial_dump() {
     let mut dump = small().run(web(2), "a1 b1");
     dump.0.retain(|it| it["metadata"]["name"] != "setup");
-    assert_eq!(
-        assessed(&dump, &[deployment("new/api").0]).verdict,
-        LossVerdict::Unknown
-    );
+    assert_eq!(verdict(&dump, deployment("new/api")), LossVerdict::Unknown);
 }

@@ -28,21 +28,14 @@ fn full_cluster(labels: &[(&str, &str)], more: &[Value]) -> Vec<Value> {
 /// A pod of the StatefulSet `db`, with its claim and a volume that has this spec.
 pub(super) fn member(ordinal: u32, node: &str, volume: Value) -> Vec<Value> {
     let name = format!("db-{ordinal}");
-    let mut db = pod(
-        "db",
-        node,
-        json!({"volumes": [{"persistentVolumeClaim": {"claimName": name}}]}),
-    );
+    let spec = json!({"volumes": [{"persistentVolumeClaim": {"claimName": name}}]});
+    let mut db = pod("db", node, spec);
     db["metadata"]["name"] = name.clone().into();
     db["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet".into();
-    let mut claim = object(
-        "v1",
-        "PersistentVolumeClaim",
-        &name,
-        json!({"volumeName": name}),
-    );
+    let spec = json!({"volumeName": name});
+    let mut claim = object("v1/PersistentVolumeClaim", &name, spec);
     claim["metadata"]["namespace"] = "db".into();
-    vec![db, claim, object("v1", "PersistentVolume", &name, volume)]
+    vec![db, claim, object("v1/PersistentVolume", &name, volume)]
 }
 
 pub(super) fn disk_at(key: &str, value: &str) -> Value {
@@ -61,7 +54,7 @@ fn system_pod(program: &str, node: &str, flags: &[&str]) -> Value {
 fn node_pool(cores: u32, requirements: &[Value]) -> Value {
     let spec =
         json!({"limits": {"cpu": cores}, "template": {"spec": {"requirements": requirements}}});
-    object("karpenter.sh/v1", "NodePool", "main", spec)
+    object("karpenter.sh/v1/NodePool", "main", spec)
 }
 
 fn assess_keeping_nodes(all: &[Value]) -> Assessment {
@@ -107,12 +100,8 @@ fn only_a_running_cloud_controller_deletes_nodes() {
         "db/db loses its only pod and recovers after 8m",
     );
     all[0]["spec"]["providerID"] = "k3s://a1".into();
-    expect(
-        &assessed(&all),
-        "node-a1",
-        DoesNotSurvive,
-        "Node is deleted",
-    );
+    let found = assessed(&all);
+    expect(&found, "node-a1", DoesNotSurvive, "Node is deleted");
 }
 
 #[test]
@@ -129,32 +118,20 @@ fn stateful_pod_waits_for_its_predecessor() {
 
 #[test]
 fn karpenter_adds_nodes_within_its_limits_and_zones() {
-    expect(
-        &assessed(&full_cluster(&[], &[])),
-        "zone-a",
-        DoesNotSurvive,
-        "lacks CPU",
-    );
+    let found = assessed(&full_cluster(&[], &[]));
+    expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
     let found = assessed(&full_cluster(&[KARPENTER], &[]));
     assert_eq!(
         expect(&found, "zone-a", Unknown, "4m30s, but it needs a new node").added_nodes,
         2
     );
-    assert!(
-        found
-            .cautions
-            .iter()
-            .any(|it| it.contains("NodePools: main"))
-    );
+    let mut cautions = found.cautions.iter();
+    assert!(cautions.any(|it| it.contains("NodePools: main")));
     // Lost Nodes count toward the limit until they are deleted.
     let limited = full_cluster(&[KARPENTER], &[node_pool(12, &[])]);
     expect(&assessed(&limited), "zone-a", Survives, "after 4m30s");
-    expect(
-        &assess_keeping_nodes(&limited),
-        "zone-a",
-        DoesNotSurvive,
-        "lacks CPU",
-    );
+    let found = assess_keeping_nodes(&limited);
+    expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
     let only_a = json!({"key": label::ZONE, "operator": "In", "values": ["a"]});
     let found = assessed(&full_cluster(&[KARPENTER], &[node_pool(99, &[only_a])]));
     expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
@@ -186,48 +163,28 @@ fn node_group_grows_only_on_evidence() {
     let found = assessed(&full_cluster(&group, &[]));
     expect(&found, "node-a1", Survives, "after 6m30s");
     expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
-    let scaled = |flags| {
-        assessed(&full_cluster(
-            &group,
-            &[system_pod("cluster-autoscaler", "b1", flags)],
-        ))
-    };
-    expect(
-        &scaled(&[]),
-        "zone-a",
-        Unknown,
-        "6m30s, but it needs a new node",
-    );
-    expect(
-        &scaled(&["--nodes=1:3:main"]),
-        "zone-a",
-        Survives,
-        "after 6m30s",
-    );
-    expect(
-        &scaled(&["--nodes=1:2:main"]),
-        "zone-a",
-        DoesNotSurvive,
-        "lack CPU",
-    );
+    for (flags, verdict, cause) in [
+        (&[""; 0][..], Unknown, "6m30s, but it needs a new node"),
+        (&["--nodes=1:3:main"], Survives, "after 6m30s"),
+        (&["--nodes=1:2:main"], DoesNotSurvive, "lack CPU"),
+    ] {
+        let autoscaler = system_pod("cluster-autoscaler", "b1", flags);
+        let found = assessed(&full_cluster(&group, &[autoscaler]));
+        expect(&found, "zone-a", verdict, cause);
+    }
 }
 
 #[test]
 fn autopilot_and_fargate_add_nodes() {
-    let all = json!(full_cluster(
-        &[("cloud.google.com/gke-nodepool", "main")],
-        &[]
-    ))
-    .to_string();
+    let labels = &[("cloud.google.com/gke-nodepool", "main")];
+    let all = json!(full_cluster(labels, &[])).to_string();
     let all = ["a1", "a2", "b1"]
         .iter()
         .fold(all, |all, name| all.replace(name, &format!("gk3-{name}")));
     let all: Vec<Value> = serde_json::from_str(&all).unwrap();
     expect(&assessed(&all), "zone-a", Survives, "after 6m30s");
-    let found = assessed(&full_cluster(
-        &[("eks.amazonaws.com/compute-type", "fargate")],
-        &[],
-    ));
+    let labels = &[("eks.amazonaws.com/compute-type", "fargate")];
+    let found = assessed(&full_cluster(labels, &[]));
     expect(&found, "zone-a", Survives, "after 4m");
 }
 
@@ -235,43 +192,29 @@ fn autopilot_and_fargate_add_nodes() {
 fn spot_nodes_are_replaced_only_by_other_capacity() {
     let key = "karpenter.sh/capacity-type";
     let with = |more: &[Value]| assessed(&full_cluster(&[KARPENTER, (key, "spot")], more));
-    let allowing = |types: &[&str]| {
-        with(&[node_pool(
-            99,
-            &[json!({"key": key, "operator": "In", "values": types})],
-        )])
-    };
     expect(&with(&[]), "spot-nodes", Unknown, "lacks the NodePool");
-    expect(
-        &allowing(&["spot"]),
-        "spot-nodes",
-        DoesNotSurvive,
-        "no node is left",
-    );
-    expect(
-        &allowing(&["spot", "on-demand"]),
-        "spot-nodes",
-        Survives,
-        "after 4m30s",
-    );
+    for (types, verdict, cause) in [
+        (json!(["spot"]), DoesNotSurvive, "no node is left"),
+        (json!(["spot", "on-demand"]), Survives, "after 4m30s"),
+    ] {
+        let requirement = json!({"key": key, "operator": "In", "values": types});
+        let pool = node_pool(99, &[requirement]);
+        expect(&with(&[pool]), "spot-nodes", verdict, cause);
+    }
 }
 
 #[test]
 fn fault_domain_may_be_in_any_zone() {
     let with = |zones: [&str; 3]| {
-        let mut all = complete(&[pod("web", "a1", json!({})), pod("web", "b1", json!({}))]);
+        let mut all = complete(&[web("a1"), web("b1")]);
         for (node, zone) in all.iter_mut().zip(zones) {
             node["metadata"]["labels"][label::ZONE] = zone.into();
             node["spec"]["providerID"] = "azure:///vm".into();
         }
         assessed_with(&all, |it| it.survive = vec![LossKind::Zone])
     };
-    expect(
-        &with(["0", "0", "west-1"]),
-        "zone-west-1",
-        Unknown,
-        "if Azure has put",
-    );
+    let found = with(["0", "0", "west-1"]);
+    expect(&found, "zone-west-1", Unknown, "if Azure has put");
     assert_eq!(with(["0", "1", "2"]).verdict, Unknown);
     assert_eq!(with(["0", "west-2", "west-1"]).verdict, Survives);
 }
@@ -279,19 +222,12 @@ fn fault_domain_may_be_in_any_zone() {
 #[test]
 fn file_store_is_lost_with_its_zone() {
     let csi = json!({"driver": "filestore.csi.storage.gke.io", "volumeHandle": "modeInstance/us-central1-c/files/vol1"});
-    let found = cluster(&member(
-        0,
-        "b1",
-        json!({"accessModes": ["ReadWriteMany"], "csi": csi}),
-    ));
+    let volume = json!({"accessModes": ["ReadWriteMany"], "csi": csi});
+    let found = cluster(&member(0, "b1", volume));
     assert!(expect(&found, "zone-us-central1-c", DoesNotSurvive, "file store").required);
     let found = cluster(&member(0, "b1", json!({"nfs": {"server": "files"}})));
-    assert!(
-        found
-            .assumptions
-            .iter()
-            .any(|it| it.ends_with("survive: db/db-0."))
-    );
+    let mut assumptions = found.assumptions.iter();
+    assert!(assumptions.any(|it| it.ends_with("survive: db/db-0.")));
 }
 
 #[test]
@@ -299,15 +235,11 @@ fn flags_of_the_control_plane_set_the_timers() {
     let with = |flag| {
         cluster(&[
             system_pod("kube-controller-manager", "b1", &[flag]),
-            pod("web", "a1", json!({})),
+            web("a1"),
         ])
     };
-    expect(
-        &with("--node-monitor-grace-period=20s"),
-        "node-a1",
-        Survives,
-        "after 5m55s",
-    );
+    let found = with("--node-monitor-grace-period=20s");
+    expect(&found, "node-a1", Survives, "after 5m55s");
     assert_eq!(
         with("--node-monitor-grace-period=$(GRACE)").verdict,
         Unknown
@@ -316,22 +248,14 @@ fn flags_of_the_control_plane_set_the_timers() {
 
 #[test]
 fn volume_waits_for_the_attacher_of_its_driver() {
-    let with = |controller| {
+    for (controller, cause) in [
+        ("ebs-csi-controller", "the CSI attacher stays down"),
+        ("cinder-controller", "after 8m30s"),
+    ] {
         let mut all = member(0, "a1", json!({"csi": {"driver": "ebs.csi.aws.com"}}));
         let spec = json!({"nodeSelector": {label::ZONE: "a"}, "containers": [{"image": "csi-attacher:v4"}]});
         all.push(pod(controller, "a2", spec));
-        assessed(&in_cloud(&[], &all))
-    };
-    expect(
-        &with("ebs-csi-controller"),
-        "zone-a",
-        DoesNotSurvive,
-        "the CSI attacher stays down",
-    );
-    expect(
-        &with("cinder-controller"),
-        "zone-a",
-        DoesNotSurvive,
-        "after 8m30s",
-    );
+        let found = assessed(&in_cloud(&[], &all));
+        expect(&found, "zone-a", DoesNotSurvive, cause);
+    }
 }

@@ -40,7 +40,7 @@ fn unblocked_pod_takes_capacity_and_serves_in_place_of_a_lost_one() {
 
 #[test]
 fn unblocked_pod_does_not_serve_the_service_of_another_pod() {
-    let service = object("v1", "Service", "db", json!({"selector": {"member": "1"}}));
+    let service = object("v1/Service", "db", json!({"selector": {"member": "1"}}));
     let found = with_pending_pod(&[pod("web", "b1", cpu(1, 0)), service]);
     let mut hits = found.losses.iter().flat_map(|it| &it.hits);
     assert!(hits.all(|it| it.back_after_seconds != Some(100)));
@@ -65,19 +65,8 @@ fn later_pod_of_an_ordered_set_gets_the_remaining_capacity() {
 
 #[test]
 fn pod_does_not_wait_for_the_webhook_that_it_preempts() {
-    let hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
-        "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
-    let found = cluster(&[
-        webhooks("Mutating", &[hook]),
-        object(
-            "v1",
-            "Service",
-            "gate",
-            json!({"selector": {"app": "gate"}}),
-        ),
-        pod("gate", "b1", cpu(2, 0)),
-        pod("web", "a1", cpu(3, 9)),
-    ]);
+    let pods = [pod("gate", "b1", cpu(2, 0)), pod("web", "a1", cpu(3, 9))];
+    let found = cluster(&[gate_webhook(), pods].concat());
     expect(
         &found,
         "zone-a",

@@ -1,5 +1,6 @@
 //! The loss of many pods, whose replacements wait for the API rate limits of the control plane.
 
+use crate::LostNodes::{Deleted, Kept};
 use crate::needs::tests::fixture::{App, Dump, deployment, hit, mount, stateful};
 use crate::{Assessment, LossOptions, LossVerdict, LostNodes};
 use serde_json::json;
@@ -50,12 +51,9 @@ fn web_seconds(manager: &[&str], scheduler: &[&str], lost_nodes: LostNodes) -> u
 
 #[test]
 fn pods_of_deleted_nodes_are_collected_one_after_the_other() {
-    assert_eq!(
-        web_seconds(&[NO_LIMIT], &[NO_LIMIT], LostNodes::Deleted),
-        150
-    );
+    assert_eq!(web_seconds(&[NO_LIMIT], &[NO_LIMIT], Deleted), 150);
     // Beyond the burst of 30, 802 requests take 38 s.
-    assert_eq!(web_seconds(&[], &[], LostNodes::Deleted), 150 + 38);
+    assert_eq!(web_seconds(&[], &[], Deleted), 150 + 38);
 }
 
 #[test]
@@ -70,10 +68,7 @@ fn ninth_node_misses_the_first_pass_of_garbage_collection() {
             &Vec::from_iter(pods).join(" "),
         );
     // 480 pods take 46.5 s, the pause 20 s, and 240 pods 22.5 s.
-    assert_eq!(
-        recovery_seconds(&dump, LostNodes::Deleted, "shop/web"),
-        150 + 89
-    );
+    assert_eq!(recovery_seconds(&dump, Deleted, "shop/web"), 150 + 89);
 }
 
 #[test]
@@ -82,35 +77,29 @@ fn many_small_workloads_wait_for_the_replica_set_controller() {
         dump.run(deployment(&format!("shop/w{number}")), "a1")
     });
     // Garbage collection would end after 8 s, but the controller sends 400 requests.
-    assert_eq!(
-        recovery_seconds(&dump, LostNodes::Deleted, "shop/w0"),
-        150 + 18
-    );
+    assert_eq!(recovery_seconds(&dump, Deleted, "shop/w0"), 150 + 18);
 }
 
 #[test]
 fn evictions_start_while_further_nodes_are_tainted() {
-    let unlimited = web_seconds(&[NO_LIMIT], &[NO_LIMIT], LostNodes::Kept);
+    let unlimited = web_seconds(&[NO_LIMIT], &[NO_LIMIT], Kept);
     // Marking the pods takes 20 s. The 1,203 requests take 58 s, of which 30 s pass before the last taint.
     let evicted = unlimited + 20 + 58 - 30;
-    let found = web_seconds(&[], &[], LostNodes::Kept);
+    let found = web_seconds(&[], &[], Kept);
     assert!((evicted..evicted + 20).contains(&found), "{found}");
 }
 
 #[test]
 fn each_component_has_its_own_flags() {
     let slow = ["--kube-api-qps", "2", "--kube-api-burst=1"];
-    assert_eq!(
-        web_seconds(&[NO_LIMIT], &slow, LostNodes::Deleted),
-        150 + 200
-    );
-    let found = web_seconds(&slow, &[NO_LIMIT], LostNodes::Deleted);
+    assert_eq!(web_seconds(&[NO_LIMIT], &slow, Deleted), 150 + 200);
+    let found = web_seconds(&slow, &[NO_LIMIT], Deleted);
     assert!(found >= 150 + 400, "{found}");
     let dump = crowded(
         cluster(&["--kube-api-qps=$(QPS)"], &[]),
         deployment("shop/web"),
     );
-    let found = assess(&dump, LostNodes::Deleted);
+    let found = assess(&dump, Deleted);
     assert_eq!(found.verdict, LossVerdict::Unknown);
     assert_eq!(found.unknowns[0].subject, "--kube-api-qps");
 }
@@ -119,11 +108,7 @@ fn each_component_has_its_own_flags() {
 fn workload_that_needs_one_pod_does_not_wait_for_its_others() {
     let with = |needs| {
         let app = deployment("shop/crowd").declare("needs", needs);
-        recovery_seconds(
-            &crowd(cluster(&[], &[]), app, 400),
-            LostNodes::Deleted,
-            "shop/crowd",
-        )
+        recovery_seconds(&crowd(cluster(&[], &[]), app, 400), Deleted, "shop/crowd")
     };
     assert_eq!([with("1"), with("400")], [150 + 20, 150 + 38]);
 }
@@ -134,7 +119,7 @@ fn pod_with_a_short_toleration_is_evicted_before_the_others_queue_up() {
         .pod(json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": 10}]}));
     let dump = crowded(cluster(&[], &[]), web);
     assert_eq!(
-        recovery_seconds(&dump, LostNodes::Kept, "shop/web"),
+        recovery_seconds(&dump, Kept, "shop/web"),
         55 + 20 + 30 + 10 + 30
     );
 }
@@ -150,7 +135,7 @@ fn volume_is_detached_after_its_pod_is_collected() {
         let dump = dump
             .run(stateful("shop/db").pod(mount("data")), "a1")
             .volume("shop/data", json!({"accessModes": ["ReadWriteOnce"]}));
-        recovery_seconds(&dump, LostNodes::Deleted, "shop/db")
+        recovery_seconds(&dump, Deleted, "shop/db")
     };
     // The slow scheduler binds the pod while its volume is still attached.
     assert_eq!([with(&[NO_LIMIT]), with(&[])], [510, 510 + 38]);
@@ -161,7 +146,7 @@ fn lost_pods_get_requests_until_they_are_marked() {
     let with = |flags| {
         let web = deployment("shop/web").declare("rto", "60s");
         let dump = crowd(cluster(flags, &[]), deployment("shop/crowd"), 400).run(web, "a1 b1");
-        assess(&dump, LostNodes::Deleted)
+        assess(&dump, Deleted)
     };
     assert_eq!(with(&[NO_LIMIT]).verdict, LossVerdict::Survives);
     let cause = hit(&with(&[]), "zone-a", "shop/web").cause.clone();

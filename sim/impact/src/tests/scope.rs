@@ -4,10 +4,6 @@ use super::cloud::{disk_at, in_cloud, member};
 use super::*;
 use quorate_kubernetes::Kind;
 
-fn web(node: &str) -> Value {
-    pod("web", node, json!({}))
-}
-
 #[test]
 fn region_includes_zones_and_nodes() {
     let all = in_cloud(&[(label::REGION, "eu")], &[web("a1")]);
@@ -17,12 +13,8 @@ fn region_includes_zones_and_nodes() {
 
 #[test]
 fn providers_are_lost_one_at_a_time_although_they_share_a_zone_name() {
-    let pinned = pod(
-        "db",
-        "a1",
-        json!({"nodeSelector": {"quorate.dev/provider": "a"}}),
-    );
-    let mut all = complete(&[web("b1"), pinned]);
+    let pinned = json!({"nodeSelector": {"quorate.dev/provider": "a"}});
+    let mut all = complete(&[web("b1"), pod("db", "a1", pinned)]);
     for (node, provider) in all.iter_mut().zip(["a", "a", "b"]) {
         node["metadata"]["labels"] = json!({label::ZONE: "lab", "quorate.dev/provider": provider});
     }
@@ -32,12 +24,8 @@ fn providers_are_lost_one_at_a_time_although_they_share_a_zone_name() {
     assert!(found.losses.iter().all(|it| it.kind != LossKind::Zone));
     let by_default = assessed(&all);
     assert!(!expect(&by_default, "provider-a", DoesNotSurvive, "").required);
-    assert!(
-        !by_default
-            .cautions
-            .concat()
-            .contains("every workload is down")
-    );
+    let cautions = by_default.cautions.concat();
+    assert!(!cautions.contains("every workload is down"));
 }
 
 #[test]
@@ -68,7 +56,7 @@ fn partial_dump_does_not_pass_even_if_no_pod_has_to_move() {
         assessed(&[["a1", "b1"].map(node), pods.clone()].concat()).verdict,
         Unknown
     );
-    let service = object("v1", "Service", "default", json!({}));
+    let service = object("v1/Service", "default", json!({}));
     assert_eq!(
         assessed(&[node("a1"), node("b1"), web("a1"), web("b1"), service]).verdict,
         Unknown
@@ -96,16 +84,17 @@ fn further_seeds_are_tried_where_pods_compete() {
     assert_eq!((down(1..=1), down(1..=8)), (1, 2));
 }
 
+/// Returns the number of hits of the loss of zone a, which must fail with this cause.
+#[track_caller]
+fn failed_hits(found: &Assessment, cause: &str) -> usize {
+    expect(found, "zone-a", DoesNotSurvive, cause).hits.len()
+}
+
 #[test]
 fn ignored_workload_still_preempts() {
     let all = complete(&[pod("web", "a1", cpu(3, 9)), pod("low", "b1", cpu(3, 0))]);
     let found = assessed_with(&all, |it| it.ignored = vec!["web".to_owned()]);
-    assert_eq!(
-        expect(&found, "zone-a", DoesNotSurvive, "preempted")
-            .hits
-            .len(),
-        1
-    );
+    assert_eq!(failed_hits(&found, "preempted"), 1);
 }
 
 fn assess_upgrade(more: &[Value]) -> Assessment {
@@ -129,66 +118,32 @@ fn budget_paces_or_blocks_an_upgrade() {
     let with = |pods_needed: u32| {
         let spec =
             json!({"minAvailable": pods_needed, "selector": {"matchLabels": {"app": "web"}}});
-        assess_upgrade(
-            &[
-                &pods[..],
-                &[object("policy/v1", "PodDisruptionBudget", "web", spec)],
-            ]
-            .concat(),
-        )
+        let budget = object("policy/v1/PodDisruptionBudget", "web", spec);
+        assess_upgrade(&[&pods[..], &[budget]].concat())
     };
     assert_eq!(
         with(1).losses.iter().find(|it| it.required).unwrap().hits,
         []
     );
-    expect(
-        &with(2),
-        "upgrade-main",
-        DoesNotSurvive,
-        "blocks the upgrade",
-    );
+    let found = with(2);
+    expect(&found, "upgrade-main", DoesNotSurvive, "blocks the upgrade");
 }
 
 #[test]
 fn upgrade_moves_a_zonal_disk_and_loses_every_local_one() {
-    expect(
-        &assess_upgrade(&member(0, "b1", disk_at(label::ZONE, "b"))),
-        "upgrade-main",
-        Survives,
-        "after 1m",
-    );
+    let found = assess_upgrade(&member(0, "b1", disk_at(label::ZONE, "b")));
+    expect(&found, "upgrade-main", Survives, "after 1m");
     let local = [(0, "a1"), (1, "a2"), (2, "b1")]
         .map(|(at, node)| member(at, node, disk_at("disks/node", node)));
-    expect(
-        &assess_upgrade(&local.concat()),
-        "upgrade-main",
-        DoesNotSurvive,
-        "loses all 3 pods",
-    );
+    let found = assess_upgrade(&local.concat());
+    expect(&found, "upgrade-main", DoesNotSurvive, "loses all 3 pods");
 }
 
 #[test]
 fn pod_that_a_webhook_refuses_preempts_nothing() {
-    let hook = json!({"name": "h", "clientConfig": {"service": {"namespace": "gate", "name": "gate"}},
-        "rules": [{"apiGroups": [""], "operations": ["CREATE"], "resources": ["pods"]}]});
-    let service = object(
-        "v1",
-        "Service",
-        "gate",
-        json!({"selector": {"app": "gate"}}),
-    );
-    let found = cluster(&[
-        webhooks("Mutating", &[hook]),
-        service,
-        pod("gate", "a1", cpu(3, 9)),
-        pod("low", "b1", cpu(3, 0)),
-    ]);
-    assert_eq!(
-        expect(&found, "zone-a", DoesNotSurvive, "fails closed")
-            .hits
-            .len(),
-        1
-    );
+    let pods = [pod("gate", "a1", cpu(3, 9)), pod("low", "b1", cpu(3, 0))];
+    let found = cluster(&[gate_webhook(), pods].concat());
+    assert_eq!(failed_hits(&found, "fails closed"), 1);
 }
 
 #[test]
@@ -206,20 +161,10 @@ fn preemption_takes_the_youngest_pod_that_no_budget_protects() {
             .push(bound);
         all.push(low);
     }
-    assert_eq!(
-        expect(&cluster(&all), "zone-a", DoesNotSurvive, "new/new")
-            .hits
-            .len(),
-        2
-    );
+    assert_eq!(failed_hits(&cluster(&all), "new/new"), 2);
     let spec = json!({"minAvailable": 1, "selector": {"matchLabels": {"app": "new"}}});
-    all.push(object("policy/v1", "PodDisruptionBudget", "new", spec));
-    assert_eq!(
-        expect(&cluster(&all), "zone-a", DoesNotSurvive, "old/old")
-            .hits
-            .len(),
-        2
-    );
+    all.push(object("policy/v1/PodDisruptionBudget", "new", spec));
+    assert_eq!(failed_hits(&cluster(&all), "old/old"), 2);
 }
 
 #[test]

@@ -3,6 +3,7 @@ mod recoveries;
 use crate::needs::tests::fixture::*;
 use crate::{Assessment, Check, ImpactReport, LossKind, LossOptions, LossVerdict, PageUse};
 use quorate_kubernetes::software::Requirements;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 fn calling(app: App, name: &str, value: &str) -> App {
@@ -10,16 +11,12 @@ fn calling(app: App, name: &str, value: &str) -> App {
 }
 
 fn ingress(path: &str, host: &str, backends: &[(&str, &str)]) -> Value {
-    let paths = Vec::from_iter(
-        backends
-            .iter()
-            .map(|(path, name)| json!({"path": path, "backend": {"service": {"name": name}}})),
-    );
-    object(
-        "networking.k8s.io/v1/Ingress",
-        path,
-        json!({"ingressClassName": "nginx", "rules": [{"host": host, "http": {"paths": paths}}]}),
-    )
+    let backend =
+        |(path, name): &(&str, &str)| json!({"path": path, "backend": {"service": {"name": name}}});
+    let paths = Vec::from_iter(backends.iter().map(backend));
+    let spec =
+        json!({"ingressClassName": "nginx", "rules": [{"host": host, "http": {"paths": paths}}]});
+    object("networking.k8s.io/v1/Ingress", path, spec)
 }
 
 impl Dump {
@@ -37,6 +34,11 @@ impl Dump {
         dump
     }
 
+    /// Adds an Ingress that sends all requests for `shop.example.com` to the Service `shop/web`.
+    fn site(self) -> Self {
+        self.and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+    }
+
     fn dns(self, app: App, nodes: &str) -> Self {
         self.run(app, nodes)
             .service("kube-system/kube-dns", "app=coredns")
@@ -48,11 +50,8 @@ fn coredns() -> App {
 }
 
 fn web() -> App {
-    calling(
-        deployment("shop/web"),
-        "DATABASE_URL",
-        "postgres://me:hunter2@postgres.db/shop",
-    )
+    let url = "postgres://me:hunter2@postgres.db/shop";
+    calling(deployment("shop/web"), "DATABASE_URL", url)
 }
 
 /// Returns a shop whose database recovers from the loss of `a1` after 12 minutes.
@@ -61,13 +60,13 @@ fn shop(web: App) -> Dump {
         .nodes("a1 a2 b1", "aws", "")
         .serve(stateful("db/postgres").disks(), "a1")
         .serve(web, "a2 b1")
-        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+        .site()
 }
 
 fn nodes() -> LossOptions {
     LossOptions {
         survive: vec![LossKind::Node],
-        rto: quorate_manifest::time::Span::from_secs(420),
+        rto: Span::from_secs(420),
         ..LossOptions::default()
     }
 }
@@ -79,8 +78,17 @@ fn ignoring(pattern: &str) -> LossOptions {
     }
 }
 
-fn headline(found: &Assessment) -> String {
-    crate::summary(&ImpactReport::new(found, "dump")).verdict
+#[track_caller]
+fn expect_headline(found: &Assessment, start: &str) {
+    let headline = crate::summary(&ImpactReport::new(found, "dump")).verdict;
+    assert!(headline.starts_with(start), "{headline}");
+}
+
+fn requiring(file: &str) -> LossOptions {
+    LossOptions {
+        requirements: Requirements::read(file).unwrap(),
+        ..nodes()
+    }
 }
 
 fn outages(found: &Assessment) -> Vec<String> {
@@ -101,16 +109,11 @@ fn report_starts_with_the_host_and_its_chain() {
         (web().declare("depends-on", "db/postgres"), "is"),
     ] {
         let found = shop(web).assess_with(&nodes());
-        let time =
-            quorate_manifest::time::Span::from_secs(hit(&found, "node-a1", "postgres").seconds());
+        let time = Span::from_secs(hit(&found, "node-a1", "postgres").seconds());
         let expected = format!(
             "shop.example.com {is} down for {time} if node a1 fails: web needs postgres, whose volume is on a1. The"
         );
-        assert!(
-            headline(&found).starts_with(&expected),
-            "{}",
-            headline(&found)
-        );
+        expect_headline(&found, &expected);
         // One outage is one finding, so a baseline that accepts the database keeps passing.
         expect(&found, &["node-a1 StatefulSet db/postgres"]);
         let findings = Check::default().findings(&found);
@@ -146,13 +149,7 @@ fn inferred_call_warns_and_declared_one_decides() {
 
 #[test]
 fn edges_are_removed_by_annotation_or_file_and_telemetry_has_no_effect() {
-    let file = LossOptions {
-        requirements: Requirements::read(
-            "workloads: [{match: shop/web, independent-of: [redis, db/*]}]",
-        )
-        .unwrap(),
-        ..nodes()
-    };
+    let file = requiring("workloads: [{match: shop/web, independent-of: [redis, db/*]}]");
     let traces = calling(
         deployment("shop/web"),
         "OTEL_EXPORTER_OTLP_ENDPOINT",
@@ -171,32 +168,21 @@ fn edges_are_removed_by_annotation_or_file_and_telemetry_has_no_effect() {
 fn declared_dependency_on_a_missing_service_is_unknown() {
     let found = shop(web().declare("depends-on", "postgres")).assess_with(&ignoring("db"));
     assert_eq!(found.verdict, LossVerdict::Unknown);
-    assert!(
-        hit(&found, "node-b1", "web")
-            .cause
-            .contains("shop/postgres, which the dump lacks")
-    );
+    let words = "shop/postgres, which the dump lacks";
+    expect_cause(&found, "node-b1", "web", words);
 }
 
 #[test]
 fn host_of_a_workload_that_is_ignored_or_has_a_long_rto_does_not_fail() {
-    let site = |app| {
-        small()
-            .serve(app, "a1")
-            .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
-    };
-    expect(
-        &site(stateful("shop/web")).assess_with(&ignoring("shop/web")),
-        &[],
-    );
+    let site = |app| small().serve(app, "a1").site();
+    let found = site(stateful("shop/web")).assess_with(&ignoring("shop/web"));
+    expect(&found, &[]);
     let strict = LossOptions {
-        rto: quorate_manifest::time::Span::from_secs(60),
+        rto: Span::from_secs(60),
         ..nodes()
     };
-    expect(
-        &site(deployment("shop/web").declare("rto", "1h")).assess_with(&strict),
-        &[],
-    );
+    let found = site(deployment("shop/web").declare("rto", "1h")).assess_with(&strict);
+    expect(&found, &[]);
 }
 
 #[test]
@@ -231,17 +217,12 @@ fn host_needs_its_gateway_and_is_partly_down_without_one_backend() {
 fn http_route_has_the_hosts_and_the_pods_of_its_gateway() {
     let api = "gateway.networking.k8s.io/v1";
     let route = json!({"parentRefs": [{"namespace": "edge", "name": "public"}], "rules": [{"backendRefs": [{"name": "web"}]}]});
+    let proxy = deployment("edge/proxy").labels("gateway.networking.k8s.io/gateway-name=public");
+    let gateway = json!({"listeners": [{"hostname": "example.com"}]});
     let dump = small()
-        .run(
-            deployment("edge/proxy").labels("gateway.networking.k8s.io/gateway-name=public"),
-            "c1",
-        )
+        .run(proxy, "c1")
         .serve(deployment("shop/web"), "a1 b1")
-        .and(object(
-            &format!("{api}/Gateway"),
-            "edge/public",
-            json!({"listeners": [{"hostname": "example.com"}]}),
-        ))
+        .and(object(&format!("{api}/Gateway"), "edge/public", gateway))
         .and(object(&format!("{api}/HTTPRoute"), "shop/site", route));
     assert_eq!(
         outages(&dump.assess_with(&nodes())),
@@ -255,8 +236,7 @@ fn service_needs_only_one_of_its_workloads() {
     let dump = small()
         .serve(deployment("shop/web"), "a1")
         .run(canary, "b1");
-    let dump = dump.and(ingress("shop/site", "shop.example.com", &[("/", "web")]));
-    assert_eq!(outages(&dump.assess_with(&nodes())), [""; 0]);
+    assert_eq!(outages(&dump.site().assess_with(&nodes())), [""; 0]);
 }
 
 #[test]
@@ -280,22 +260,16 @@ fn client_hangs_while_its_file_server_is_down() {
 #[test]
 fn cluster_dns_on_one_node_gets_a_warning_and_a_patch() {
     let fixes = |nodes| {
+        let database = deployment("db/postgres").declare("data", "disposable");
         let dump = small()
             .dns(coredns(), nodes)
-            .serve(
-                deployment("db/postgres").declare("data", "disposable"),
-                "a2 b1",
-            )
+            .serve(database, "a2 b1")
             .run(web(), "a2 b1");
         let found = dump.assess();
         assert_eq!(found.verdict, LossVerdict::Survives);
         let fixes = crate::fixes(&read(&dump.0), &LossOptions::default(), &found);
-        let summary = crate::summary(&ImpactReport::checked(
-            &found,
-            "dump",
-            &fixes,
-            Check::default(),
-        ));
+        let report = ImpactReport::checked(&found, "dump", &fixes, Check::default());
+        let summary = crate::summary(&report);
         (fixes, format!("{summary:?}"))
     };
     let (found, text) = fixes("a1 a1");
@@ -312,12 +286,8 @@ fn findings_are_ordered_by_what_they_take_down() {
         "b1",
     );
     let found = dump.assess_with(&nodes());
-    let subjects = Vec::from_iter(
-        ImpactReport::new(&found, "dump")
-            .workloads
-            .iter()
-            .map(|it| it.subject),
-    );
+    let report = ImpactReport::new(&found, "dump");
+    let subjects = Vec::from_iter(report.workloads.iter().map(|it| it.subject));
     assert_eq!(
         subjects,
         ["StatefulSet db/postgres", "StatefulSet a/exporter"]
@@ -326,27 +296,16 @@ fn findings_are_ordered_by_what_they_take_down() {
 
 #[test]
 fn host_is_partly_down_until_its_lost_pods_are_marked() {
-    let site = small().serve(deployment("shop/web").declare("rto", "10s"), "a1 b1");
-    let found = site
-        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
-        .assess();
-    assert!(
-        headline(&found).starts_with("shop.example.com is partly down for"),
-        "{}",
-        headline(&found)
-    );
+    let dump = small().serve(deployment("shop/web").declare("rto", "10s"), "a1 b1");
+    let found = dump.site().assess();
+    expect_headline(&found, "shop.example.com is partly down for");
 }
 
 #[test]
 fn objective_of_a_workload_overrides_that_of_its_namespace_for_its_host() {
     let file = "workloads: [{match: shop, rto: 1m}, {match: shop/web, rto: 1h}, {match: Ingress shop/site, independent-of: x}]";
-    let site = small().serve(deployment("shop/web"), "a1");
-    let found = site
-        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
-        .assess_with(&LossOptions {
-            requirements: Requirements::read(file).unwrap(),
-            ..nodes()
-        });
+    let dump = small().serve(deployment("shop/web"), "a1");
+    let found = dump.site().assess_with(&requiring(file));
     expect(&found, &[]);
     assert_eq!(found.unknowns, []);
 }
@@ -354,14 +313,11 @@ fn objective_of_a_workload_overrides_that_of_its_namespace_for_its_host() {
 #[test]
 fn routes_without_a_verdict_are_named() {
     let route = json!({"parentRefs": [{"kind": "ListenerSet", "name": "edge"}], "rules": [{"backendRefs": [{"name": "web"}]}]});
+    let route = object("gateway.networking.k8s.io/v1/HTTPRoute", "shop/new", route);
     let dump = shop(web())
         .service("shop/legacy", "")
         .and(ingress("shop/old", "old.example.com", &[("/", "legacy")]))
-        .and(object(
-            "gateway.networking.k8s.io/v1/HTTPRoute",
-            "shop/new",
-            route,
-        ));
+        .and(route);
     let cautions = dump.assess().cautions.concat();
     assert!(
         cautions.contains("backend: Ingress shop/old, HTTPRoute shop/new."),

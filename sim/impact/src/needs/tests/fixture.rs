@@ -28,12 +28,8 @@ pub(crate) fn merge(into: &mut Value, patch: &Value) {
 
 /// Parses labels such as `a=1,b=2`.
 fn labels(text: &str) -> Value {
-    Value::Object(
-        text.split(',')
-            .filter_map(|it| it.split_once('='))
-            .map(|(key, value)| (key.to_owned(), value.into()))
-            .collect(),
-    )
+    let pairs = text.split(',').filter_map(|it| it.split_once('='));
+    pairs.collect()
 }
 
 /// `kind` includes the API version, and `path` may include a namespace.
@@ -43,6 +39,12 @@ pub(crate) fn object(kind: &str, path: &str, spec: Value) -> Value {
     let mut object = json!({"apiVersion": api_version, "kind": kind, "metadata": {"namespace": namespace, "name": name}});
     merge(&mut object, &json!({"spec": spec}));
     object
+}
+
+/// A `Mutating` or `Validating` webhook configuration without webhooks.
+pub(crate) fn webhook_configuration(kind: &str, name: &str) -> Value {
+    let kind = format!("admissionregistration.k8s.io/v1/{kind}WebhookConfiguration");
+    object(&kind, name, Value::Null)
 }
 
 pub(crate) fn read(all: &[Value]) -> Objects {
@@ -60,11 +62,8 @@ pub(crate) struct App(pub(crate) Value);
 pub(crate) fn app(kind: &str, path: &str) -> App {
     let name = path.split_once('/').unwrap().1;
     let template = json!({"metadata": {"labels": {"app": name}}, "spec": {"containers": [{"name": name, "image": name}]}});
-    App(object(
-        kind,
-        path,
-        json!({"selector": {"matchLabels": {"app": name}}, "template": template}),
-    ))
+    let spec = json!({"selector": {"matchLabels": {"app": name}}, "template": template});
+    App(object(kind, path, spec))
 }
 
 pub(crate) fn deployment(path: &str) -> App {
@@ -137,13 +136,7 @@ impl Dump {
             pod["status"] = json!({"phase": "Succeeded"});
             pod
         };
-        let hooks = |kind| {
-            object(
-                &format!("admissionregistration.k8s.io/v1/{kind}WebhookConfiguration"),
-                "none",
-                Value::Null,
-            )
-        };
+        let hooks = |kind| webhook_configuration(kind, "none");
         Self(vec![class, hooks("Mutating"), hooks("Validating")])
             .service("default/kubernetes", "")
             .and(finished("system/setup"))
@@ -158,17 +151,10 @@ impl Dump {
     /// Adds nodes with 4 cores each.
     pub(crate) fn nodes(mut self, names: &str, cloud: &str, more_labels: &str) -> Self {
         for name in names.split(' ') {
-            let mut node = object(
-                "v1/Node",
-                name,
-                json!({"providerID": format!("{cloud}:///{name}")}),
-            );
-            node["metadata"]["labels"] = labels(&format!(
-                "{}={},{}={name},{more_labels}",
-                label::ZONE,
-                zone(name),
-                label::HOSTNAME
-            ));
+            let spec = json!({"providerID": format!("{cloud}:///{name}")});
+            let mut node = object("v1/Node", name, spec);
+            let location = format!("{}={},{}={name}", label::ZONE, zone(name), label::HOSTNAME);
+            node["metadata"]["labels"] = labels(&format!("{location},{more_labels}"));
             node["status"] = json!({"allocatable": {"cpu": 4, "pods": 110}, "conditions": [{"type": "Ready", "status": "True"}]});
             self.0.push(node);
         }
@@ -178,11 +164,8 @@ impl Dump {
     /// Adds the app with a pod on each node. A pod may have additional labels: `a1:role=primary b1`.
     pub(crate) fn run(mut self, App(mut app): App, nodes: &str) -> Self {
         let text = |it: &Value| it.as_str().unwrap().to_owned();
-        let (namespace, name, kind) = (
-            text(&app["metadata"]["namespace"]),
-            text(&app["metadata"]["name"]),
-            text(&app["kind"]),
-        );
+        let [namespace, name] = ["namespace", "name"].map(|field| text(&app["metadata"][field]));
+        let kind = text(&app["kind"]);
         let mut owner = json!({"apiVersion": app["apiVersion"], "kind": kind, "name": name, "controller": kind != "Pod"});
         let mut template = app["spec"]["template"].clone();
         if kind == "Deployment" || kind == "Rollout" {
@@ -202,16 +185,11 @@ impl Dump {
         }
         for (at, place) in nodes.split(' ').enumerate() {
             let (node, own) = place.split_once(':').unwrap_or((place, ""));
-            let mut pod = object(
-                "v1/Pod",
-                &format!("{namespace}/{name}-{at}"),
-                json!({"nodeName": node, "priority": 0}),
-            );
+            let spec = json!({"nodeName": node, "priority": 0});
+            let mut pod = object("v1/Pod", &format!("{namespace}/{name}-{at}"), spec);
             merge(&mut pod, &template);
-            merge(
-                &mut pod["metadata"],
-                &json!({"labels": labels(own), "ownerReferences": [owner]}),
-            );
+            let metadata = json!({"labels": labels(own), "ownerReferences": [owner]});
+            merge(&mut pod["metadata"], &metadata);
             pod["status"] = json!({"conditions": [{"type": "Ready", "status": "True"}]});
             if !node.is_empty() && app["spec"]["volumeClaimTemplates"].is_array() {
                 let claim = format!("data-{name}-{at}");
@@ -232,12 +210,9 @@ impl Dump {
 
     pub(crate) fn volume(self, claim: &str, spec: Value) -> Self {
         let name = claim.replace('/', "-");
+        let bound = json!({"volumeName": name});
         self.and(object("v1/PersistentVolume", &name, spec))
-            .and(object(
-                "v1/PersistentVolumeClaim",
-                claim,
-                json!({"volumeName": name}),
-            ))
+            .and(object("v1/PersistentVolumeClaim", claim, bound))
     }
 
     pub(crate) fn disk(self, claim: &str, node: &str) -> Self {
@@ -246,11 +221,8 @@ impl Dump {
     }
 
     pub(crate) fn service(self, path: &str, selector: &str) -> Self {
-        self.and(object(
-            "v1/Service",
-            path,
-            json!({"selector": labels(selector)}),
-        ))
+        let spec = json!({"selector": labels(selector)});
+        self.and(object("v1/Service", path, spec))
     }
 
     pub(crate) fn headless(self, path: &str, selector: &str) -> Self {
@@ -259,21 +231,14 @@ impl Dump {
     }
 
     pub(crate) fn budget(self, path: &str, selector: &str, field: &str, pods: u32) -> Self {
-        self.and(object(
-            "policy/v1/PodDisruptionBudget",
-            path,
-            json!({"selector": {"matchLabels": labels(selector)}, field: pods}),
-        ))
+        let spec = json!({"selector": {"matchLabels": labels(selector)}, field: pods});
+        self.and(object("policy/v1/PodDisruptionBudget", path, spec))
     }
 
     /// Adds a webhook that fails closed for all pods, served by the app with this name.
     pub(crate) fn webhook(self, path: &str) -> Self {
         let (namespace, name) = path.split_once('/').unwrap();
-        let mut hook = object(
-            "admissionregistration.k8s.io/v1/ValidatingWebhookConfiguration",
-            name,
-            Value::Null,
-        );
+        let mut hook = webhook_configuration("Validating", name);
         hook["webhooks"] = json!([{"name": format!("{name}.example.com"), "clientConfig": {"service": {"namespace": namespace, "name": name}},
             "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]}]);
         self.and(hook).service(path, &format!("app={name}"))
@@ -282,10 +247,8 @@ impl Dump {
     /// Adds the CloudNativePG Cluster `db/orders`, with the primary on the first node.
     pub(crate) fn cloudnative_pg(self, nodes: &str, operator: &str) -> Self {
         let roles = nodes.split(' ').enumerate().map(|(at, node)| {
-            format!(
-                "{node}:cnpg.io/instanceRole={}",
-                if at == 0 { "primary" } else { "replica" }
-            )
+            let role = if at == 0 { "primary" } else { "replica" };
+            format!("{node}:cnpg.io/instanceRole={role}")
         });
         let cluster = app("postgresql.cnpg.io/v1/Cluster", "db/orders")
             .labels("cnpg.io/cluster=orders,cnpg.io/podRole=instance");
@@ -307,29 +270,15 @@ impl Dump {
     pub(crate) fn kafka(mut self, brokers: &str, controllers: &str) -> Self {
         for (role, nodes) in [("broker", brokers), ("controller", controllers)] {
             for node in nodes.split(' ') {
-                let pool = app(
-                    "core.strimzi.io/v1beta2/StrimziPodSet",
-                    &format!("kafka/events-{role}-{node}"),
-                );
-                self = self.run(
-                    pool.labels(&format!(
-                        "strimzi.io/cluster=events,strimzi.io/{role}-role=true"
-                    ))
-                    .disks(),
-                    node,
-                );
+                let path = format!("kafka/events-{role}-{node}");
+                let labels = format!("strimzi.io/cluster=events,strimzi.io/{role}-role=true");
+                let pool = app("core.strimzi.io/v1beta2/StrimziPodSet", &path);
+                self = self.run(pool.labels(&labels).disks(), node);
             }
         }
-        self.service(
-            "kafka/events-kafka-bootstrap",
-            "strimzi.io/broker-role=true",
-        )
-        .budget(
-            "kafka/events-kafka",
-            "strimzi.io/cluster=events",
-            "minAvailable",
-            5,
-        )
+        let (all, brokers) = ("strimzi.io/cluster=events", "strimzi.io/broker-role=true");
+        self.service("kafka/events-kafka-bootstrap", brokers)
+            .budget("kafka/events-kafka", all, "minAvailable", 5)
     }
 
     pub(crate) fn assess(&self) -> Assessment {
@@ -343,10 +292,8 @@ impl Dump {
 
 /// Assesses the objects, and checks that the shorter assessment in the trial of a patch finds the same hits.
 pub(crate) fn assess_checked(objects: &Objects, options: &LossOptions) -> Assessment {
-    let (full, short) = (
-        assess(objects, options),
-        assess_in(Detail::Hits, objects, options),
-    );
+    let full = assess(objects, options);
+    let short = assess_in(Detail::Hits, objects, options);
     for loss in &full.losses {
         let same = short.losses.iter().find(|it| it.name == loss.name).unwrap();
         let hits = loss.hits.iter().map(|it| Hit {
@@ -385,43 +332,44 @@ pub(crate) fn mount(claim: &str) -> Value {
 pub(crate) fn expect(found: &Assessment, expected: &[&str]) {
     let (mut all, mut causes) = (BTreeSet::new(), Vec::new());
     for loss in found.losses.iter().filter(|it| it.required) {
-        for hit in loss
-            .hits
-            .iter()
-            .filter(|it| it.verdict != LossVerdict::Survives)
-        {
-            let mark = if hit.verdict == LossVerdict::Unknown {
-                "?"
-            } else {
-                ""
+        let name = loss.name.replace("us-east1-", "");
+        for hit in &loss.hits {
+            let mark = match hit.verdict {
+                LossVerdict::Survives => continue,
+                LossVerdict::Unknown => "?",
+                LossVerdict::DoesNotSurvive => "",
             };
-            all.insert(format!(
-                "{} {}{mark}",
-                loss.name.replace("us-east1-", ""),
-                hit.subject
-            ));
+            all.insert(format!("{name} {}{mark}", hit.subject));
             causes.push(&hit.cause);
         }
     }
-    assert_eq!(
-        all,
-        expected
-            .iter()
-            .map(ToString::to_string)
-            .collect::<BTreeSet<_>>(),
-        "{causes:#?}"
-    );
+    let expected: BTreeSet<_> = expected.iter().map(ToString::to_string).collect();
+    assert_eq!(all, expected, "{causes:#?}");
+}
+
+/// Asserts the verdict of one subject after one loss.
+#[track_caller]
+pub(crate) fn expect_verdict(found: &Assessment, loss: &str, name: &str, verdict: LossVerdict) {
+    assert_eq!(hit(found, loss, name).verdict, verdict);
+}
+
+/// Asserts the recovery time of one subject after one loss.
+#[track_caller]
+pub(crate) fn expect_seconds(found: &Assessment, loss: &str, name: &str, seconds: u64) {
+    assert_eq!(hit(found, loss, name).back_after_seconds, Some(seconds));
+}
+
+/// Asserts that the cause for one subject after one loss contains these words.
+#[track_caller]
+pub(crate) fn expect_cause(found: &Assessment, loss: &str, name: &str, words: &str) {
+    let cause = &hit(found, loss, name).cause;
+    assert!(cause.contains(words), "{cause}");
 }
 
 #[track_caller]
 pub(crate) fn hit<'a>(found: &'a Assessment, loss: &str, name: &str) -> &'a Hit {
-    let loss = found
-        .losses
-        .iter()
-        .find(|it| it.name.replace("us-east1-", "") == loss)
-        .unwrap();
-    loss.hits
-        .iter()
-        .find(|it| it.subject.ends_with(name))
-        .unwrap()
+    let mut losses = found.losses.iter();
+    let loss = losses.find(|it| it.name.replace("us-east1-", "") == loss);
+    let mut hits = loss.unwrap().hits.iter();
+    hits.find(|it| it.subject.ends_with(name)).unwrap()
 }

@@ -51,14 +51,11 @@ fn registry_needs_the_dns_whose_image_it_has() {
             ))
             .assess_with(&nodes())
     };
-    expect_deadlock(
-        &found("Always"),
-        "node-c1",
-        "coredns",
-        "registry.example.com, which needs cluster DNS",
-    );
+    let always = found("Always");
+    let words = "registry.example.com, which needs cluster DNS";
+    expect_deadlock(&always, "node-c1", "coredns", words);
     assert_eq!(
-        hit(&found("Always"), "node-c1", "coredns").cause_kind,
+        hit(&always, "node-c1", "coredns").cause_kind,
         CauseKind::Deadlock
     );
     expect(
@@ -75,10 +72,7 @@ fn pod_waits_for_its_registry_and_for_the_next_pull() {
         .serve(deployment("images/registry"), "c1")
         .run(deployment("shop/web").pod(image), "c1");
     let found = dump.assess();
-    let (registry, web) = (
-        hit(&found, "node-c1", "registry"),
-        hit(&found, "node-c1", "web"),
-    );
+    let [registry, web] = ["registry", "web"].map(|name| hit(&found, "node-c1", name));
     let phases = web.phases.unwrap();
     assert!(
         phases.waiting_seconds >= 60
@@ -112,17 +106,12 @@ fn lost_webhook_on_leases_stops_the_controller_manager() {
         let mut dump = small()
             .run(deployment("policy/admission"), nodes_of_webhook)
             .webhook("policy/admission");
-        let configuration = dump
-            .0
-            .iter_mut()
-            .find(|it| it["webhooks"].is_array())
-            .unwrap();
+        let configuration = dump.0.iter_mut().find(|it| it["webhooks"].is_array());
+        let webhook = &mut configuration.unwrap()["webhooks"][0];
         let rule = json!({"apiGroups": ["*"], "operations": ["UPDATE"], "resources": ["leases"]});
-        merge(
-            &mut configuration["webhooks"][0],
-            &json!({"failurePolicy": "Ignore", "rules": [rule]}),
-        );
-        merge(&mut configuration["webhooks"][0], &fields);
+        webhook["failurePolicy"] = "Ignore".into();
+        webhook["rules"] = json!([rule]);
+        merge(webhook, &fields);
         dump.assess_with(&nodes())
     };
     for fields in [
@@ -167,11 +156,8 @@ fn node_attaches_no_more_volumes_than_its_driver_allows() {
         &["node-a1 StatefulSet db/a1", "node-a2 StatefulSet db/a2"],
     );
     expect(&dump(2).assess(), &[]);
-    let fixes = crate::fixes(
-        &read(&dump(1).0),
-        &LossOptions::default(),
-        &dump(1).assess(),
-    );
+    let full = dump(1);
+    let fixes = crate::fixes(&read(&full.0), &LossOptions::default(), &full.assess());
     assert_eq!(
         Vec::from_iter(fixes.iter().map(|it| &it.summary)),
         ["Add one node like a1 in the zone us-east1-a."; 2]
@@ -187,14 +173,9 @@ fn assumptions_about_the_input_are_stated() {
             .any(|it| it.starts_with("Network policies allow"))
     };
     let dump = small().run(deployment("shop/web"), "a1");
-    assert!(
-        !has(&dump)
-            && has(&dump.and(object(
-                "networking.k8s.io/v1/NetworkPolicy",
-                "shop/web",
-                json!({})
-            )))
-    );
+    assert!(!has(&dump));
+    let policy = object("networking.k8s.io/v1/NetworkPolicy", "shop/web", json!({}));
+    assert!(has(&dump.and(policy)));
 }
 
 #[test]
@@ -203,11 +184,7 @@ fn timeouts_of_mutating_webhooks_on_leases_add_up() {
         let rule = json!({"apiGroups": ["*"], "operations": ["*"], "resources": ["leases"]});
         let service = json!({"service": {"namespace": "policy", "name": "admission"}});
         let webhook = json!({"clientConfig": service, "rules": [rule], "failurePolicy": "Ignore", "timeoutSeconds": 3});
-        let mut both = object(
-            &format!("admissionregistration.k8s.io/v1/{kind}WebhookConfiguration"),
-            "both",
-            Value::Null,
-        );
+        let mut both = webhook_configuration(kind, "both");
         both["webhooks"] = json!([webhook, webhook]);
         small()
             .serve(deployment("policy/admission"), "c1")
