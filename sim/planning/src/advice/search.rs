@@ -58,14 +58,14 @@ pub(super) fn rank(candidate: &CandidateDesign) -> (usize, f64, f64, f64) {
 }
 
 pub(super) struct DesignSearch<'a> {
-    pub(super) data: &'a PlanningData,
-    pub(super) seed: u64,
+    data: &'a PlanningData,
+    seed: u64,
     pub(super) options: PriceOptions,
     /// The price of the unchanged manifest, which is evaluated first.
-    pub(super) current_price: Option<MonthPrice>,
-    pub(super) elections: Elections,
+    current_price: Option<MonthPrice>,
+    elections: Elections,
     /// Fingerprints of manifests that were evaluated.
-    pub(super) seen: BTreeSet<u64>,
+    seen: BTreeSet<u64>,
     pub(super) candidates: Vec<CandidateDesign>,
 }
 
@@ -81,9 +81,7 @@ impl<'a> DesignSearch<'a> {
             candidates: Vec::new(),
         }
     }
-}
 
-impl DesignSearch<'_> {
     /// Runs the beam search, and then expands only the best design for as long as that brings it closer to its
     /// objectives.
     pub(super) fn explore(

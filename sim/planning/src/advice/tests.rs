@@ -2,8 +2,6 @@
 
 use super::search::{is_better, rank};
 use super::*;
-use crate::price::PriceOptions;
-use crate::recovery::Elections;
 use quorate_manifest::manifest::{ProviderKind, load};
 use std::collections::BTreeSet;
 
@@ -80,15 +78,7 @@ fn load_balancers_without_a_name_get_one() {
         .expect("a manifest");
     manifest.spec.dns.clear();
     let data = PlanningData::built_in();
-    let mut search = DesignSearch {
-        data: &data,
-        seed: 1,
-        options: PriceOptions::default(),
-        current_price: None,
-        elections: Elections::default(),
-        seen: BTreeSet::new(),
-        candidates: Vec::new(),
-    };
+    let mut search = DesignSearch::new(&data, 1);
     let start = search.evaluate(Vec::new(), Arc::new(manifest));
     let start = start.expect("the mesh has room");
     let mut named = start.clone();

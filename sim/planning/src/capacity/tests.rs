@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::design::LostParts;
-use crate::placement::tests::{PoolOf, any_design, design};
+use crate::placement::tests::{PoolOf, any_design, design, intact, lost_nodes};
 use crate::placement::{PackingResult, PodPlacement};
 use proptest::prelude::*;
 use quorate_manifest::manifest::Autoscale;
@@ -169,9 +169,9 @@ proptest! {
         let spread = json!({"spread": {"across": across, "maxSkew": skew}, "requests": {"cpu": format!("{cpu}00m")}});
         let with = |replicas: u32| design(&POOLS, &web(replicas, &spread), &Value::Null);
         let base = with(replicas);
-        let placed = PodPlacement::scheduled(&base, &LostParts::default());
+        let placed = intact(&base);
         let more = headroom::more_pods(placed.free_capacity(), 0);
-        let pending = |replicas: u32| PodPlacement::scheduled(&with(replicas), &LostParts::default()).pending();
+        let pending = |replicas: u32| intact(&with(replicas)).pending();
         if placed.pending() == 0 {
             prop_assert_eq!(pending(replicas + more as u32), 0);
             prop_assert_eq!(pending(replicas + more as u32 + 1), 1);
@@ -196,8 +196,7 @@ proptest! {
         let mut losses = headroom::node_losses::NodeLosses::new(&whole, &first);
         let open: Vec<usize> = whole.free_capacity().schedulable_nodes().collect();
         for at in open.iter().chain(&open) {
-            let nodes = std::collections::BTreeSet::from([*at]);
-            let after = whole.rescheduled(&LostParts { nodes, ..LostParts::default() });
+            let after = whole.rescheduled(&lost_nodes([*at]));
             let fits = after.pending() == 0 && open.len() > 1;
             prop_assert_eq!(losses.without(*at), fits.then(|| row(&after)), "node {}", at);
         }
@@ -228,7 +227,7 @@ fn hundred() -> Design {
 #[test]
 fn capacity_of_a_hundred_nodes() {
     let design = hundred();
-    let placed: PodPlacement = PodPlacement::scheduled(&design, &LostParts::default());
+    let placed = intact(&design);
     assert_eq!(placed.pending(), 0);
     let capacity = capacity(&design).expect("the mesh has room");
     let node = capacity.growth.last().expect("rows");

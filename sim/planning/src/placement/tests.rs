@@ -63,6 +63,19 @@ pub(crate) fn design(pools: &[PoolOf<'_>], workloads: &Value, storage: &Value) -
     Design::of(&Arc::new(manifest)).expect("the mesh has room")
 }
 
+/// The placement of a design's pods while nothing is lost.
+pub(crate) fn intact(design: &Design) -> PodPlacement {
+    PodPlacement::scheduled(design, &LostParts::default())
+}
+
+/// The loss of these nodes alone.
+pub(crate) fn lost_nodes(nodes: impl IntoIterator<Item = usize>) -> LostParts {
+    LostParts {
+        nodes: nodes.into_iter().collect(),
+        ..LostParts::default()
+    }
+}
+
 /// The nodes that are lost with the domain of this name.
 pub(crate) fn lost(design: &Design, name: &str) -> LostParts {
     let found = design.domains.iter().position(|domain| domain.name == name);
@@ -89,7 +102,7 @@ fn eviction_is_blocked_in_a_partly_lost_zone() {
     ];
     let workloads = json!([{"name": "web", "replicas": 9, "requests": {"cpu": 1}}]);
     let design = design(&pools, &workloads, &Value::Null);
-    let before = PodPlacement::scheduled(&design, &LostParts::default());
+    let before = intact(&design);
     let untainted = |lost: &LostParts| -> BTreeSet<usize> {
         let nodes = lost.nodes.iter().copied();
         nodes
@@ -114,10 +127,7 @@ fn eviction_is_blocked_in_a_partly_lost_zone() {
     assert_eq!(on_blocked.count(), 5, "each has a pod");
     assert_eq!(after.pod_counts(0).running, 4, "although all would fit");
     assert_eq!(before.rescheduled(&lost(&design, "a")).pending(), 0);
-    let everything = LostParts {
-        nodes: (0..design.nodes().len()).collect(),
-        ..LostParts::default()
-    };
+    let everything = lost_nodes(0..design.nodes().len());
     assert_eq!(untainted(&everything), everything.nodes);
 }
 
@@ -133,7 +143,7 @@ fn spread_do_not_schedule_and_schedule_anyway() {
             "spread": {"across": "provider", "whenUnsatisfiable": rule},
         }]);
         let design = design(&pools, &workloads, &Value::Null);
-        let placed = PodPlacement::scheduled(&design, &LostParts::default());
+        let placed = intact(&design);
         let count = |pool: &str| -> u32 {
             let nodes = by_node(&design, &placed, 0);
             nodes
@@ -158,13 +168,7 @@ fn at_maximum_places_pending_pods() {
     pool.count = None;
     pool.autoscale = Some(quorate_manifest::manifest::Autoscale { min: 1, max: 3 });
     let small = Design::with_pool_sizes(&design.manifest, BTreeMap::new()).expect("room");
-    assert_eq!(
-        PodPlacement::scheduled(&small, &LostParts::default()).pending(),
-        6
-    );
+    assert_eq!(intact(&small).pending(), 6);
     let large = at_maximum(&small).expect("room");
-    assert_eq!(
-        PodPlacement::scheduled(&large, &LostParts::default()).pending(),
-        0
-    );
+    assert_eq!(intact(&large).pending(), 0);
 }

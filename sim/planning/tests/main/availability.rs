@@ -1,7 +1,8 @@
 //! Availability of whole designs, compared with direct calculations.
 
+use crate::common::{THREE_CLOUDS, assert_contains, design_of, parse_manifest};
 use crate::tables::{data, incident, with_assumption};
-use quorate_manifest::manifest::{Manifest, load};
+use quorate_manifest::manifest::Manifest;
 use quorate_model::domains::DomainKind;
 use quorate_pages::PageTable;
 use quorate_planning::availability::{
@@ -12,16 +13,11 @@ use quorate_planning::data::PlanningData;
 use quorate_planning::design::Design;
 use quorate_planning::reliability::{FailureEventId, FailureFormula, YEAR_MINUTES};
 use serde_json::json;
-use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 fn design(change: impl FnOnce(&mut Manifest)) -> Design {
-    let mut manifest = load(THREE_CLOUDS.as_bytes(), None)
-        .manifest
-        .expect("it is valid");
+    let mut manifest = parse_manifest(THREE_CLOUDS);
     change(&mut manifest);
-    Design::of(&Arc::new(manifest)).expect("the mesh has room")
+    design_of(manifest)
 }
 
 pub(crate) fn few_samples() -> AvailabilityOptions {
@@ -30,6 +26,21 @@ pub(crate) fn few_samples() -> AvailabilityOptions {
         outages: 200,
         ..AvailabilityOptions::default()
     }
+}
+
+/// The options for the exact results alone.
+pub(crate) fn no_samples() -> AvailabilityOptions {
+    AvailabilityOptions {
+        samples: 0,
+        outages: 0,
+        sensitivity: false,
+        ..AvailabilityOptions::default()
+    }
+}
+
+/// The availability of the unchanged example cluster.
+fn example_with(data: &PlanningData) -> Availability {
+    availability(&design(|_| ()), data, &few_samples())
 }
 
 pub(crate) fn subject<'a>(
@@ -67,11 +78,10 @@ pub(crate) fn only_failures(provider: f64, node: f64) -> PlanningData {
         ("node.outage", 50.0),
         ("node.failures", rate(node, 50.0)),
     ];
-    let tables = rows.into_iter().fold(data(), |data, (key, value)| {
+    let mut tables = rows.into_iter().fold(data(), |data, (key, value)| {
         with_assumption(data, key, value)
     });
     let keys = rows.map(|row| row.0);
-    let mut tables = tables;
     for row in &mut tables.assumptions {
         if !keys.contains(&row.key.as_str()) {
             (row.low, row.high) = (row.value, row.value);
@@ -82,7 +92,7 @@ pub(crate) fn only_failures(provider: f64, node: f64) -> PlanningData {
 
 #[test]
 fn availability_has_every_subject() {
-    let found = availability(&design(|_| ()), &data(), &few_samples());
+    let found = example_with(&data());
     let names: Vec<String> = found
         .subjects
         .iter()
@@ -114,7 +124,7 @@ fn availability_has_every_subject() {
 #[test]
 fn unavailability_equals_hand_calculation() {
     let (p, n) = (5e-4, 1e-3);
-    let found = availability(&design(|_| ()), &only_failures(p, n), &few_samples());
+    let found = example_with(&only_failures(p, n));
     // Three members at three providers, with availabilities of 0.9995 and 0.999.
     assert_eq!(format!("{:.2}", quorum(&found).minutes_per_year), "3.54");
     // There is one member and one load balancer at each of htz, aws and gcp. The API needs a majority of members and
@@ -157,7 +167,7 @@ fn dns_and_shared_group_count_once() {
     let tables = with_assumption(only_failures(0.0, 1e-6), "outage.dns.median", 60.0);
     let tables = with_assumption(tables, "outage.dns.sigma", 0.0);
     let tables = with_assumption(tables, "dns.outages", 2.0);
-    let plain = availability(&design(|_| ()), &tables, &few_samples());
+    let plain = example_with(&tables);
     let web = subject(&plain, SubjectKind::Ingress, "web/https");
     let dns_down = 120.0 / YEAR_MINUTES;
     assert!((web.unavailability / (dns_down / (1.0 + dns_down)) - 1.0).abs() < 1e-4);
@@ -184,7 +194,7 @@ fn dns_and_shared_group_count_once() {
 #[test]
 fn incidents_change_only_their_providers_rate() {
     let rate = |data: &PlanningData, name: &str| {
-        let found = availability(&design(|_| ()), data, &few_samples());
+        let found = example_with(data);
         let found = found.rates.into_iter().find(|rate| rate.name == name);
         found.unwrap_or_else(|| panic!("there is a rate {name}"))
     };
@@ -202,36 +212,18 @@ fn incidents_change_only_their_providers_rate() {
         (none.exposure_years - 28.0 * 7.0 * 0.3).abs() < 1e-9,
         "{none:?}"
     );
-    let full = rate(
-        &with_rows(&[("2021-01-01", "aws", region, "full")]),
-        "region.outages aws",
-    );
-    let partial = rate(
-        &with_rows(&[("2021-01-01", "aws", region, "partial")]),
-        "region.outages aws",
-    );
+    let of_region = |row| rate(&with_rows(&[row]), "region.outages aws");
+    let full = of_region(("2021-01-01", "aws", region, "full"));
+    let partial = of_region(("2021-01-01", "aws", region, "partial"));
     assert!(none.per_year < partial.per_year && partial.per_year < full.per_year);
     assert!((partial.weight - 0.15).abs() < 1e-12 && full.low < full.per_year);
-    for (row, why) in [
-        (("2021-01-01", "gcp", region, "full"), "another provider"),
-        (
-            ("2018-05-24", "aws", region, "full"),
-            "before the list begins",
-        ),
-        (
-            ("2021-01-01", "aws", ("service", "DynamoDB"), "full"),
-            "one service",
-        ),
-        (
-            ("2021-01-01", "aws", ("az", "one"), "full"),
-            "another scope",
-        ),
+    for (start, provider, scope, why) in [
+        ("2021-01-01", "gcp", region, "another provider"),
+        ("2018-05-24", "aws", region, "before the list begins"),
+        ("2021-01-01", "aws", ("service", "DynamoDB"), "one service"),
+        ("2021-01-01", "aws", ("az", "one"), "another scope"),
     ] {
-        assert_eq!(
-            rate(&with_rows(&[row]), "region.outages aws"),
-            none,
-            "{why}"
-        );
+        assert_eq!(of_region((start, provider, scope, "full")), none, "{why}");
     }
     let twice = [
         ("2023-04-26", "aws", region, "full"),
@@ -251,14 +243,8 @@ fn incidents_change_only_their_providers_rate() {
 #[test]
 fn outages_add_up_to_the_downtime_of_each_subject() {
     let (design, tables) = (design(|_| ()), data());
-    let quick = AvailabilityOptions {
-        samples: 0,
-        outages: 0,
-        sensitivity: false,
-        ..AvailabilityOptions::default()
-    };
     let near = |a: f64, b: f64| (a / b - 1.0).abs() < 1e-9;
-    for subject in &availability(&design, &tables, &quick).subjects {
+    for subject in &availability(&design, &tables, &no_samples()).subjects {
         let mean = subject.mean_minutes.expect("it fails");
         let sum = subject.per_year.expect("exact") * mean;
         assert!(near(sum, subject.minutes_per_year), "{subject:?}");
@@ -268,7 +254,7 @@ fn outages_add_up_to_the_downtime_of_each_subject() {
     for (at, event) in events.filter(|(_, event)| event.rate.per_year > 0.0) {
         let options = AvailabilityOptions {
             workloads: vec![("web".to_owned(), FailureFormula::Event(FailureEventId(at)))],
-            ..quick.clone()
+            ..no_samples()
         };
         let found = availability(&design, &tables, &options);
         let web = subject(&found, SubjectKind::Workload, "web").unavailability;
@@ -286,7 +272,7 @@ fn outages_add_up_to_the_downtime_of_each_subject() {
 
 #[test]
 fn sensitivity_brackets_the_result() {
-    let found = availability(&design(|_| ()), &data(), &few_samples());
+    let found = example_with(&data());
     for subject in &found.subjects {
         assert!(!subject.sensitivity.is_empty());
         for swing in &subject.sensitivity {
@@ -300,11 +286,7 @@ fn sensitivity_brackets_the_result() {
         let sizes = sizes.map(|swing| (swing.minutes_at_high - swing.minutes_at_low).abs());
         assert!(sizes.is_sorted_by(|a, b| a >= b));
     }
-    let more = availability(
-        &design(|_| ()),
-        &with_assumption(data(), "node.failures", 10.0),
-        &few_samples(),
-    );
+    let more = example_with(&with_assumption(data(), "node.failures", 10.0));
     for (less, more) in found.subjects.iter().zip(&more.subjects) {
         assert!(less.unavailability < more.unavailability, "{}", less.name);
     }
@@ -335,34 +317,30 @@ fn custom_formulas_replace_defaults() {
 
 #[test]
 fn claim_is_limited_by_evidence() {
-    let found = availability(&design(|_| ()), &only_failures(1e-7, 1e-7), &few_samples());
+    let found = example_with(&only_failures(1e-7, 1e-7));
     let quorum = quorum(&found);
     assert!(quorum.nines.expect("it fails") > 12.0);
     assert_eq!(quorum.claim.words, "at least 99.99 %");
     assert!(quorum.claim.is_capped);
-    let poor = availability(&design(|_| ()), &only_failures(0.3, 1e-7), &few_samples());
+    let poor = example_with(&only_failures(0.3, 1e-7));
     assert_eq!(self::quorum(&poor).claim.at_least, None);
 }
 
 #[test]
 fn section_has_its_tables() {
-    let found = availability(&design(|_| ()), &data(), &few_samples());
+    let found = example_with(&data());
     let section = found.section();
     assert_eq!(section.id, "availability");
     let tables: Vec<&PageTable> = section.tables().collect();
     let ids: Vec<&str> = tables.iter().map(|table| &*table.id).collect();
     assert_eq!(ids, ["availability", "cut-sets", "sensitivity"]);
     assert_eq!(tables[0].rows.len(), found.subjects.len());
-    assert!(
-        section.lead.contains("% of the downtime is"),
-        "{}",
-        section.lead
-    );
+    assert_contains(&section.lead, "% of the downtime is");
 }
 
 #[test]
 fn headline_without_a_claim_is_a_sentence() {
-    let found = availability(&design(|_| ()), &only_failures(0.5, 1e-3), &few_samples());
+    let found = example_with(&only_failures(0.5, 1e-3));
     let lead = found.section().lead;
     let expected = "ingress web/https may be available less than 90 % of the time. ";
     assert!(lead.starts_with(expected), "{lead}");
@@ -412,21 +390,14 @@ fn availability_of_a_hundred_nodes() {
     let mut pools = Vec::new();
     for (at, region) in regions.iter().enumerate() {
         let provider = format!("p{at}");
-        pools.push(pool(
-            &format!("cp{at}"),
-            &provider,
-            region,
-            1,
-            "control-plane",
-        ));
-        pools.push(pool(
-            &format!("lb{at}"),
-            &provider,
-            region,
-            2,
-            "load-balancer",
-        ));
-        pools.push(pool(&format!("w{at}"), &provider, region, 33, "worker"));
+        for (prefix, count, role) in [
+            ("cp", 1, "control-plane"),
+            ("lb", 2, "load-balancer"),
+            ("w", 33, "worker"),
+        ] {
+            let name = format!("{prefix}{at}");
+            pools.push(pool(&name, &provider, region, count, role));
+        }
     }
     let providers = (0..3).map(|at| json!({"name": format!("p{at}"), "type": "hetzner"}));
     let manifest = json!({
@@ -445,8 +416,7 @@ fn availability_of_a_hundred_nodes() {
                 {"name": "orders", "replicas": 3, "requests": {"cpu": "1", "memory": "1Gi"},
                  "data": {"size": "100Gi"}}]}
     });
-    let manifest: Manifest = serde_json::from_value(manifest).expect("a manifest");
-    let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
+    let design = design_of(serde_json::from_value(manifest).expect("a manifest"));
     assert_eq!(design.nodes().len(), 108);
     let found = availability(&design, &data(), &AvailabilityOptions::default());
     for subject in &found.subjects {

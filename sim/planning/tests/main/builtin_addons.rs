@@ -1,8 +1,7 @@
 //! Built-in add-ons work for as long as etcd has a quorum.
 
+use crate::common::table_of;
 use crate::small_cluster::small_cluster;
-use quorate_model::random::Seed;
-use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel::{Degraded, Down, Unaffected};
 use serde_json::json;
 
@@ -10,7 +9,7 @@ use serde_json::json;
 fn builtin_addons_survive_one_provider_and_not_two() {
     let kubernetes = json!({"version": "1.35.2", "localStorage": {}, "metricsServer": {}});
     let design = small_cluster(&json!({"kubernetes": kubernetes}));
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
+    let table = table_of(&design);
     let one = table
         .domains
         .iter()

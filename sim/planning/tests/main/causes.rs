@@ -1,29 +1,22 @@
 //! The summary of a report says why a design fails and what it assumes, and advice removes the cause.
 
+use crate::changes::forecast;
+use crate::common::{assert_contains, report_on, report_options};
+use crate::kubernetes_fixtures::import_objects;
 use crate::small_cluster::small_cluster;
-use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::terminal::{self, Width};
 use quorate_planning::advice::{SearchLimits, advice};
-use quorate_planning::change::{forecast_change, price_sentence};
-use quorate_planning::data::{DataDate, PlanningData};
-use quorate_planning::report::{PlanningReport, ReportOptions, report, report_after_change};
+use quorate_planning::change::price_sentence;
+use quorate_planning::data::PlanningData;
+use quorate_planning::report::{PlanningReport, report_after_change};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-fn options() -> ReportOptions {
-    ReportOptions {
-        seed: 1,
-        today: DataDate("2026-11-22".to_owned()),
-        advice: false,
-        simulate: false,
-    }
-}
+const TODAY: &str = "2026-11-22";
 
 fn summary(manifest: Manifest) -> (PlanningReport, String) {
-    let data = PlanningData::built_in();
-    let made = report(&Arc::new(manifest), &data, &options(), &mut |_, _, _| ());
-    let made = made.expect("the mesh has room");
+    let made = report_on(&Arc::new(manifest), TODAY);
     let text = terminal::summary(&made.summary(), Width::Unlimited);
     (made, text)
 }
@@ -56,13 +49,8 @@ fn cloudnative_pg_cluster_decides_and_not_its_description() {
         let object = json!({"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "db"},
             "spec": {"instances": instances, "storage": {"size": "10Gi"}, "postgresql": {"synchronous": synchronous},
                      "affinity": {"podAntiAffinityType": "required", "topologyKey": "quorate.dev/provider"}}});
-        let (mut manifest, text) = (three_providers(&database("10Gi")), object.to_string());
-        let file = ObjectFile {
-            name: "db.json",
-            namespace: None,
-            bytes: text.as_bytes(),
-        };
-        let _ = import(&mut manifest, &[file]);
+        let mut manifest = three_providers(&database("10Gi"));
+        import_objects(&mut manifest, &object);
         let (made, text) = summary(manifest);
         assert_eq!(made.meets_objectives(), cause.is_none(), "{text}");
         let expected = cause.unwrap_or("Assumed: the operator of `db`");
@@ -85,13 +73,8 @@ fn volumes_that_do_not_fit_are_the_cause_and_get_larger_disks() {
         width: 1,
         designs: 2,
     };
-    let found = advice(
-        &Arc::new(manifest),
-        &PlanningData::built_in(),
-        1,
-        limits,
-        &mut |_, _, _| (),
-    );
+    let (manifest, data) = (Arc::new(manifest), PlanningData::built_in());
+    let found = advice(&manifest, &data, 1, limits, &mut |_, _, _| ());
     let proposed = &found.proposals.first().expect("a proposal").point;
     let expected = [
         "nodes of w-a get a system disk of 220Gi",
@@ -124,17 +107,15 @@ fn change_has_one_price_for_the_placement_that_it_leaves() {
     old.spec.node_pools[3].count = Some(3);
     new.spec.node_pools[5].count = Some(3);
     let (old, new, data) = (Arc::new(old), Arc::new(new), PlanningData::built_in());
-    let after = report_after_change((&old, &new), &data, &options(), &mut |_, _, _| ());
+    let options = report_options(TODAY);
+    let after = report_after_change((&old, &new), &data, &options, &mut |_, _, _| ());
     let total = after.expect("a report").price.normal.total;
     let as_new_cluster = summary(Manifest::clone(&new)).0.price.normal.total;
     assert!(as_new_cluster > total + 1.0, "{as_new_cluster} {total}");
-    let change = forecast_change(&old, &new, &data, 0, &mut |_, _, _| ()).expect("a forecast");
+    let change = forecast(&old, &new);
     assert!((change.monthly.1 - total).abs() < 0.005, "{change:?}");
     let sentence = price_sentence(Some(&old), &new, &data).expect("a price");
-    assert!(
-        sentence.contains(&format!("{total:.2} EUR after")),
-        "{sentence}"
-    );
+    assert_contains(&sentence, &format!("{total:.2} EUR after"));
 }
 
 #[test]
@@ -143,9 +124,8 @@ fn new_ssh_port_needs_sshd_first() {
     for (port, is_needed) in [(22, false), (2200, true)] {
         let mut new = Manifest::clone(&old);
         new.spec.ssh.port = port;
-        let data = PlanningData::built_in();
-        let change = forecast_change(&old, &Arc::new(new), &data, 0, &mut |_, _, _| ());
-        let text = terminal::section(&change.expect("a forecast").section(), Width::Unlimited);
+        let change = forecast(&old, &Arc::new(new));
+        let text = terminal::section(&change.section(), Width::Unlimited);
         assert_eq!(text.contains("make sshd listen on it"), is_needed, "{text}");
     }
 }

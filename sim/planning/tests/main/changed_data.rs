@@ -1,15 +1,13 @@
 //! How a change affects data, according to its forecast.
 
 use crate::changes::{figure, forecast};
+use crate::common::{assert_contains, design_of, loss_row, manifest_with, report_options};
 use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_pages::PageBlock;
 use quorate_planning::change::forecast_change;
-use quorate_planning::data::{DataDate, PlanningData};
-use quorate_planning::design::Design;
-use quorate_planning::failures::failure_table;
-use quorate_planning::report::{ReportOptions, report, report_after_change};
+use quorate_planning::data::PlanningData;
+use quorate_planning::report::{report, report_after_change};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -19,16 +17,12 @@ fn cluster(machine_type: &str, gb: u32, storage: &Value, volumes: &Value) -> Arc
         json!({"name": name, "provider": "htz", "region": "fsn1", "count": count,
                "machineType": machine_type, "image": "ubuntu-24.04", "roles": [role]})
     };
-    let manifest = json!({
-        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
-        "spec": {"kubernetes": {"version": "1.35.2"},
-                 "providers": [{"name": "htz", "type": "hetzner"}],
-                 "nodePools": [pool("cp", "cx33", "control-plane", 1),
-                               pool("w", machine_type, "worker", 3)],
-                 "storage": storage, "volumes": volumes,
-                 "workloads": [{"name": "db", "data": {"size": format!("{gb}G")}}]}
-    });
-    Arc::new(serde_json::from_value(manifest).expect("a valid manifest"))
+    Arc::new(manifest_with(&json!({
+        "kubernetes": {"version": "1.35.2"}, "providers": [{"name": "htz", "type": "hetzner"}],
+        "nodePools": [pool("cp", "cx33", "control-plane", 1), pool("w", machine_type, "worker", 3)],
+        "storage": storage, "volumes": volumes,
+        "workloads": [{"name": "db", "data": {"size": format!("{gb}G")}}]
+    })))
 }
 
 fn longhorn(machine_type: &str, gb: u32) -> Arc<Manifest> {
@@ -58,10 +52,7 @@ fn replicas_on_replaced_workers_move_one_at_a_time() {
         );
     }
     let lead = change.section().lead;
-    assert!(
-        lead.contains("Moving volume replicas takes 24m30s."),
-        "{lead}"
-    );
+    assert_contains(&lead, "Moving volume replicas takes 24m30s.");
     let tolerance = figure(&change, "lowest failure tolerance of writes to volumes");
     assert_eq!(
         (tolerance.1, tolerance.2.as_deref()),
@@ -73,11 +64,8 @@ fn replicas_on_replaced_workers_move_one_at_a_time() {
 fn upgrade_takes_down_one_replica_at_a_time() {
     let old = longhorn("cx33", 60);
     let mut new = Manifest::clone(&old);
-    new.spec
-        .kubernetes
-        .as_mut()
-        .expect("it has Kubernetes")
-        .version = "1.36.1".to_owned();
+    let kubernetes = new.spec.kubernetes.as_mut().expect("it has Kubernetes");
+    kubernetes.version = "1.36.1".to_owned();
     let data = forecast(&old, &Arc::new(new)).data;
     let tolerances = [data.tolerance, data.least_tolerance].map(|it| it.map(|it| it.writable));
     assert_eq!((tolerances, data.copy_minutes), ([Some(2), Some(1)], 0.0));
@@ -90,12 +78,8 @@ fn local_volume_blocks_its_machine_until_it_may_be_lost() {
     let blocked = forecast(&old, &local("cx43", json!({})));
     assert_eq!(blocked.data.blocked_machines, ["shop/w/1"]);
     assert!(blocked.data.lost.is_empty());
-    assert!(
-        blocked
-            .section()
-            .lead
-            .contains("Blocked by the data guard: shop/w/1.")
-    );
+    let lead = blocked.section().lead;
+    assert_contains(&lead, "Blocked by the data guard: shop/w/1.");
 
     let claim = "default/data-db-0";
     let lost = forecast(&old, &local("cx43", json!({"mayLose": [claim]})));
@@ -145,26 +129,19 @@ fn spread_over(workers: [&str; 3], image: &str) -> Arc<Manifest> {
     let new = workers.iter().filter(|at| **at != "a");
     let new = new.map(|at| pool(format!("w-{at}"), at, "worker", "i"));
     let providers = ["a", "b", "c"].map(|name| json!({"name": name, "type": "hetzner"}));
-    let manifest = json!({
-        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
-        "spec": {"kubernetes": {"version": "1.35.2"}, "providers": providers,
-                 "nodePools": control.into_iter().chain(old).chain(new).collect::<Vec<_>>(),
-                 "workloads": [{"name": "db", "replicas": 3, "spread": {"across": "provider"},
-                                "data": {"size": "10G", "replication": {"lag": "0s", "failover": "30s"}}}],
-                 "resilience": {"survive": "provider", "rto": "15m", "rpo": "0s"}}
-    });
-    Arc::new(serde_json::from_value(manifest).expect("a valid manifest"))
+    Arc::new(manifest_with(&json!({
+        "kubernetes": {"version": "1.35.2"}, "providers": providers,
+        "nodePools": control.into_iter().chain(old).chain(new).collect::<Vec<_>>(),
+        "workloads": [{"name": "db", "replicas": 3, "spread": {"across": "provider"},
+                       "data": {"size": "10G", "replication": {"lag": "0s", "failover": "30s"}}}],
+        "resilience": {"survive": "provider", "rto": "15m", "rpo": "0s"}
+    })))
 }
 
 #[test]
 fn new_design_is_evaluated_with_local_volumes_where_the_change_leaves_them() {
     let data = PlanningData::built_in();
-    let options = ReportOptions {
-        seed: 1,
-        today: DataDate::parse("2026-12-01").expect("a date"),
-        advice: false,
-        simulate: false,
-    };
+    let options = report_options("2026-12-01");
     let old = spread_over(["a"; 3], "i");
     let meets_objectives = |new: &Arc<Manifest>| {
         let made = report_after_change((&old, new), &data, &options, &mut |_, _, _| ());
@@ -174,9 +151,9 @@ fn new_design_is_evaluated_with_local_volumes_where_the_change_leaves_them() {
     let new_cluster = report(&grown, &data, &options, &mut |_, _, _| ()).expect("a report");
     assert!(new_cluster.meets_objectives() && !meets_objectives(&grown));
     let lead = forecast(&old, &grown).section().lead;
-    assert!(
-        lead.contains("volumes of db stay on the machines that are kept at a,"),
-        "{lead}"
+    assert_contains(
+        &lead,
+        "volumes of db stay on the machines that are kept at a,",
     );
 
     let replaced = spread_over(["a", "b", "c"], "newer");
@@ -194,10 +171,7 @@ fn change_that_does_not_finish_says_why() {
         .expect("a forecast")
         .simulation_problem()
         .expect("a worker stays");
-    assert!(
-        trouble.contains("simulated runs: Quorate blocks changes to w/"),
-        "{trouble}"
-    );
+    assert_contains(&trouble, "simulated runs: Quorate blocks changes to w/");
 }
 
 #[test]
@@ -217,12 +191,7 @@ fn operator_failover_depends_on_detection_and_operator_placement() {
             min_available: Some(1),
             ..Workload::named("operator")
         });
-        let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
-        let provider = design
-            .domain(DomainKind::Provider, "b")
-            .expect("it has machines");
-        let row = table.row_of(&design.domains[provider]).expect("a row");
+        let row = loss_row(&design_of(manifest), DomainKind::Provider, "b");
         row.recovery.workloads.expect("it recovers").p50
     };
     let seconds = |operators| with_agents(operators, Value::Null, Value::Null);

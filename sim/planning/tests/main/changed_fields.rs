@@ -245,11 +245,9 @@ fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
     let changed = pairs
         .filter_map(|pair| Some((pair, valid(&edited(&edited(&running, pair[0])?, pair[1])?)?)));
     for (pair, new) in changed.take(PAIRS) {
-        failures.extend(
-            outcome(&old, &new)
-                .err()
-                .map(|why| format!("{pair:?}: {why}")),
-        );
+        if let Err(why) = outcome(&old, &new) {
+            failures.push(format!("{pair:?}: {why}"));
+        }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

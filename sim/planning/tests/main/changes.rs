@@ -1,5 +1,6 @@
 //! The forecast of a change has the steps that `quorate plan` shows.
 
+use crate::common::{assert_contains, manifest_with};
 use crate::random_manifest::{numbers, random_manifest};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -22,11 +23,7 @@ use std::sync::{Arc, LazyLock};
 
 pub(super) fn forecast(old: &Arc<Manifest>, new: &Arc<Manifest>) -> ChangeForecast {
     static DATA: LazyLock<PlanningData> = LazyLock::new(PlanningData::built_in);
-    forecast_with(&DATA, old, new)
-}
-
-fn forecast_with(data: &PlanningData, old: &Arc<Manifest>, new: &Arc<Manifest>) -> ChangeForecast {
-    forecast_change(old, new, data, 0, &mut |_, _, _| ()).expect("the mesh has room")
+    forecast_change(old, new, &DATA, 0, &mut |_, _, _| ()).expect("the mesh has room")
 }
 
 /// Plans as `quorate plan` does: an engine observes the world and continues from the journal.
@@ -147,11 +144,8 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
         assert_eq!(forecast_steps, planned, "manifest {number}");
         assert_eq!(forecast.blocked.len(), preview.plan.blocked.len());
         assert_eq!(forecast.problems.len(), preview.problems.len());
-        replaced += usize::from(
-            forecast_steps
-                .iter()
-                .any(|(title, _)| title.starts_with("drain")),
-        );
+        let mut steps = forecast_steps.iter();
+        replaced += usize::from(steps.any(|(title, _)| title.starts_with("drain")));
     }
     assert!(replaced > 0, "no worker was replaced");
 }
@@ -162,14 +156,10 @@ fn with_worker(machine_type: &str) -> Arc<Manifest> {
         json!({"name": name, "provider": "htz", "region": "fsn1", "count": 1,
                "machineType": machine_type, "image": "ubuntu-24.04", "roles": [role]})
     };
-    let manifest = json!({
-        "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
-        "spec": {"kubernetes": {"version": "1.35.2"},
-                 "providers": [{"name": "htz", "type": "hetzner"}],
-                 "nodePools": [pool("cp", "cx33", "control-plane"),
-                               pool("w", machine_type, "worker")]}
-    });
-    Arc::new(serde_json::from_value(manifest).expect("a valid manifest"))
+    Arc::new(manifest_with(&json!({
+        "kubernetes": {"version": "1.35.2"}, "providers": [{"name": "htz", "type": "hetzner"}],
+        "nodePools": [pool("cp", "cx33", "control-plane"), pool("w", machine_type, "worker")]
+    })))
 }
 
 #[test]
@@ -208,14 +198,10 @@ pub(super) fn figure(
 
 #[test]
 fn machine_without_a_price_is_not_free_while_both_run() {
-    let data = PlanningData::built_in();
     let (small, large) = (with_worker("cx33"), with_worker("cx42"));
-    let change = forecast_with(&data, &small, &large);
+    let change = forecast(&small, &large);
     let lead = change.section().lead;
-    assert!(
-        lead.contains("after. No price is known for cx42 in "),
-        "{lead}"
-    );
+    assert_contains(&lead, "after. No price is known for cx42 in ");
     let double = figure(&change, "extra cost while old and new machines both run");
     assert_eq!(double, ("price unknown".to_owned(), None, None, false));
     assert_eq!(change.monthly_unpriced.1, change.monthly_unpriced.0 + 1);
@@ -223,7 +209,7 @@ fn machine_without_a_price_is_not_free_while_both_run() {
         figure(&change, "monthly cost after").3,
         "a part of it is not known"
     );
-    let back = forecast_with(&data, &large, &small);
+    let back = forecast(&large, &small);
     assert!(back.double_running_known && back.double_running > 0.0);
 }
 

@@ -1,9 +1,8 @@
 //! Cluster DNS responds after the loss of any provider.
 
+use crate::common::table_of;
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
-use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel;
 use serde_json::json;
 
@@ -11,7 +10,7 @@ use serde_json::json;
 fn cluster_dns_responds_at_once_if_each_node_has_coredns() {
     for (version, on_each_node) in [("1.35.2", true), ("1.34.9", false)] {
         let design = small_cluster(&json!({"kubernetes": {"version": version}}));
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
+        let table = table_of(&design);
         // kubeadm starts CoreDNS on the first control plane, which is the first by name: `cp-a`.
         for (provider, is_first) in [("htz", false), ("aws", true), ("gcp", false)] {
             let at = design.domain(DomainKind::Provider, provider).unwrap();

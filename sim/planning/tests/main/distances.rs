@@ -1,20 +1,13 @@
 //! Latencies of a known cluster, compared with direct calculations.
 
-use quorate_manifest::manifest::load;
+use crate::common::{THREE_CLOUDS, assert_contains, design_of, parse_manifest};
 use quorate_pages::PageTable;
 use quorate_planning::data::PlanningData;
-use quorate_planning::design::Design;
 use quorate_planning::distance::{DistanceCosts, FlowLimit, distance};
 use quorate_world::net::FlowLimits;
-use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 fn distance_costs(manifest: &str, data: &PlanningData) -> DistanceCosts {
-    let loaded = load(manifest.as_bytes(), None);
-    let diagnostics = format!("{:?}", loaded.diagnostics);
-    let design = Design::of(&Arc::new(loaded.manifest.expect(&diagnostics)));
-    distance(&design.expect("the mesh has room"), data)
+    distance(&design_of(parse_manifest(manifest)), data)
 }
 
 fn is_near(a: f64, b: f64) -> bool {
@@ -27,17 +20,10 @@ fn commit_waits_for_the_quorum_follower() {
     let found = distance_costs(THREE_CLOUDS, &PlanningData::built_in());
     let etcd = found.etcd.as_ref().expect("there is etcd");
     assert_eq!(etcd.members, 3);
-    let commits: Vec<_> = etcd
-        .commits
-        .iter()
-        .map(|one| {
-            (
-                one.leader.as_str(),
-                one.completes.as_deref().unwrap_or("-"),
-                one.latency.ms,
-            )
-        })
-        .collect();
+    let commits = Vec::from_iter(etcd.commits.iter().map(|commit| {
+        let follower = commit.completes.as_deref().unwrap_or("-");
+        (commit.leader.as_str(), follower, commit.latency.ms)
+    }));
     let expected = [
         ("shop/control-aws/1", "shop/control-gcp/1", 2.5),
         ("shop/control-gcp/1", "shop/control-aws/1", 2.5),
@@ -63,19 +49,11 @@ fn commit_waits_for_the_quorum_follower() {
 fn api_latency_sums_all_legs() {
     let found = distance_costs(THREE_CLOUDS, &PlanningData::built_in());
     let htz_gcp = found.etcd.as_ref().expect("etcd").farthest.ms;
-    let gcp = found
-        .api
-        .iter()
-        .find(|one| one.region == "gcp/europe-west3")
-        .expect("an entry");
-    let inside = {
-        let at = found
-            .regions
-            .iter()
-            .position(|place| place == "gcp/europe-west3")
-            .expect("a place");
-        found.round_trips[at][at].ms
-    };
+    let region = "gcp/europe-west3";
+    let gcp = found.api.iter().find(|it| it.region == region);
+    let gcp = gcp.expect("an entry");
+    let at = found.regions.iter().position(|it| it == region);
+    let inside = at.map(|at| found.round_trips[at][at].ms).expect("a region");
     let read = (inside + 1.5 + htz_gcp) / 3.0 + 5.0;
     assert!(is_near(gcp.read.ms, read), "{} {read}", gcp.read.ms);
     // Of the nine pairs of API server and leader, three are on the same node, and each of the three round trips occurs
@@ -187,9 +165,5 @@ fn section_marks_estimates() {
         "{:?}",
         matrix.rows[0]
     );
-    assert!(
-        section.lead.contains("; etcd commits in ~2.5 to ~7.0 ms"),
-        "{}",
-        section.lead
-    );
+    assert_contains(&section.lead, "; etcd commits in ~2.5 to ~7.0 ms");
 }

@@ -1,12 +1,11 @@
 //! Availability through load balancers, compared with direct calculations.
 
 use crate::availability::{few_samples, only_failures, subject};
+use crate::common::{loss_row, table_of};
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability};
 use quorate_planning::design::Design;
-use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use serde_json::{Value, json};
@@ -54,7 +53,7 @@ fn clients_know_one_address_without_a_dns_name() {
     let others = 1.0 - (1.0 - DOWN) * (1.0 - DOWN);
     let no_majority = NODE * others + (1.0 - NODE) * DOWN * DOWN;
     assert_api_down(&design, DOWN + (1.0 - DOWN) * no_majority);
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
+    let table = table_of(&design);
     let mut cluster = IntactCluster::with_seed(1);
     for (provider, is_down) in [("htz", true), ("aws", false)] {
         let at = design.domain(DomainKind::Provider, provider);
@@ -86,9 +85,7 @@ fn slowest_health_check_decides_when_dead_pods_get_no_requests() {
             balancer("other", 444, second)
         ]);
         let design = small_cluster(&json!({"loadBalancers": balancers}));
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
-        let lost = design.domain(DomainKind::Provider, "aws").unwrap();
-        let row = table.row_of(&design.domains[lost]).unwrap();
+        let row = loss_row(&design, DomainKind::Provider, "aws");
         row.recovery.clean.expect("one worker is left").p99
     };
     let [quick, slow] = ["500ms", "5m"].map(until);

@@ -1,18 +1,17 @@
 //! An objective is not met if a loss in the failure table contradicts it: a fatal loss that must be survived, or a loss
 //! that causes more downtime for users than the objective allows.
 
-use crate::availability::{few_samples, only_failures};
+use crate::availability::{no_samples, only_failures};
+use crate::common::design_of;
 use crate::random_manifest::numbers;
 use crate::random_tables::{losses_of, random_tables};
 use quorate_manifest::manifest::{Domain, Resilience};
 use quorate_model::domains::DomainKind;
 use quorate_planning::availability::{AvailabilityOptions, availability, workload_losses};
-use quorate_planning::design::Design;
 use quorate_planning::failures::ClusterImpact;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::objectives::{availability_objective, loss_objectives};
 use serde_json::json;
-use std::sync::Arc;
 
 /// The unavailability of a provider, and that of a node alone.
 const PROVIDER: f64 = 5e-4;
@@ -42,13 +41,10 @@ fn availability_objective_counts_fatal_losses_of_random_manifests() {
     for (design, table) in tables.take(numbers(MANIFESTS).count()) {
         let mut manifest = design.manifest.as_ref().clone();
         manifest.spec.resilience = resilience.clone();
-        let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
+        let design = design_of(manifest);
         let options = AvailabilityOptions {
-            samples: 0,
-            outages: 0,
-            sensitivity: false,
             workload_losses: workload_losses(&design, table),
-            ..few_samples()
+            ..no_samples()
         };
         let found = availability(&design, &data, &options);
         let objective = availability_objective(&design, &found).expect("it is asked for");
@@ -82,7 +78,7 @@ fn survival_objectives_count_fatal_losses_of_random_manifests() {
         for survive in domains {
             let mut manifest = one.0.manifest.as_ref().clone();
             manifest.spec.resilience.survive = Some(survive);
-            let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
+            let design = design_of(manifest);
             let objectives = loss_objectives(&design, &one.1);
             let counted = domains.into_iter().filter(|domain| *domain <= survive);
             let mut losses = counted.flat_map(|domain| losses_of(one, domain));

@@ -1,24 +1,17 @@
 //! How reports treat the objects in `workloadsFrom`.
 
+use crate::common::{loss_row, price_of, report_on};
 use crate::kubernetes_fixtures::{controller, design_with, object, pool, webhook};
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_planning::capacity::{GrowthLimit, capacity};
-use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::design::{Design, LostParts};
+use quorate_planning::failures::LossRow;
 use quorate_planning::failures::impact::ImpactLevel;
-use quorate_planning::failures::{LossRow, failure_table};
 use quorate_planning::placement::{PackingResult, PodPlacement};
-use quorate_planning::price::{PriceOptions, price};
-use quorate_planning::report::{ReportOptions, report};
 use serde_json::json;
 
 fn loss_of_a_worker(design: &Design) -> LossRow {
-    let table = failure_table(design, Seed(1), &mut |_, _| ());
-    let node = design
-        .domain(DomainKind::Node, "shop/one/1")
-        .expect("a node");
-    table.row_of(&design.domains[node]).expect("a row").clone()
+    loss_row(design, DomainKind::Node, "shop/one/1")
 }
 
 #[test]
@@ -37,12 +30,8 @@ fn lost_webhook_delays_other_pods_and_refuses_its_own() {
         (policy.level, refused.recovery.workloads),
         (ImpactLevel::Down, None)
     );
-    assert!(
-        policy
-            .refusal
-            .iter()
-            .any(|why| why.contains("policy.example.com"))
-    );
+    let mut refusals = policy.refusal.iter();
+    assert!(refusals.any(|why| why.contains("policy.example.com")));
 }
 
 #[test]
@@ -79,9 +68,7 @@ fn autoscaled_pool_counts_with_the_nodes_that_its_pods_need() {
     let [settled, fixed] =
         [growing.clone(), pool("one", "a", 4)].map(|it| design_with(&[it], &web));
     assert_eq!(loss_of_a_worker(&settled).impact.workloads[0].placed, 3);
-    let data = PlanningData::built_in();
-    let month = |design| price(design, &data, &PriceOptions::default()).normal;
-    assert_eq!(month(&settled), month(&fixed));
+    assert_eq!(price_of(&settled).normal, price_of(&fixed).normal);
     // An even spread of the small pods would leave no node for the large one.
     let mixed = [
         controller("Deployment", "cart", 9, "1"),
@@ -101,19 +88,7 @@ fn report_names_what_is_not_understood() {
         object("example.com/v1", "Widget", "web", &json!({})),
     ];
     let design = design_with(&[pool("one", "a", 2)], &objects);
-    let options = ReportOptions {
-        seed: 1,
-        today: DataDate("2026-11-22".to_owned()),
-        advice: false,
-        simulate: false,
-    };
-    let made = report(
-        &design.manifest,
-        &PlanningData::built_in(),
-        &options,
-        &mut |_, _, _| (),
-    );
-    let made = made.expect("the mesh has room");
+    let made = report_on(&design.manifest, "2026-11-22");
     for output in [
         json!(made)["unknown"].to_string(),
         format!("{:?}", made.summary().groups),
@@ -130,12 +105,8 @@ fn report_names_what_is_not_understood() {
 fn only_pod_may_be_on_the_last_node_that_its_zone_taints() {
     let pools = [pool("one", "a", 20), pool("two", "b", 1)];
     let design = design_with(&pools, &[controller("Deployment", "web", 1, "10m")]);
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
     let [many, one] = ["one", "two"].map(|provider| {
-        let lost = design
-            .domain(DomainKind::Provider, provider)
-            .expect("a provider");
-        let row = table.row_of(&design.domains[lost]).expect("a row");
+        let row = loss_row(&design, DomainKind::Provider, provider);
         row.recovery.workloads.expect("it recovers")
     });
     // Kubernetes taints a node every 10 seconds.

@@ -1,11 +1,11 @@
 //! Kubernetes objects, and designs that import them. Each workload is in a namespace with the workload's name.
 
+use crate::common::{design_of, manifest_with};
 use quorate_kubernetes::{ObjectFile, import};
-use quorate_manifest::diagnostic::Severity;
+use quorate_manifest::diagnostic::{Finding, Severity};
 use quorate_manifest::manifest::Manifest;
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
-use std::sync::Arc;
 
 pub(super) fn object(api_version: &str, kind: &str, name: &str, spec: &Value) -> Value {
     json!({"apiVersion": api_version, "kind": kind, "spec": spec,
@@ -51,6 +51,17 @@ pub(super) fn pool(name: &str, zone: &str, count: u64) -> Value {
         "machineType": "m6i.xlarge", "image": "debian-12", "count": count, "roles": ["worker"]})
 }
 
+/// Adds the workloads of one object, or of a list of objects, to a manifest.
+pub(super) fn import_objects(manifest: &mut Manifest, objects: &Value) -> Vec<Finding> {
+    let text = objects.to_string();
+    let file = ObjectFile {
+        name: "objects.json",
+        namespace: None,
+        bytes: text.as_bytes(),
+    };
+    import(manifest, &[file])
+}
+
 /// A design with these pools and objects, and a control plane node in a separate zone.
 pub(super) fn design_with(workers: &[Value], objects: &[Value]) -> Design {
     let mut pools = [&[pool("control", "f", 1)], workers].concat();
@@ -59,20 +70,13 @@ pub(super) fn design_with(workers: &[Value], objects: &[Value]) -> Design {
         .iter()
         .map(|it| json!({"name": it["name"], "type": "aws"}));
     let providers: Vec<Value> = providers.collect();
-    let manifest = json!({"apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
-        "spec": {"kubernetes": {"version": "1.35.2", "etcd": {"heartbeat": "300ms"}},
-            "providers": providers, "nodePools": pools}});
-    let mut manifest: Manifest = serde_json::from_value(manifest).expect("a manifest");
-    let text = json!(objects).to_string();
-    let file = ObjectFile {
-        name: "objects.json",
-        namespace: None,
-        bytes: text.as_bytes(),
-    };
-    let findings = import(&mut manifest, &[file]);
+    let kubernetes = json!({"version": "1.35.2", "etcd": {"heartbeat": "300ms"}});
+    let spec = json!({"kubernetes": kubernetes, "providers": providers, "nodePools": pools});
+    let mut manifest = manifest_with(&spec);
+    let findings = import_objects(&mut manifest, &json!(objects));
     assert!(
         findings.iter().all(|it| it.severity != Severity::Error),
         "{findings:#?}"
     );
-    Design::of(&Arc::new(manifest)).expect("the mesh has room")
+    design_of(manifest)
 }

@@ -1,17 +1,14 @@
 //! The latency and traffic of two tiers at three providers that are 21 ms apart.
 
-use crate::kubernetes_fixtures::{controller, object};
-use crate::suite_runs::shop;
-use quorate_chaos::run::PreparedScenario;
-use quorate_kubernetes::{ObjectFile, import};
+use crate::common::{assert_contains, design_of, price_of};
+use crate::kubernetes_fixtures::{controller, import_objects, object};
+use crate::suite_runs::{prepared_from, shop};
 use quorate_planning::data::PlanningData;
 use quorate_planning::design::Design;
 use quorate_planning::distance::{DistanceCosts, RequestTimes, distance};
+use quorate_planning::price::DesignPrice;
 use quorate_planning::price::TrafficPurpose::{self, Agents, Calls, Pods};
-use quorate_planning::price::{DesignPrice, PriceOptions, price};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// The monthly GB of 50 responses of 20 kB per second, with 7% overhead in the mesh.
 const ALL_RESPONSES: f64 = 2_811.96;
@@ -50,16 +47,8 @@ fn two_tiers(back_pods: u64, service: &Value, cluster: &Value) -> Design {
         json_patch::merge(&mut spec, service);
         [controller("Deployment", name, pods, "10m"), object("v1", "Service", name, &spec)]
     });
-    let text = json!(objects.concat()).to_string();
-    import(
-        &mut manifest,
-        &[ObjectFile {
-            name: "shop.json",
-            namespace: None,
-            bytes: text.as_bytes(),
-        }],
-    );
-    Design::of(&Arc::new(manifest)).unwrap()
+    import_objects(&mut manifest, &json!(objects.concat()));
+    design_of(manifest)
 }
 
 fn preferring(what: &str) -> Value {
@@ -72,10 +61,6 @@ fn latencies(design: &Design) -> DistanceCosts {
 
 fn times(design: &Design) -> RequestTimes {
     latencies(design).requests[0].latency.unwrap()
-}
-
-fn priced(design: &Design) -> DesignPrice {
-    price(design, &PlanningData::built_in(), &PriceOptions::default())
 }
 
 fn gb(price: &DesignPrice, purpose: TrafficPurpose) -> f64 {
@@ -101,8 +86,7 @@ fn simulated(design: &Design) -> [f64; 2] {
     let scenario = json!({"apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "healthy", "manifest": "m",
         "podWork": "1ms", "phases": [{"name": "healthy", "for": "20s"}], "expect": expect,
         "clients": [{"name": "users", "through": "web/https", "rate": "50/s", "rtt": "1ms", "tls": false}]});
-    let manifests = BTreeMap::from([("m".to_owned(), (*design.manifest).clone())]);
-    let run = PreparedScenario::new(serde_json::from_value(scenario).unwrap(), &manifests).run(1);
+    let run = prepared_from(&design.manifest, scenario).run(1);
     let measured = run
         .expectations
         .iter()
@@ -132,29 +116,19 @@ fn request_latency_agrees_with_a_real_cluster_and_with_the_simulator() {
 
 #[test]
 fn only_traffic_between_providers_is_priced() {
+    let local = json!({"externalTrafficPolicy": "Local"});
+    let custom = json!({"trafficDistribution": "example.com/own"});
     // A hop that spreads evenly leaves the provider in two of three cases. The last two figures are in thirds.
     for (back_pods, service, cluster, responses, calls) in [
         (3, json!({}), json!({}), 4.0, 2.0),
-        (
-            3,
-            json!({"externalTrafficPolicy": "Local"}),
-            json!({}),
-            2.0,
-            2.0,
-        ),
+        (3, local, json!({}), 2.0, 2.0),
         (3, preferring("Zone"), json!({}), 2.0, 0.0),
         (2, preferring("Node"), json!({}), 2.0, 1.0),
         (3, json!({}), preferring("Provider"), 0.0, 0.0),
         (1, json!({}), preferring("Provider"), 0.0, 2.0),
-        (
-            3,
-            json!({"trafficDistribution": "example.com/own"}),
-            preferring("Provider"),
-            2.0,
-            2.0,
-        ),
+        (3, custom, preferring("Provider"), 2.0, 2.0),
     ] {
-        let price = priced(&two_tiers(back_pods, &service, &cluster));
+        let price = price_of(&two_tiers(back_pods, &service, &cluster));
         assert_near(gb(&price, Pods), ALL_RESPONSES * responses / 3.0, 0.01);
         assert_near(gb(&price, Calls), ALL_RESPONSES * calls / 3.0, 0.01);
     }
@@ -165,7 +139,7 @@ fn traffic_leaves_a_provider_whose_pods_would_be_overloaded() {
     let mut cluster = preferring("Provider");
     cluster["loadBalancers"] = json!([{"name": "web", "pools": ["load-balancer-0"],
         "roles": [{"name": "https", "kind": "ingress", "port": 443, "targetPort": 30_443}]}]);
-    let price = priced(&two_tiers(3, &json!({}), &cluster));
+    let price = price_of(&two_tiers(3, &json!({}), &cluster));
     // The only load balancer keeps 2/3 of the requests local. The Service spreads those evenly, so another 4/9 cross.
     assert_near(
         gb(&price, Pods),
@@ -178,17 +152,14 @@ fn traffic_leaves_a_provider_whose_pods_would_be_overloaded() {
 fn the_report_predicts_what_the_field_saves() {
     let [before, after] =
         [json!({}), preferring("Provider")].map(|it| two_tiers(3, &json!({}), &it));
-    let [old, new] = [&before, &after].map(priced);
+    let [old, new] = [&before, &after].map(price_of);
     let saving = old.normal.total - new.normal.total;
     assert_eq!(
         [old.same_provider_saving, new.same_provider_saving],
         [Some(saving), None]
     );
     let lead = old.section(&PlanningData::built_in()).lead;
-    assert!(
-        lead.contains(&format!("would save {saving:.2} EUR")),
-        "{lead}"
-    );
+    assert_contains(&lead, &format!("would save {saving:.2} EUR"));
     assert_eq!(
         latencies(&before).requests[0].with_same_provider,
         Some(times(&after))
@@ -207,7 +178,7 @@ fn pings_and_polls_of_agents_are_priced() {
     // Each of 3 witnesses has 6 machines at other providers, 4 of them with pods. The other 6 agents send 6 of 8 pings there.
     let bytes =
         3.0 * (6.0 * (6.0 * 108.0 + 1_440.0 / 3.0) + 4.0 * 108.0) + 6.0 * 0.75 * 5.0 * 108.0;
-    let price = priced(&two_tiers(3, &json!({}), &cluster));
+    let price = price_of(&two_tiers(3, &json!({}), &cluster));
     assert_near(gb(&price, Agents), 2.0 * bytes * 2_628_000.0 / 1e9, 0.01);
 }
 
@@ -221,7 +192,7 @@ fn a_synchronous_commit_waits_for_a_replica_and_two_volumes() {
             spec["workloads"] = json!([{"name": "db", "replicas": 3, "spread": {"across": "provider"},
                 "data": {"size": "1Gi", "replication": {"lag": lag, "failover": "30s"}}}]);
         });
-        let rows = latencies(&Design::of(&Arc::new(manifest)).unwrap()).databases;
+        let rows = latencies(&design_of(manifest)).databases;
         rows.iter()
             .map(|it| (it.nearest.ms, it.farthest.ms))
             .collect::<Vec<_>>()

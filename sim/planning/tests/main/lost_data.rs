@@ -1,12 +1,12 @@
 //! Permanent data loss: a workload does not recover without its volume, and the report says what can be restored.
 
 use crate::availability::{few_samples, only_failures, subject};
+use crate::common::{loss_row, table_of};
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability};
+use quorate_planning::failures::LossRow;
 use quorate_planning::failures::impact::ImpactLevel;
-use quorate_planning::failures::{LossRow, failure_table};
 use serde_json::{Value, json};
 
 /// Builds a cluster with one stateful pod, and returns the row for the loss of that pod's node.
@@ -15,8 +15,7 @@ fn loss_of_its_node(storage: &Value) -> LossRow {
         "storage": storage,
         "workloads": [{"name": "orders", "replicas": 1, "data": {"size": "10Gi"},
                        "requests": {"cpu": "100m", "memory": "128Mi"}}]}));
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
-    let rows = table.domains.into_iter();
+    let rows = table_of(&design).domains.into_iter();
     let mut nodes = rows.filter(|row| row.domains[0].kind == DomainKind::Node);
     let moves = |row: &LossRow| row.impact.volumes[0].level != ImpactLevel::Unaffected;
     let found = nodes.find(|row| moves(row) && row.recovery.workloads.is_none_or(|t| t.p50 > 0.0));
@@ -48,9 +47,7 @@ fn etcd_is_restored_from_a_snapshot_only_if_there_are_any() {
             "kubernetes": {"version": "1.35.2", "etcd": {"snapshots": {"every": every}}},
             "nodePools": [{"name": "cp", "provider": "htz", "region": "fsn1", "machineType": "cx33",
                            "image": "debian-12", "count": 3, "roles": ["control-plane"]}]}));
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
-        let at = design.domain(DomainKind::Provider, "htz").unwrap();
-        let row = table.row_of(&design.domains[at]).unwrap();
+        let row = loss_row(&design, DomainKind::Provider, "htz");
         let mut acts = row.actions.iter();
         assert_eq!(acts.any(|act| act.contains("its last snapshot")), restores);
     }

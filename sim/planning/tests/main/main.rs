@@ -9,6 +9,7 @@ mod changed_fields;
 mod changes;
 mod check_findings;
 mod cluster_dns;
+mod common;
 mod distances;
 mod entry_points;
 mod fatal_losses;

@@ -1,12 +1,11 @@
 //! Reports account for the dependencies of workloads and the replication of databases.
 
 use crate::availability::{few_samples, only_failures, subject};
+use crate::common::table_of;
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability};
 use quorate_planning::design::Design;
-use quorate_planning::failures::failure_table;
 use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::objectives::loss_objectives;
 use serde_json::{Value, json};
@@ -29,7 +28,7 @@ fn with_operator() -> Design {
 
 #[test]
 fn workload_is_down_with_what_it_needs() {
-    let table = failure_table(&with_operator(), Seed(1), &mut |_, _| ());
+    let table = table_of(&with_operator());
     let mut pairs = table.pairs.iter();
     let members = pairs.find(|row| row.domains.iter().all(|of| of.kind == DomainKind::Node));
     let members = members.expect("two members of etcd are fatal");
@@ -61,7 +60,7 @@ fn failover_of_a_database_takes_time_and_loses_its_last_writes() {
         let design = small_cluster(&json!({
             "storage": {"engine": "longhorn", "replicas": 2, "spread": "node"},
             "workloads": [orders], "resilience": {"rto": rto, "rpo": rpo}}));
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
+        let table = table_of(&design);
         let objectives = loss_objectives(&design, &table);
         [objectives[0].met, objectives[1].met]
     };

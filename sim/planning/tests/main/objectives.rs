@@ -1,8 +1,9 @@
 //! Objectives of small clusters: which are met, and which component decides the result.
 
+use crate::common::{assert_contains, table_of};
 use crate::small_cluster::small_cluster;
 use quorate_model::random::Seed;
-use quorate_planning::failures::{failure_table, failure_table_for_search};
+use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::objectives::{ObjectiveResult, loss_objectives};
 use quorate_planning::recovery::Elections;
 use serde_json::{Value, json};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 fn recovery(mut parts: Value, rto: &str) -> ObjectiveResult {
     parts["resilience"] = json!({"rto": rto});
     let design = small_cluster(&parts);
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
+    let table = table_of(&design);
     let mut objectives = loss_objectives(&design, &table);
     assert_eq!(objectives.len(), 1);
     let mut elections = Elections::default();
@@ -40,23 +41,16 @@ fn dns_names_without_a_working_health_check_never_recover() {
     let checked = named("cloudflare", &[&check]);
     // 32 s until the check has failed three times, and 60 s in the caches of resolvers.
     assert!(checked.met, "{checked:?}");
-    assert!(
-        checked
-            .achieved
-            .contains("DNS stops returning failed addresses"),
-        "{checked:?}"
-    );
+    assert_contains(&checked.achieved, "DNS stops returning failed addresses");
     for unchecked in [
         named("cloudflare", &[&Value::Null]),
         named("cloudflare", &[&check, &Value::Null]),
         named("rfc2136", &[&check]), // its name server has no health checks
     ] {
         assert!(!unchecked.met, "{unchecked:?}");
-        assert!(
-            unchecked
-                .achieved
-                .contains("DNS keeps returning the failed address"),
-            "{unchecked:?}"
+        assert_contains(
+            &unchecked.achieved,
+            "DNS keeps returning the failed address",
         );
     }
 }
@@ -72,10 +66,7 @@ fn recovery_waits_for_the_pods_that_a_workload_needs() {
     };
     for missed in [orders(1, 1), orders(2, 2)] {
         assert!(!missed.met, "{missed:?}");
-        assert!(
-            missed.achieved.contains("every workload has the pods"),
-            "{missed:?}"
-        );
+        assert_contains(&missed.achieved, "every workload has the pods");
         // Up to 56 s until the node is NotReady, 300 s of toleration, and the pod's start.
         let takes = (missed.shortfall + 1.0) * 300.0;
         assert!((355.0..385.0).contains(&takes), "{takes} s: {missed:?}");
@@ -103,7 +94,7 @@ fn two_losses(control_planes: u32, kind: &str) -> ObjectiveResult {
     let pool = json!({"name": "cp", "provider": "htz", "region": "fsn1", "machineType": "cx33",
                       "image": "debian-12", "count": control_planes, "roles": ["control-plane"]});
     let design = small_cluster(&json!({"nodePools": [pool], "resilience": {"surviveTwo": kind}}));
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
+    let table = table_of(&design);
     let mut objectives = loss_objectives(&design, &table);
     assert_eq!(objectives.len(), 1);
     objectives.remove(0)
@@ -117,10 +108,7 @@ fn five_members_survive_the_loss_of_any_two() {
     assert_eq!(five.achieved, "none of 10 pairs causes an outage");
     let three = two_losses(3, "node");
     assert!(!three.met && three.shortfall == 3.0, "{three:?}");
-    assert!(
-        three.achieved.contains("node shop/cp/1 + node shop/cp/2"),
-        "{three:?}"
-    );
+    assert_contains(&three.achieved, "node shop/cp/1 + node shop/cp/2");
 }
 
 #[test]

@@ -1,12 +1,11 @@
 //! The opening of a web page: recordings, the picture that is drawn from them, and the headline answers.
 
+use crate::common::{assert_contains, report_on};
 use crate::suite_runs::{failures, prepared, shop, single, web};
 use quorate_chaos::results::ScenarioRuns;
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::{ItemLook, PageOpening, PictureRun, PictureSlot, Tone};
-use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::opening::{RecordedFailure, suite_opening};
-use quorate_planning::report::{PlanningReport, ReportOptions, report};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -46,22 +45,6 @@ fn only(runs: &ScenarioRuns) -> Vec<RecordedFailure<'_>> {
     vec![RecordedFailure::of(runs, &runs.runs[0]).expect("it was recorded")]
 }
 
-fn report_of(manifest: &Arc<Manifest>) -> PlanningReport {
-    let options = ReportOptions {
-        seed: 1,
-        today: DataDate::parse("2026-01-01").expect("a date"),
-        advice: false,
-        simulate: false,
-    };
-    report(
-        manifest,
-        &PlanningData::built_in(),
-        &options,
-        &mut |_, _, _| (),
-    )
-    .expect("the mesh has room")
-}
-
 /// Returns the position and look of each item with this label at the given second.
 fn items_at<'a>(run: &'a PictureRun, second: u32, label: &str) -> Vec<(&'a str, ItemLook)> {
     let items = run.items.iter();
@@ -79,12 +62,8 @@ fn items_at<'a>(run: &'a PictureRun, second: u32, label: &str) -> Vec<(&'a str, 
 }
 
 fn answers(opening: &PageOpening) -> [(&str, Tone); 2] {
-    [0, 1].map(|at| {
-        (
-            opening.answers[at].figure.as_str(),
-            opening.answers[at].tone,
-        )
-    })
+    let answers = [&opening.answers[0], &opening.answers[1]];
+    answers.map(|answer| (answer.figure.as_str(), answer.tone))
 }
 
 #[test]
@@ -133,11 +112,8 @@ fn failure_that_is_not_survived_gives_the_answer_and_a_step() {
         answers(&opening),
         [("0 of 1 failure", Tone::Bad), ("Over 2m", Tone::Bad)]
     );
-    assert!(
-        opening.runs[0]
-            .story
-            .contains("web needs redis; its only pod was on w-a/1")
-    );
+    let story = &opening.runs[0].story;
+    assert_contains(story, "web needs redis; its only pod was on w-a/1");
     let about_redis = opening
         .steps
         .iter()
@@ -166,17 +142,12 @@ fn report_warns_about_a_run_that_passes_by_lucky_placement() {
         spec["workloads"][1]["prefer"] = Value::Null;
         spec["nodePools"][0]["machineType"] = json!("unheard-of");
     });
-    let report = report_of(&manifest);
-    let verdicts = ["node-w-a", "node-w-g"].map(|name| {
+    let report = report_on(&manifest, "2026-01-01");
+    let mut verdicts = ["node-w-a", "node-w-g"].map(|name| {
         let runs = recorded(&manifest, name);
-        report
-            .opening(&manifest, only(&runs), 9)
-            .runs
-            .remove(0)
-            .verdict
-            .text
+        let mut opening = report.opening(&manifest, only(&runs), 9);
+        opening.runs.remove(0).verdict.text
     });
-    let mut verdicts = verdicts.to_vec();
     verdicts.sort();
     assert_eq!(verdicts, ["may not survive", "not survived"]);
     let opening = report.opening(&manifest, Vec::new(), 9);
@@ -196,7 +167,7 @@ fn report_warns_about_a_run_that_passes_by_lucky_placement() {
 #[test]
 fn recovery_time_names_its_percentile_and_the_slower_dns_failover() {
     let manifest = Arc::new(shop(|spec| spec["workloads"] = json!([])));
-    let opening = report_of(&manifest).opening(&manifest, Vec::new(), 0);
+    let opening = report_on(&manifest, "2026-01-01").opening(&manifest, Vec::new(), 0);
     let recovery = &opening.answers[1];
     assert!(recovery.figure.ends_with(" (p90)"), "{recovery:?}");
     assert!(recovery.details[1].contains("at p99"), "{recovery:?}");

@@ -1,14 +1,12 @@
 //! What the built-in prices cover, how disks are priced, and how items without a price are named.
 
+use crate::common::{design_of, parse_manifest};
 use quorate_manifest::manifest::ProviderKind::{Aws, Azure, Digitalocean, Gcp, Hetzner, Ovh};
-use quorate_manifest::manifest::load;
 use quorate_model::catalog;
 use quorate_planning::data::{BilledItem, DataTable, DataTables, MAIN_REGIONS, PlanningData};
-use quorate_planning::design::Design;
 use quorate_planning::price::{MonthPrice, PriceGroup, PriceOptions, price};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 #[test]
 fn every_price_has_a_date_and_a_source_and_none_is_from_memory() {
@@ -122,9 +120,7 @@ fn month(data: &PlanningData, kind: &str, fields: &Value) -> MonthPrice {
                 "machineType": "cx33", "count": 1, "roles": ["control-plane"]}],
         },
     });
-    let loaded = load(manifest.to_string().as_bytes(), None);
-    let diagnostics = format!("{:?}", loaded.diagnostics);
-    let design = Design::of(&Arc::new(loaded.manifest.expect(&diagnostics))).unwrap();
+    let design = design_of(parse_manifest(&manifest.to_string()));
     price(&design, data, &PriceOptions::default()).normal
 }
 

@@ -2,26 +2,21 @@
 
 mod workload_traffic;
 
+use crate::common::{THREE_CLOUDS, assert_contains, design_of, parse_manifest, price_of};
 use crate::small_cluster::small_cluster;
-use quorate_manifest::manifest::{Manifest, load};
 use quorate_pages::{PageBlock, Tone};
 use quorate_planning::data::{Currency, DataDate, PlanningData};
-use quorate_planning::design::Design;
-use quorate_planning::price::{DesignPrice, PriceGroup, PriceOptions, TrafficPurpose, price};
+use quorate_planning::price::{
+    DesignPrice, MonthPrice, PriceGroup, PriceLine, PriceOptions, TrafficPurpose, price,
+};
 use serde_json::json;
-use std::sync::Arc;
-
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-
-fn manifest(text: &str) -> Manifest {
-    let loaded = load(text.as_bytes(), None);
-    let diagnostics = format!("{:?}", loaded.diagnostics);
-    loaded.manifest.expect(&diagnostics)
-}
 
 fn priced(text: &str, data: &PlanningData, options: &PriceOptions) -> DesignPrice {
-    let design = Design::of(&Arc::new(manifest(text)));
-    price(&design.expect("the mesh has room"), data, options)
+    price(&design_of(parse_manifest(text)), data, options)
+}
+
+fn rack_line(price: &DesignPrice) -> Option<&PriceLine> {
+    price.normal.lines.iter().find(|it| it.what == "rack: rack")
 }
 
 fn data_with(file: &str, text: &str) -> PlanningData {
@@ -32,12 +27,7 @@ fn data_with(file: &str, text: &str) -> PlanningData {
 fn unknown_prices_are_listed_not_zero() {
     let data = PlanningData::built_in();
     let price = priced(THREE_CLOUDS, &data, &PriceOptions::default());
-    let unknown: Vec<&str> = price
-        .normal
-        .unknown
-        .iter()
-        .map(|one| one.what.as_str())
-        .collect();
+    let unknown = Vec::from_iter(price.normal.unknown.iter().map(|one| one.what.as_str()));
     for what in [
         "machines of rack: rack",
         "traffic of `web`: the size of its responses",
@@ -48,17 +38,13 @@ fn unknown_prices_are_listed_not_zero() {
             "{what}: {unknown:?}"
         );
     }
-    let rack = price
-        .normal
-        .lines
-        .iter()
-        .find(|line| line.what == "rack: rack");
+    let rack = rack_line(&price);
     assert_eq!(
         rack.map(|line| (line.amount, line.quantity)),
         Some((None, 2.0))
     );
     let section = price.section(&data);
-    assert!(section.lead.contains("at least"), "{}", section.lead);
+    assert_contains(&section.lead, "at least");
     let table = section.tables().nth(1).expect("a table");
     let row = table
         .rows
@@ -81,7 +67,7 @@ fn responses_leave_from_the_addresses_that_clients_know() {
             "dns": names,
             "workloads": [{"name": "web", "requests": {"cpu": "100m", "memory": "128Mi"},
                            "traffic": {"rate": "50/s", "through": "web/https", "response": "20k"}}]}));
-        let price = price(&design, &PlanningData::built_in(), &PriceOptions::default());
+        let price = price_of(&design);
         let responses = price.normal.lines.iter();
         let responses =
             responses.filter(|line| line.what.starts_with(TrafficPurpose::Responses.word()));
@@ -96,14 +82,10 @@ fn user_rows_price_unknown_items() {
         static,,rack,100,month,,EUR,2026-11,lease,measured\n";
     let own = data_with("machines.csv", row);
     let price = priced(THREE_CLOUDS, &own, &PriceOptions::default());
-    let rack = price
-        .normal
-        .lines
-        .iter()
-        .find(|line| line.what == "rack: rack");
+    let rack = rack_line(&price);
     assert_eq!(rack.and_then(|line| line.amount), Some(200.0));
-    let unknown = price.normal.unknown.iter();
-    assert!(!unknown.into_iter().any(|one| one.what.contains("rack")));
+    let mut unknown = price.normal.unknown.iter();
+    assert!(!unknown.any(|one| one.what.contains("rack")));
 }
 
 const TRAFFIC_EDITS: [(&str, &str); 2] = [
@@ -132,7 +114,7 @@ fn failover_month_has_burst_traffic_and_rebuild() {
     let failover = price.failover.as_ref().expect("there are four providers");
     assert_eq!(failover.hours, 730.0);
     assert!(failover.month.total > price.normal.total);
-    let quantity = |month: &quorate_planning::price::MonthPrice, what: &str| {
+    let quantity = |month: &MonthPrice, what: &str| {
         let fit = month
             .lines
             .iter()
@@ -153,11 +135,8 @@ fn failover_month_has_burst_traffic_and_rebuild() {
         responses.iter().all(|gb| (gb - all).abs() < 1e-6),
         "{responses:?} {all}"
     );
-    let is_balancer =
-        |line: &&quorate_planning::price::PriceLine| line.group == PriceGroup::LoadBalancers;
-    let balancers = |month: &quorate_planning::price::MonthPrice| {
-        month.lines.iter().filter(is_balancer).count()
-    };
+    let is_balancer = |line: &&PriceLine| line.group == PriceGroup::LoadBalancers;
+    let balancers = |month: &MonthPrice| month.lines.iter().filter(is_balancer).count();
     assert_eq!(
         balancers(&price.normal),
         balancers(&failover.month),

@@ -1,17 +1,16 @@
 //! A cluster in which only the load balancers are public: what depends on its relay nodes and jump nodes.
 
+use crate::common::{assert_contains, design_of};
 use crate::suite_runs::run_failure;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::{PreparedScenario, assumptions};
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_pages::PageBlock;
 use quorate_planning::data::PlanningData;
-use quorate_planning::design::Design;
 use quorate_planning::failures::impact::{ImpactLevel, remaining_quorum};
 use quorate_planning::price::{PriceGroup, PriceOptions, price};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 const PROVIDERS: [&str; 3] = ["aws", "gcp", "azure"];
 
@@ -38,10 +37,6 @@ fn with_one_load_balancer(spec: &mut Value) {
     }
 }
 
-fn design_of(manifest: Manifest) -> Design {
-    Design::of(&Arc::new(manifest)).expect("the mesh has room")
-}
-
 /// Runs one phase in the example. The phase can apply `grown`, which has a second worker at aws.
 fn run(phase: &Value, expect: &Value) -> RunOutcome {
     let scenario = json!({"apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s",
@@ -57,9 +52,16 @@ fn has_note(run: &RunOutcome, words: &str) -> bool {
     run.notes.iter().any(|note| note.text.contains(words))
 }
 
-fn cause(run: &RunOutcome) -> &str {
+#[track_caller]
+fn assert_note(run: &RunOutcome, words: &str) {
+    assert!(has_note(run, words), "{words}: {:#?}", run.notes);
+}
+
+#[track_caller]
+fn assert_cause_contains(run: &RunOutcome, words: &str) {
     assert!(!run.passes(), "{:#?}", run.expectations);
-    &run.diagnosis.cause.as_ref().expect("it has a cause").text
+    let cause = run.diagnosis.cause.as_ref().expect("it has a cause");
+    assert_contains(&cause.text, words);
 }
 
 #[test]
@@ -86,34 +88,22 @@ fn loss_of_a_relay_node_is_survived_only_with_failover() {
     assert!(run.passes(), "{:#?}", run.expectations);
     let run = run_failure(&example(without_failover), &failure);
     let words = format!("without their relay node {pool}/1");
-    assert!(cause(&run).contains(&words), "{}", cause(&run));
+    assert_cause_contains(&run, &words);
 }
 
 #[test]
 fn only_relay_node_takes_the_quorum_with_it() {
     let design = design_of(example(with_one_load_balancer));
-    for domain in design
-        .domains
-        .iter()
-        .enumerate()
-        .filter(|it| it.1.kind.is_location())
-    {
-        let lost = design.lost(&[domain.0]);
+    let domains = design.domains.iter().enumerate();
+    for (at, domain) in domains.filter(|(_, domain)| domain.kind.is_location()) {
+        let lost = design.lost(&[at]);
         let has_relay_node = lost.spares(design.relay_nodes[0].relay_node);
         let quorum = remaining_quorum(&design, &lost).expect("it has etcd");
-        assert_eq!(
-            quorum.level() != ImpactLevel::Down,
-            has_relay_node,
-            "{}",
-            domain.1.name
-        );
+        let has_quorum = quorum.level() != ImpactLevel::Down;
+        assert_eq!(has_quorum, has_relay_node, "{}", domain.name);
     }
     let run = run_failure(&design.manifest, "provider-aws");
-    assert!(
-        cause(&run).contains("without their relay node lb-aws/1"),
-        "{}",
-        cause(&run)
-    );
+    assert_cause_contains(&run, "without their relay node lb-aws/1");
 }
 
 #[test]
@@ -129,10 +119,7 @@ fn agents_replace_a_lost_relay_node_without_quorate_and_return_to_it() {
             &json!([{"measure": "leaderless", "atMost": "6s"}, {"measure": "workers-apart", "atMost": "5s"}]),
         );
         assert!(run.passes(), "{pool}: {:#?}", run.expectations);
-        assert!(
-            has_note(&run, "the mesh no longer relays traffic"),
-            "{pool}"
-        );
+        assert_note(&run, "the mesh no longer relays traffic");
     }
 }
 
@@ -142,11 +129,7 @@ fn agents_do_not_return_early_to_a_relay_node_that_never_reported_a_failure() {
     let phase = json!({"name": "partition", "for": "3m",
         "faults": [{"do": "net.partition", "between": between, "at": "5s"}]});
     let run = run(&phase, &json!([{"measure": "replaced", "atMost": 0}]));
-    assert!(
-        has_note(&run, "the mesh relays traffic"),
-        "{:#?}",
-        run.notes
-    );
+    assert_note(&run, "the mesh relays traffic");
     assert!(!has_note(&run, "no longer relays"), "{:#?}", run.notes);
 }
 
@@ -157,11 +140,7 @@ fn apply_adds_a_private_node_while_another_provider_is_lost() {
         "changes": [{"at": "1m", "apply": "grown"}]});
     let run = run(&phase, &json!([{"measure": "replaced", "atMost": 0}]));
     assert!(run.passes(), "{:#?}", run.expectations);
-    assert!(
-        has_note(&run, "node workers-aws/2 Ready"),
-        "{:#?}",
-        run.notes
-    );
+    assert_note(&run, "node workers-aws/2 Ready");
 }
 
 #[test]

@@ -1,14 +1,13 @@
 //! The simulated world meets the recovery times of the failure table.
 
+use crate::common::design_of;
 use crate::random_manifest::{numbers, pick_random, random_manifest};
 use crate::random_tables::is_short;
 use quorate_model::domains::FailureDomain;
 use quorate_model::random::Seed;
-use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
-use std::sync::Arc;
 
 /// The number of random manifests. One loss is simulated for each.
 const MANIFESTS: u64 = 40;
@@ -27,7 +26,7 @@ fn recovery_times_are_met_in_simulations_of_random_manifests() {
         let mut manifest = random_manifest(number);
         // Without such an objective the table has no times.
         manifest.spec.resilience.rto = Some("15m".parse().expect("a time"));
-        let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
+        let design = design_of(manifest);
         let table = failure_table_for_search(&design, Seed(1), &mut elections, &mut |_, _| ());
         if is_short(&table.intact) {
             continue; // a cluster that is missing pods from the start has no steady state
@@ -45,19 +44,10 @@ fn recovery_times_are_met_in_simulations_of_random_manifests() {
         let row = row_of(lost);
         let mut cluster = IntactCluster::with_seed(number);
         let simulated = simulate_loss(&design.manifest, lost, row, &mut cluster);
+        let (leader, write) = (row.recovery.leader, row.recovery.write);
         for (what, stated, took, slack) in [
-            (
-                "election",
-                row.recovery.leader,
-                simulated.leader_s,
-                ELECTION_SLACK,
-            ),
-            (
-                "first write",
-                row.recovery.write,
-                simulated.write_s,
-                WRITE_SLACK,
-            ),
+            ("election", leader, simulated.leader_s, ELECTION_SLACK),
+            ("first write", write, simulated.write_s, WRITE_SLACK),
         ] {
             let (Some(stated), Some(took)) = (stated, took) else {
                 continue;

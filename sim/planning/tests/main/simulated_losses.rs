@@ -1,17 +1,16 @@
 //! Compares the failure table with the simulated world by losing failure domains of random manifests, each in a
 //! separate scenario.
 
+use crate::common::design_of;
 use crate::random_manifest::{numbers, pick_random, random_manifest, random_manifest_with_data};
 use crate::random_tables::{is_short, random_tables};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::domains::{DomainKind, FailureDomain};
 use quorate_model::random::Seed;
-use quorate_planning::design::Design;
 use quorate_planning::failures::failure_table_for_search;
 use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 const MANIFESTS: u64 = 30;
 
@@ -67,7 +66,7 @@ fn failure_table_equals_simulated_losses_of_random_manifests_with_data() {
         let Some(manifest) = random_manifest_with_data(number) else {
             continue;
         };
-        let design = Design::of(&Arc::new(with_few_heartbeats(&manifest))).expect("it has room");
+        let design = design_of(with_few_heartbeats(&manifest));
         let table =
             failure_table_for_search(&design, Seed(1), &mut Elections::default(), &mut |_, _| ());
         let has_workers = |domain: &&FailureDomain| {
@@ -96,7 +95,7 @@ fn failure_table_equals_simulated_losses_of_random_manifests_with_data() {
 
 #[test]
 fn a_workload_that_has_a_pod_only_by_chance_may_respond() {
-    let design = Design::of(&Arc::new(random_manifest(1977))).expect("the mesh has room");
+    let design = design_of(random_manifest(1977));
     let table =
         failure_table_for_search(&design, Seed(1), &mut Elections::default(), &mut |_, _| ());
     let mut domains = design.domains.iter();

@@ -1,9 +1,8 @@
 //! A small cluster: an API server at each of three clouds, two workers and two load balancers.
 
-use quorate_manifest::manifest::Manifest;
+use crate::common::{design_of, manifest_with};
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
-use std::sync::Arc;
 
 /// Returns the cluster with these parts of its `spec` added or replaced.
 pub(super) fn small_cluster(parts: &Value) -> Design {
@@ -29,8 +28,5 @@ pub(super) fn small_cluster(parts: &Value) -> Design {
     for (name, part) in parts.as_object().expect("parts of a spec") {
         spec[name] = part.clone();
     }
-    let manifest = json!({"apiVersion": "quorate.dev/v1", "kind": "Cluster",
-                          "metadata": {"name": "shop"}, "spec": spec});
-    let manifest: Manifest = serde_json::from_value(manifest).expect("a manifest");
-    Design::of(&Arc::new(manifest)).expect("the mesh has room")
+    design_of(manifest_with(&spec))
 }

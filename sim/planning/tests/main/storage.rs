@@ -1,15 +1,16 @@
 //! Designs that cannot keep their data. The failure table, the objectives, `check` and the simulated world must all
 //! agree on that.
 
+use crate::availability::{few_samples, subject};
+use crate::common::table_of;
 use crate::small_cluster::small_cluster;
 use quorate_manifest::diagnostic::Severity;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
 use quorate_planning::availability::{SubjectKind, availability, workload_losses};
 use quorate_planning::data::PlanningData;
 use quorate_planning::design::Design;
 use quorate_planning::failures::impact::ImpactLevel;
-use quorate_planning::failures::{FailureTable, LossRow, failure_table};
+use quorate_planning::failures::{FailureTable, LossRow};
 use quorate_planning::objectives::loss_objectives;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use serde_json::{Value, json};
@@ -69,7 +70,7 @@ impl Evaluated {
             "dns": [{"provider": "cf", "zone": "example.com", "hostname": "api", "loadBalancer": "api",
                      "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}}],
             "resilience": resilience}));
-        let table = failure_table(&design, Seed(1), &mut |_, _| ());
+        let table = table_of(&design);
         Self(design, table)
     }
 
@@ -216,10 +217,10 @@ fn database_on_local_disks_survives_with_its_other_pods() {
     assert_eq!(plain.met(), [false, false]);
 
     let down = |evaluated: &Evaluated| {
-        let mut options = crate::availability::few_samples();
+        let mut options = few_samples();
         options.workload_losses = workload_losses(&evaluated.0, &evaluated.1);
         let found = availability(&evaluated.0, &PlanningData::built_in(), &options);
-        crate::availability::subject(&found, SubjectKind::Volume, "db").unavailability
+        subject(&found, SubjectKind::Volume, "db").unavailability
     };
     assert!(down(&evaluated) > 0.0 && down(&evaluated) * 1_000.0 < down(&plain));
 }
@@ -263,22 +264,13 @@ fn loss_of_all_spot_machines_counts_for_lost_data_only() {
     let lost = "spot pools w-aws, w-az and w-gcp";
     assert_eq!(all.cell(lost, VOLUMES), "db: 0 of 3 replicas, 2 lost");
     all.assert_simulation_agrees(DomainKind::Spot);
-    let found = availability(
-        &all.0,
-        &PlanningData::built_in(),
-        &crate::availability::few_samples(),
-    );
+    let found = availability(&all.0, &PlanningData::built_in(), &few_samples());
     assert!(found.rates.iter().any(|rate| rate.name == "spot.outages"));
 
     let some = evaluated(2);
     assert_eq!((some.errors(), some.met()), (vec![], vec![true, true]));
-    assert!(
-        evaluated(0)
-            .0
-            .domains
-            .iter()
-            .all(|it| it.kind != DomainKind::Spot)
-    );
+    let domains = evaluated(0).0.domains;
+    assert!(domains.iter().all(|it| it.kind != DomainKind::Spot));
 }
 
 #[test]

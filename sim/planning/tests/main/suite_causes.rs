@@ -1,11 +1,10 @@
 //! What runs report about pods: causes that follow `needs`, timeline entries, and faults that target pods.
 
-use crate::suite_runs::{assert_cause, run_failure, shop, single, web};
+use crate::suite_runs::{assert_cause, prepared_from, run_failure, shop, single, web};
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::{
     ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary,
 };
-use quorate_chaos::run::PreparedScenario;
 use quorate_chaos::suite::FailureDemand;
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::terminal::Width;
@@ -13,13 +12,12 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 fn scenario_run(manifest: Manifest, phase: &Value, expect: &Value) -> RunOutcome {
-    let scenario = serde_json::from_value(json!({
+    let scenario = json!({
         "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
         "clients": [{"name": "users", "through": "web/https", "rate": "5/s", "caches": false}],
         "orchestrator": {"restart": "1h"}, "phases": [phase], "expect": [expect],
-    }));
-    let manifests = BTreeMap::from([("m".to_owned(), manifest)]);
-    PreparedScenario::new(scenario.expect("a scenario"), &manifests).run(1)
+    });
+    prepared_from(&manifest, scenario).run(1)
 }
 
 #[test]
@@ -34,10 +32,8 @@ fn cause_follows_needs_and_appears_in_every_report() {
     let sentence = "web needs backend, which needs redis; its only pod was on w-a/1";
     assert_cause(&run, sentence, "workloads[2].replicas");
     let lines = |text: &str| {
-        run.notes
-            .iter()
-            .filter(|it| it.text.starts_with(text))
-            .count()
+        let notes = run.notes.iter();
+        notes.filter(|it| it.text.starts_with(text)).count()
     };
     assert_eq!(lines("redis: a pod is lost with w-a/1 (0 of 1 serve)"), 1);
     assert_eq!(
@@ -80,11 +76,8 @@ fn stuck_drain_names_its_budget() {
         "{:#?}",
         run.notes
     );
-    assert!(
-        run.notes
-            .iter()
-            .any(|it| it.text.starts_with("web: a pod waits for a node"))
-    );
+    let mut notes = run.notes.iter();
+    assert!(notes.any(|it| it.text.starts_with("web: a pod waits for a node")));
 }
 
 #[test]

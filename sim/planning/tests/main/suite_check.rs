@@ -38,12 +38,8 @@ fn suite_agrees_with_the_failure_tables_of_random_manifests() {
                 run.expectations
             );
         }
-        differences.extend(
-            run.diagnosis
-                .differences
-                .iter()
-                .map(|it| format!("{name}: {it}")),
-        );
+        let found = run.diagnosis.differences.iter();
+        differences.extend(found.map(|it| format!("{name}: {it}")));
     }
     println!("{claims} claims, {missed} runs that do not hold");
     assert!(differences.is_empty(), "{}", differences.join("\n"));

@@ -48,6 +48,13 @@ pub(super) fn prepared(manifest: &Manifest, failure: &SuiteFailure) -> PreparedS
     PreparedScenario::new(failure.scenario.clone(), &manifests)
 }
 
+/// Prepares a scenario that calls its manifest `m`.
+pub(super) fn prepared_from(manifest: &Manifest, scenario: Value) -> PreparedScenario {
+    let manifests = BTreeMap::from([("m".to_owned(), manifest.clone())]);
+    let scenario = serde_json::from_value(scenario).expect("a scenario");
+    PreparedScenario::new(scenario, &manifests)
+}
+
 /// Runs the named failure, and asserts that the failure table agrees with the run.
 pub(super) fn run_failure(manifest: &Manifest, name: &str) -> RunOutcome {
     let mut all = failures(manifest).into_iter();

@@ -1,13 +1,12 @@
 //! Designs that look healthy to their clients or in a short run but do not survive, and one design that does.
 
+use crate::common::{THREE_CLOUDS, assert_contains, design_of, loss_row, parse_manifest};
 use crate::suite_runs::{assert_cause, failures, run_failure, shop, single, web};
 use quorate_chaos::outcome::Verdict;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::domains::DomainKind;
-use quorate_model::random::Seed;
-use quorate_planning::design::Design;
+use quorate_planning::failures::LossRow;
 use quorate_planning::failures::impact::ImpactLevel;
-use quorate_planning::failures::{LossRow, failure_table};
 use quorate_planning::recovery::RestoreSource;
 use serde_json::{Value, json};
 
@@ -16,26 +15,15 @@ fn list(value: &mut Value) -> &mut Vec<Value> {
 }
 
 fn provider_row(manifest: &Manifest, provider: &str) -> LossRow {
-    let design = Design::of(&manifest.clone().into()).expect("the mesh has room");
-    let table = failure_table(&design, Seed(1), &mut |_, _| ());
-    let domain = design
-        .domain(DomainKind::Provider, provider)
-        .expect(provider);
-    table
-        .row_of(&design.domains[domain])
-        .expect("it has a row")
-        .clone()
+    loss_row(&design_of(manifest.clone()), DomainKind::Provider, provider)
 }
 
 #[test]
 fn workload_without_users_needs_its_pods() {
     let manifest = shop(|spec| list(&mut spec["workloads"]).push(single("queue")));
     let run = run_failure(&manifest, "provider-aws");
-    assert_cause(
-        &run,
-        "queue is down: its only pod was on w-a/1",
-        "workloads[1].replicas",
-    );
+    let cause = "queue is down: its only pod was on w-a/1";
+    assert_cause(&run, cause, "workloads[1].replicas");
     assert!(run_failure(&manifest, "provider-gcp").passes());
 }
 
@@ -47,11 +35,8 @@ fn workload_needs_as_many_pods_as_its_budget_says() {
         spec["resilience"]["rto"] = json!("7m");
     });
     let run = run_failure(&manifest, "provider-aws");
-    assert_cause(
-        &run,
-        "web is down: it needs 4 of its 4 pods",
-        "workloads[0].requests",
-    );
+    let cause = "web is down: it needs 4 of its 4 pods";
+    assert_cause(&run, cause, "workloads[0].requests");
 }
 
 #[test]
@@ -100,22 +85,16 @@ fn every_workload_behind_a_listener_has_users() {
 fn etcd_needs_a_leader_also_if_no_client_uses_the_api() {
     let manifest = shop(|spec| drop(list(&mut spec["nodePools"]).drain(1..3)));
     let run = run_failure(&manifest, "node-cp-h");
-    assert_cause(
-        &run,
-        "etcd has no quorum: cp-h/1 is lost",
-        "nodePools[0].count",
-    );
+    let cause = "etcd has no quorum: cp-h/1 is lost";
+    assert_cause(&run, cause, "nodePools[0].count");
 }
 
 #[test]
 fn dns_outage_is_simulated_until_caches_have_expired() {
     for ttl in ["10m", "24h"] {
         let run = run_failure(&shop(|spec| spec["dns"][0]["ttl"] = json!(ttl)), "names-cf");
-        assert_cause(
-            &run,
-            "www.example.com does not resolve without cf",
-            "dns[0].provider",
-        );
+        let cause = "www.example.com does not resolve without cf";
+        assert_cause(&run, cause, "dns[0].provider");
         assert_eq!(run.verdict, Verdict::Pass, "no objective is about it");
         let failed = run.clients[0].failed;
         assert!(failed > 20, "{ttl}: {failed}");
@@ -126,11 +105,8 @@ fn dns_outage_is_simulated_until_caches_have_expired() {
 fn lost_provider_takes_down_its_dns_records() {
     let manifest = shop(|spec| spec["dns"][0]["provider"] = json!("htz"));
     let run = run_failure(&manifest, "provider-htz");
-    assert_cause(
-        &run,
-        "www.example.com does not resolve without htz",
-        "dns[0].provider",
-    );
+    let cause = "www.example.com does not resolve without htz";
+    assert_cause(&run, cause, "dns[0].provider");
     assert_eq!(
         provider_row(&manifest, "htz").impact.level(),
         ImpactLevel::Down
@@ -175,15 +151,12 @@ fn workers_behind_two_nats_need_their_relay_node() {
                 "hosts": [{"address": address, "behindNat": true}], "roles": ["worker"]}));
         }
     });
-    let design = Design::of(&manifest.clone().into()).expect("the mesh has room");
+    let design = design_of(manifest.clone());
     let relay_node = &design.nodes()[design.relay_nodes[0].relay_node];
     let run = run_failure(&manifest, &format!("provider-{}", relay_node.provider));
     let cause = run.diagnosis.cause.expect("it does not hold").text;
     let relay_pool = design.topology.pool_name(relay_node);
-    assert!(
-        cause.contains(&format!("without their relay node {relay_pool}/1")),
-        "{cause}"
-    );
+    assert_contains(&cause, &format!("without their relay node {relay_pool}/1"));
     for provider in ["htz", "aws", "gcp"] {
         let is_down = provider_row(&manifest, provider).impact.level() == ImpactLevel::Down;
         assert_eq!(is_down, provider == relay_node.provider, "{provider}");
@@ -232,10 +205,9 @@ fn snapshots_are_lost_with_the_orchestrator_and_the_bucket() {
 
 #[test]
 fn a_partition_that_retries_hide_from_clients_is_survived_only_with_relays() {
-    let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
     for (more, survives) in [("", false), ("  failover: {}\n", true)] {
-        let loaded = quorate_manifest::manifest::load(format!("{text}{more}").as_bytes(), None);
-        let cut = run_failure(&loaded.manifest.unwrap(), "partition-aws-and-htz");
+        let manifest = parse_manifest(&format!("{THREE_CLOUDS}{more}"));
+        let cut = run_failure(&manifest, "partition-aws-and-htz");
         assert_eq!(cut.missed().is_none(), survives, "{more}");
     }
 }

@@ -8,6 +8,7 @@ mod random_cluster;
 
 use crate::kubernetes_fixtures::design_with;
 use crate::random_manifest::numbers;
+use crate::suite_runs::prepared_from;
 use quorate_chaos::run::{PreparedScenario, StartedWorld, find_outcome};
 use quorate_chaos::scenario::ScenarioMeasure;
 use quorate_impact::{CauseKind, Hit, LossOptions, LossVerdict, assess};
@@ -68,11 +69,7 @@ impl NamedLoss {
             "orchestrator": {"heals": false}, "expect": Vec::from_iter(expect),
             "phases": [{"name": "lost", "for": "25m", "faults": [{"do": "node.destroy", "where": self.in_world}]}],
         });
-        let manifests = BTreeMap::from([("m".to_owned(), (*design.manifest).clone())]);
-        PreparedScenario::new(
-            serde_json::from_value(scenario).expect("a scenario"),
-            &manifests,
-        )
+        prepared_from(&design.manifest, scenario)
     }
 }
 
@@ -89,10 +86,8 @@ fn pinned(design: &Design, world: &StartedWorld) -> Design {
         for bound in cluster.pods_on(id) {
             let namespace = &cluster.template(bound.pod.template).namespace;
             if let Some(at) = workloads.iter().position(|it| it.name == *namespace) {
-                pinned
-                    .kept_volumes
-                    .pods
-                    .insert((at, placed[at]), node.expect("a node of the design"));
+                let node = node.expect("a node of the design");
+                pinned.kept_volumes.pods.insert((at, placed[at]), node);
                 placed[at] += 1;
             }
         }

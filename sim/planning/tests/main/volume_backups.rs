@@ -1,5 +1,6 @@
 //! The estimates for volume backups, compared with a separate calculation.
 
+use crate::common::assert_contains;
 use crate::small_cluster::small_cluster;
 use quorate_planning::data::{Currency, PlanningData};
 use quorate_planning::volume_backups::{BackupEstimate, estimate_backups};
@@ -56,11 +57,9 @@ fn bucket_that_fails_with_the_volumes_gets_a_warning() {
         (json!({"to": OWN, "provider": "gcp"}), "shared group us"),
     ] {
         let (_, text) = estimate(backups);
-        assert!(
-            text.contains(&format!(
-                "fails together with the local volumes at {domain}"
-            )),
-            "{text}"
+        assert_contains(
+            &text,
+            &format!("fails together with the local volumes at {domain}"),
         );
     }
 }
@@ -69,10 +68,7 @@ fn bucket_that_fails_with_the_volumes_gets_a_warning() {
 fn unknown_locations_and_sizes_are_reported_as_unknown() {
     let (found, text) = estimate(json!({"to": OWN}));
     assert_eq!(found.storage_price, None);
-    assert!(
-        text.contains("location of the backup bucket is unknown"),
-        "{text}"
-    );
+    assert_contains(&text, "location of the backup bucket is unknown");
     let (found, _) = estimate(json!({"to": OWN, "provider": "htz"}));
     assert!(found.fails_with.unwrap().is_empty());
     assert!(

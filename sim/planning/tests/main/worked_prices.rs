@@ -1,21 +1,28 @@
 //! The worked examples of `worked_prices.md`: the calculated prices equal those on the page.
 
-use quorate_manifest::manifest::load;
+use crate::common::{design_of, parse_manifest};
 use quorate_planning::data::{Currency, PlanningData};
-use quorate_planning::design::Design;
 use quorate_planning::price::{DesignPrice, MonthPrice, PriceOptions, price};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 const PAGE: &str = include_str!("worked_prices.md");
 
 /// One example: its manifest, its files, and its table by provider and item.
+#[derive(Default)]
 struct Example<'a> {
     title: &'a str,
     manifest: String,
     files: Vec<(String, String)>,
     table: BTreeMap<(String, String), Vec<String>>,
     months: usize,
+}
+
+impl Example<'_> {
+    fn price(&self) -> DesignPrice {
+        let data = PlanningData::with_files(&self.files).expect("the example's rows are good");
+        let design = design_of(parse_manifest(&self.manifest));
+        price(&design, &data, &PriceOptions::default())
+    }
 }
 
 fn examples() -> Vec<Example<'static>> {
@@ -30,10 +37,7 @@ fn example(text: &'static str) -> Example<'static> {
     let title = text.lines().next().expect("a section has a title");
     let mut example = Example {
         title,
-        manifest: String::new(),
-        files: Vec::new(),
-        table: BTreeMap::new(),
-        months: 0,
+        ..Example::default()
     };
     for (at, part) in text.split("```").enumerate() {
         let fenced = at % 2 == 1;
@@ -100,12 +104,7 @@ fn computed_prices_equal_the_documented_ones() {
     let examples = examples();
     assert_eq!(examples.len(), 3);
     for example in examples {
-        let loaded = load(example.manifest.as_bytes(), None);
-        let diagnostics = format!("{}: {:?}", example.title, loaded.diagnostics);
-        let manifest = Arc::new(loaded.manifest.expect(&diagnostics));
-        let data = PlanningData::with_files(&example.files).expect("the example's rows are good");
-        let design = Design::of(&manifest).expect("the mesh has room");
-        let price = price(&design, &data, &PriceOptions::default());
+        let price = example.price();
         let table = computed(&price, example.months);
         for (key, cells) in &example.table {
             assert_eq!(table.get(key), Some(cells), "{}: {key:?}", example.title);
@@ -120,10 +119,7 @@ fn computed_prices_equal_the_documented_ones() {
 #[test]
 fn most_expensive_failover_equals_the_documented_one() {
     for (example, lost) in examples().into_iter().zip([None, None, Some("htz")]) {
-        let manifest = load(example.manifest.as_bytes(), None).manifest;
-        let design = Design::of(&Arc::new(manifest.expect("a manifest"))).expect("room");
-        let data = PlanningData::with_files(&example.files).expect("good rows");
-        let price = price(&design, &data, &PriceOptions::default());
+        let price = example.price();
         if let Some(lost) = lost {
             let failover = price.failover.expect("there are several providers");
             assert_eq!((failover.lost.as_str(), failover.hours), (lost, 73.0));

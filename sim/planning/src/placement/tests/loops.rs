@@ -52,16 +52,7 @@ pub(crate) fn any_design(seed: u64, storage: &Value) -> (Design, LostParts) {
     let design = design(&pools, &json!(workloads), storage);
     let workers: Vec<usize> = design.nodes_with_role(Role::Worker).collect();
     let nodes = workers.into_iter().filter(|_| stream.below(3) == 0);
-    let nodes = nodes.collect();
-    let dns = BTreeSet::new();
-    (
-        design,
-        LostParts {
-            nodes,
-            dns,
-            ..LostParts::default()
-        },
-    )
+    (design, lost_nodes(nodes))
 }
 
 proptest! {
@@ -71,7 +62,7 @@ proptest! {
         // Only with Longhorn do pods with volumes leave a lost node.
         let storage = json!({"engine": "longhorn", "spread": "node"});
         let (design, lost) = any_design(seed, &storage);
-        let before = PodPlacement::scheduled(&design, &LostParts::default());
+        let before = intact(&design);
         for (at, workload) in design.manifest.spec.workloads.iter().enumerate() {
             let here = before.nodes_of(at);
             let placed: u32 = here.values().sum();

@@ -57,15 +57,10 @@ fn is_valid_assignment(
             return true;
         };
         let mut places = BTreeMap::<usize, u32>::new();
-        for (at, node) in site
-            .nodes
-            .iter()
-            .enumerate()
-            .filter(|(at, _)| capacity.is_schedulable(*at))
-        {
-            *places
-                .entry(node.labels[spread.across as usize])
-                .or_default() += counts[at];
+        let nodes = site.nodes.iter().enumerate();
+        for (at, node) in nodes.filter(|(at, _)| capacity.is_schedulable(*at)) {
+            let domain = node.labels[spread.across as usize];
+            *places.entry(domain).or_default() += counts[at];
         }
         let most = places.values().max().copied().unwrap_or(0);
         let fewest = places.values().min().copied().unwrap_or(0);
@@ -82,14 +77,8 @@ fn small(seed: u64) -> (Design, LostParts) {
         .map(|name| {
             let provider = one_of(&mut stream, &["a", "b"]);
             let count = 1 + stream.below(2) as u32;
-            (
-                *name,
-                provider,
-                "fsn1",
-                count,
-                2 + stream.below(3) as u32,
-                None,
-            )
+            let cores = 2 + stream.below(3) as u32;
+            (*name, provider, "fsn1", count, cores, None)
         })
         .collect();
     let workloads: Vec<Value> = (0..1 + stream.below(3))
@@ -108,19 +97,8 @@ fn small(seed: u64) -> (Design, LostParts) {
         .collect();
     let design = design(&pools, &json!(workloads), &Value::Null);
     let workers: Vec<usize> = design.nodes_with_role(Role::Worker).collect();
-    let nodes = workers
-        .into_iter()
-        .filter(|_| stream.below(5) == 0)
-        .collect();
-    let dns = BTreeSet::new();
-    (
-        design,
-        LostParts {
-            nodes,
-            dns,
-            ..LostParts::default()
-        },
-    )
+    let nodes = workers.into_iter().filter(|_| stream.below(5) == 0);
+    (design, lost_nodes(nodes))
 }
 
 proptest! {
@@ -160,7 +138,7 @@ fn packing_tells_only_moved_from_no() {
         ("3700m", PackingResult::No(1)),
     ] {
         let design = design(&pools, &workloads(large), &Value::Null);
-        let placed = PodPlacement::scheduled(&design, &LostParts::default());
+        let placed = intact(&design);
         assert_eq!(placed.packing(), expected, "{large}");
     }
     let design = design(&pools, &workloads("3600m"), &Value::Null);

@@ -27,7 +27,7 @@ fn replica_nodes(volume: &PlacedVolume) -> &[usize] {
 fn longhorn_places_the_first_replica_beside_the_pod() {
     let storage = json!({"engine": "longhorn", "replicas": 3, "spread": "provider"});
     let design = design(&POOLS, &with_data(2), &storage);
-    let placed = PodPlacement::scheduled(&design, &LostParts::default());
+    let placed = intact(&design);
     let mut beside = Vec::new();
     for (volume, pod) in placed.volumes.iter().zip(&placed.pods[0]) {
         let nodes = replica_nodes(volume);
@@ -49,22 +49,13 @@ fn longhorn_places_the_first_replica_beside_the_pod() {
         assert!(state.readable && state.writable);
     }
     for rebuild in after.rebuilds() {
-        let VolumeRebuild {
-            bytes,
-            unplaced,
-            onto,
-            ..
-        } = rebuild;
-        assert_eq!((bytes, unplaced, onto), (0, 1, Vec::new()));
+        assert_eq!((rebuild.bytes, rebuild.unplaced), (0, 1));
+        assert!(rebuild.onto.is_empty());
     }
     assert_eq!(after.pod_counts(0).running, 2);
     // A node is lost: another node of the provider gets the replica.
     let node = replica_nodes(&placed.volumes[0])[0];
-    let gone = LostParts {
-        nodes: BTreeSet::from([node]),
-        ..LostParts::default()
-    };
-    let after = placed.after_loss(&gone);
+    let after = placed.after_loss(&lost_nodes([node]));
     let rebuild = &after.rebuilds()[0];
     assert_eq!((rebuild.bytes, rebuild.unplaced), (100, 0));
     let onto = &design.nodes()[rebuild.onto[0]];
@@ -76,7 +67,7 @@ fn longhorn_places_the_first_replica_beside_the_pod() {
 fn pod_without_a_volume_replica_does_not_run() {
     let storage = json!({"engine": "longhorn", "replicas": 1, "spread": "node"});
     let design = design(&POOLS, &with_data(2), &storage);
-    let placed = PodPlacement::scheduled(&design, &LostParts::default());
+    let placed = intact(&design);
     let after = placed.after_loss(&lost(&design, "a"));
     let expected = PodCounts {
         desired: 2,
@@ -91,7 +82,7 @@ fn pod_without_a_volume_replica_does_not_run() {
 #[test]
 fn local_volume_stays_on_the_first_node() {
     let design = design(&POOLS, &with_data(1), &Value::Null);
-    let placed = PodPlacement::scheduled(&design, &LostParts::default());
+    let placed = intact(&design);
     let node = placed.pods[0][0].expect("there is room");
     assert_eq!(
         placed.volumes[0].replicas,
@@ -106,7 +97,7 @@ fn local_volume_stays_on_the_first_node() {
 #[test]
 fn ceph_is_writable_down_to_min_size() {
     let four = [POOLS[0], POOLS[1], POOLS[2], ("w4", "d", "ash", 2, 8, None)];
-    for (replicas, lost_of, writable, left, bytes, homeless) in [
+    for (replicas, lost_of, writable, left, bytes, unplaced) in [
         // Replicas, lost domains, writable, replicas of the worst group, bytes of 100 to copy, replicas that cannot be
         // placed.
         (3, vec!["a"], true, 2, 75, 0),
@@ -120,24 +111,15 @@ fn ceph_is_writable_down_to_min_size() {
     ] {
         let storage = json!({"engine": "rook-ceph", "replicas": replicas, "spread": "provider"});
         let design = design(&four, &with_data(1), &storage);
-        let placed = PodPlacement::scheduled(&design, &LostParts::default());
+        let placed = intact(&design);
         assert_eq!(placed.volumes[0].replicas, Some(VolumeReplicas::Parts));
-        let mut gone = LostParts::default();
-        for name in &lost_of {
-            gone.nodes.extend(lost(&design, name).nodes);
-        }
-        let after = placed.after_loss(&gone);
+        let gone = lost_of.iter().flat_map(|name| lost(&design, name).nodes);
+        let after = placed.after_loss(&lost_nodes(gone));
         let state = after.state(&after.volumes[0]);
-        assert_eq!(
-            (state.left, state.writable),
-            (left, writable),
-            "{replicas} {lost_of:?}"
-        );
+        let case = format!("{replicas} {lost_of:?}");
+        assert_eq!((state.left, state.writable), (left, writable), "{case}");
         let rebuild = &after.rebuilds()[0];
-        assert_eq!(
-            (rebuild.bytes, rebuild.unplaced),
-            (bytes, homeless),
-            "{replicas} {lost_of:?}"
-        );
+        let found = (rebuild.bytes, rebuild.unplaced);
+        assert_eq!(found, (bytes, unplaced), "{case}");
     }
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::placement::tests::design;
+use crate::placement::tests::{design, lost_nodes};
 use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 use std::sync::Arc;
@@ -15,14 +15,7 @@ fn lost_data(lost: usize, interval: &str) -> Option<LostEtcdData> {
     text["spec"]["kubernetes"]["etcd"]["snapshots"] = json!({"every": interval, "keep": 3});
     let manifest: Manifest = serde_json::from_value(text).unwrap();
     let design = Design::of(&Arc::new(manifest)).unwrap();
-    let nodes = design
-        .nodes_with_role(Role::ControlPlane)
-        .take(lost)
-        .collect();
-    let lost = LostParts {
-        nodes,
-        ..LostParts::default()
-    };
+    let lost = lost_nodes(design.nodes_with_role(Role::ControlPlane).take(lost));
     lost_etcd_data(&design, &lost, "loss", Seed(1))
 }
 

@@ -3,6 +3,7 @@
 //! With the overhead of the mesh, 1 MB/s is 2,628,000 s * 1.07 / 1,000 = 2,811.96 GB per month.
 
 use super::data_with;
+use crate::common::assert_contains;
 use crate::small_cluster::small_cluster;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_planning::data::PlanningData;
@@ -109,7 +110,7 @@ fn section_names_traffic_of_unknown_size_and_what_is_never_included() {
     });
     let section = price.section(&data);
     for words in ["at least", "calls to `payments`", "replication of `ledger`"] {
-        assert!(section.lead.contains(words), "{}", section.lead);
+        assert_contains(&section.lead, words);
     }
     let mut rows = section.tables().flat_map(|table| &table.rows);
     assert!(rows.any(|row| row[0].text == "Backups"));

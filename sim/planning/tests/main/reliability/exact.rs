@@ -1,6 +1,6 @@
 //! Compares exact results with published ones and with enumeration.
 
-use super::formulas::{any_formula, enumerated, event, system_of};
+use super::formulas::{any_formula, enumerated, event, ids, system_of};
 use proptest::prelude::*;
 use quorate_planning::reliability::{
     DiagramForest, ExactSolution, FailureEvent, FailureEventId, FailureFormula, FailureRepairRate,
@@ -8,13 +8,17 @@ use quorate_planning::reliability::{
 };
 use std::collections::BTreeSet;
 
+fn solve(events: &[FailureEvent], formula: &FailureFormula, limits: SolverLimits) -> SolverResult {
+    let order = &ids(events);
+    FailureSystem { events, order }.solve(formula, limits)
+}
+
+fn unavailabilities(events: &[FailureEvent]) -> Vec<f64> {
+    events.iter().map(|it| it.rate.unavailability()).collect()
+}
+
 fn exact(events: &[FailureEvent], formula: &FailureFormula) -> ExactSolution {
-    let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-    let system = FailureSystem {
-        events,
-        order: &order,
-    };
-    match system.solve(formula, SolverLimits::default()) {
+    match solve(events, formula, SolverLimits::default()) {
         SolverResult::Exact(solution) => solution,
         SolverResult::Bounded(interval) => panic!("a small formula is exact, not {interval:?}"),
     }
@@ -173,9 +177,8 @@ fn a_thousand_nodes_are_exact() {
     assert_two(exact(&events, &formula).unavailability);
     // A solution is exact if its diagram fits the limits. For a thousand nodes, only the diagram is built.
     let (events, formula) = members(&[334, 333, 333], 0.9995, 0.99);
-    let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-    let failed: Vec<f64> = events.iter().map(|e| e.rate.unavailability()).collect();
-    let forest = DiagramForest::of(&[&formula], &order, SolverLimits::default().nodes);
+    let failed = unavailabilities(&events);
+    let forest = DiagramForest::of(&[&formula], &ids(&events), SolverLimits::default().nodes);
     assert_two(forest.probabilities(&failed)[0].expect("it fits"));
 }
 
@@ -183,18 +186,13 @@ fn a_thousand_nodes_are_exact() {
 fn too_large_formula_gives_a_correct_interval() {
     let (events, formula) = members(&[4, 4, 3, 4], 0.99, 0.95);
     let truth = exact(&events, &formula).unavailability;
-    let failed: Vec<f64> = events.iter().map(|e| e.rate.unavailability()).collect();
-    let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-    let system = FailureSystem {
-        events: &events,
-        order: &order,
-    };
+    let failed = unavailabilities(&events);
     let small = SolverLimits {
         nodes: 10,
         splits: 0,
         ..SolverLimits::default()
     };
-    let SolverResult::Bounded(rough) = system.solve(&formula, small) else {
+    let SolverResult::Bounded(rough) = solve(&events, &formula, small) else {
         panic!("ten nodes are too few");
     };
     assert!(
@@ -217,9 +215,8 @@ fn too_large_formula_gives_a_correct_interval() {
 fn too_large_formula_leaves_others_exact() {
     let (events, large) = members(&[6, 6, 6], 0.99, 0.95);
     let small = FailureFormula::All(vec![one(0), one(7)]);
-    let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-    let failed: Vec<f64> = events.iter().map(|e| e.rate.unavailability()).collect();
-    let forest = DiagramForest::of(&[&large, &small], &order, 20);
+    let failed = unavailabilities(&events);
+    let forest = DiagramForest::of(&[&large, &small], &ids(&events), 20);
     let found = forest.probabilities(&failed);
     assert!(found[0].is_err());
     let both = found[1].expect("two events fit");
@@ -256,7 +253,7 @@ proptest! {
         for (found, importance) in solution.importances.iter().zip(&truth.birnbaum) {
             prop_assert!(near(found.birnbaum, *importance));
         }
-        let failed: Vec<f64> = events.iter().map(|e| e.rate.unavailability()).collect();
+        let failed = unavailabilities(&events);
         for splits in [0, 1, 20] {
             let interval = bounds(&formula, &failed, splits);
             let slack = 1e-12;
@@ -268,10 +265,8 @@ proptest! {
     #[test]
     fn cut_sets_equal_enumeration((events, formula) in system_of(9)) {
         let truth = enumerated(&events, &formula);
-        let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-        let system = FailureSystem { events: &events, order: &order };
         let limits = SolverLimits { cut_sets: 10_000, ..SolverLimits::default() };
-        let SolverResult::Exact(solution) = system.solve(&formula, limits) else {
+        let SolverResult::Exact(solution) = solve(&events, &formula, limits) else {
             panic!("a small formula is exact");
         };
         let found = solution.cut_sets.expect("they are few");

@@ -18,6 +18,11 @@ pub(crate) fn event(per_year: f64, mean_minutes: f64) -> FailureEvent {
     }
 }
 
+/// The IDs of these events, in the same order.
+pub(crate) fn ids(events: &[FailureEvent]) -> Vec<FailureEventId> {
+    (0..events.len()).map(FailureEventId).collect()
+}
+
 /// Generates a formula over `events` events, each of which may occur several times.
 pub(crate) fn any_formula(events: usize) -> impl Strategy<Value = FailureFormula> {
     let leaf = (0..events).prop_map(|at| FailureFormula::Event(FailureEventId(at)));

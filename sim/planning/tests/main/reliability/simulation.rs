@@ -1,13 +1,12 @@
 //! Compares simulations with exact results, within their confidence intervals.
 
-use super::formulas::{Truth, enumerated, event, system_of};
+use super::formulas::{Truth, enumerated, event, ids, system_of};
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_model::random::Seed;
 use quorate_planning::reliability::simulation::{SamplingMethod, simulate_all, simulate_outages};
 use quorate_planning::reliability::{
-    DiagramForest, FailureEvent, FailureEventId, FailureFormula, FailureRepairRate, FailureSystem,
-    OutageLengths,
+    DiagramForest, FailureEvent, FailureEventId, FailureFormula, FailureSystem, OutageLengths,
 };
 
 /// Returns reproducible random systems with various repair time distributions, and their exact results.
@@ -50,12 +49,9 @@ fn outages_by_cut_set_agree_with_enumeration() {
     for level in [0.95, 0.99] {
         let (mut checks, mut misses, mut lengths) = (0, 0, 0);
         for (number, (events, formula, truth)) in systems.iter().enumerate() {
-            let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
-            let system = FailureSystem {
-                events,
-                order: &order,
-            };
-            let forest = DiagramForest::of(&[formula], &order, 100_000);
+            let order = &ids(events);
+            let system = FailureSystem { events, order };
+            let forest = DiagramForest::of(&[formula], order, 100_000);
             let seed = Seed(number as u64);
             let seen = simulate_outages(&system, &forest, 0, formula, 1_000, level, seed);
             let seen = seen.expect("small").expect("it fails");
@@ -106,17 +102,7 @@ fn simulate_all_agrees_with_enumeration() {
 
 /// Two of three with exponential repairs: outages are exponential, half as long as a repair.
 fn two_of_three() -> (Vec<FailureEvent>, FailureFormula) {
-    let rate = FailureRepairRate {
-        per_year: 2.0,
-        mean_minutes: 120.0,
-    };
-    let events = vec![
-        FailureEvent {
-            rate,
-            ..event(0.0, 0.0)
-        };
-        3
-    ];
+    let events = vec![event(2.0, 120.0); 3];
     let all = (0..3)
         .map(|at| FailureFormula::Event(FailureEventId(at)))
         .collect();
@@ -126,7 +112,7 @@ fn two_of_three() -> (Vec<FailureEvent>, FailureFormula) {
 #[test]
 fn outages_of_two_of_three_last_half_a_repair() {
     let (events, formula) = two_of_three();
-    let order: Vec<FailureEventId> = (0..3).map(FailureEventId).collect();
+    let order = ids(&events);
     let system = FailureSystem {
         events: &events,
         order: &order,
@@ -148,21 +134,11 @@ fn outages_of_two_of_three_last_half_a_repair() {
 #[test]
 fn outages_use_the_diagram_beyond_the_cut_set_limit() {
     // 10 of 16: 8008 sets. An outage ends with the next repair, unless another failure comes first.
-    let rate = FailureRepairRate {
-        per_year: 20.0,
-        mean_minutes: 3_000.0,
-    };
-    let mut events = vec![
-        FailureEvent {
-            rate,
-            ..event(0.0, 0.0)
-        };
-        16
-    ];
+    let mut events = vec![event(20.0, 3_000.0); 16];
     for event in events.iter_mut().step_by(3) {
         event.lengths = OutageLengths::mixture(&[(0.8, 1.0, 0.6), (0.2, 5.0, 0.9)]).0;
     }
-    let order: Vec<FailureEventId> = (0..16).map(FailureEventId).collect();
+    let order = ids(&events);
     let all = order.iter().copied().map(FailureFormula::Event).collect();
     let formula = FailureFormula::AtLeast(10, all);
     let system = FailureSystem {
