@@ -266,22 +266,12 @@ pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option
             | ScenarioMeasure::WorkloadDown
             | ScenarioMeasure::WorkersApart
             | ScenarioMeasure::PodsMissing,
-            ExpectedAmount::Text(text),
-        ) => text
-            .parse::<Duration>()
-            .ok()
-            .map(|duration| duration.0.as_ms()),
-        (
-            ScenarioMeasure::Leaderless
-            | ScenarioMeasure::Converged
-            | ScenarioMeasure::Latency
-            | ScenarioMeasure::Recovery
-            | ScenarioMeasure::Repair
-            | ScenarioMeasure::WorkloadDown
-            | ScenarioMeasure::WorkersApart
-            | ScenarioMeasure::PodsMissing,
-            ExpectedAmount::Count(0),
-        ) => Some(0),
+            _,
+        ) => match amount {
+            ExpectedAmount::Text(text) => Some(text.parse::<Duration>().ok()?.0.as_ms()),
+            ExpectedAmount::Count(0) => Some(0),
+            ExpectedAmount::Count(_) => None,
+        },
         (ScenarioMeasure::Availability, ExpectedAmount::Text(text)) => {
             text.parse::<Percent>().ok().map(|percent| percent.0)
         }
