@@ -3,7 +3,7 @@
 mod resource_ids;
 mod tags;
 
-use super::view::{ManifestView, suggest_name, with_paths};
+use super::view::{ManifestView, suggest_name};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, Provider, ProviderKind};
 use quorate_model::catalog;
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 const SUPPORTED_CLOUDS: &str = "`aws`, `azure` and `gcp`";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
+    for (path, provider) in view.providers() {
         check_provider_fields(&path, provider, found);
         if provider.profile.is_some() && provider.credentials.is_some() {
             let message = format!("`{}` has both `profile` and `credentials`", provider.name);

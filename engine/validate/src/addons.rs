@@ -18,16 +18,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("remove `addons`"),
         );
     }
-    check_unique(list.clone(), addons, "add-on", |it| it.name.as_str(), found);
+    let names = with_paths(list.clone(), addons).map(|(path, it)| (path, &it.name));
+    check_unique(names, "add-on", found);
     for (path, addon) in with_paths(list, addons) {
         check_label(&path.field("name"), "add-on", &addon.name, NAME_MAX, found);
-        check_label(
-            &path.field("namespace"),
-            "namespace",
-            addon.namespace(),
-            LABEL_MAX,
-            found,
-        );
+        let (field, namespace) = (path.field("namespace"), addon.namespace());
+        check_label(&field, "namespace", namespace, LABEL_MAX, found);
         found.extend(invalid_fields(&path, addon));
         if let Some(chart) = &addon.chart {
             found.extend(invalid_chart(&path.field("chart"), chart));

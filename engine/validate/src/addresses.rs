@@ -9,7 +9,7 @@ mod sizes;
 pub(crate) mod tests;
 mod vendors;
 
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use ipnet::Ipv4Net;
 use overlaps::{check_hosts, check_overlap};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -40,7 +40,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     node_ranges::validate(view, found);
     check_bridge(view, found);
     check_services(view, found);
-    for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
+    for (path, provider) in view.providers() {
         if has_networks(provider.kind) {
             check_provider_network(view, &path, provider, found);
         }
@@ -68,7 +68,7 @@ fn ranges(view: ManifestView<'_>) -> Vec<AddressRange> {
             range(services, "services", settings.service_cidr),
         ]);
     }
-    for (path, provider) in with_paths(view.spec_path("providers"), &spec.providers) {
+    for (path, provider) in view.providers() {
         if let Some(net) = provider.network_cidr {
             ranges.push(AddressRange {
                 path: path.field("networkCidr"),

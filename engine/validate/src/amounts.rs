@@ -19,7 +19,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             check_unit(&path.field("size"), disk.size, true, found);
         }
     }
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         let memory = path.field("requests").field("memory");
         check_unit(&memory, workload.requests.memory, false, found);
         if let Some(data) = workload.data {

@@ -1,7 +1,7 @@
 //! Reports PodDisruptionBudgets that block every drain.
 
 use super::replication::CLOUDNATIVE_PG;
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
 use quorate_manifest::text::count_text;
@@ -12,8 +12,7 @@ const WHY_BLOCKED: &str =
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let budgets = design_budgets(&view.spec.workloads);
-    let workloads = with_paths(view.spec_path("workloads"), &view.spec.workloads);
-    for (index, (path, workload)) in workloads.enumerate() {
+    for (index, (path, workload)) in view.workloads().enumerate() {
         let matched: Vec<_> = budgets
             .iter()
             .filter(|it| it.workloads.contains(&index))

@@ -26,12 +26,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let message = format!(
             "the default release of metrics-server needs Kubernetes 1.{METRICS_SERVER_MINOR} or later"
         );
+        let path = path("metricsServer");
         found.push(
-            Finding::error(
-                "metrics-server-unsupported",
-                &path("metricsServer"),
-                message,
-            )
+            Finding::error("metrics-server-unsupported", &path, message)
             .why("while the metrics API fails, Kubernetes cannot finish deleting a namespace")
             .fix(
                 "upgrade Kubernetes first, or specify an older release in `metricsServer.manifest`",

@@ -27,13 +27,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             );
         }
         if distance.rtt.0 == Span::ZERO {
+            let message = "a round-trip time cannot be 0 s";
             found.push(
-                Finding::error(
-                    "distance-of-nothing",
-                    &path.field("rtt"),
-                    "a round-trip time cannot be 0 s",
-                )
-                .fix("write what was measured, like `80us`"),
+                Finding::error("distance-of-nothing", &path.field("rtt"), message)
+                    .fix("write what was measured, like `80us`"),
             );
         }
     }

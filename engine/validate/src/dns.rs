@@ -1,7 +1,7 @@
 //! Validates DNS: TTLs, health checks, how long clients may get a failed address, and whether one outage takes down
 //! both a DNS zone and its load balancers.
 
-use super::view::{ManifestView, provider_names, with_paths};
+use super::view::{ManifestView, provider_names};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Dns, Domain, ProviderKind};
 use quorate_manifest::time::Span;
@@ -14,18 +14,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
         return; // another rule rejects the whole section
     }
-    for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+    for (path, dns) in view.dns() {
         check_ttl(view, &path.field("ttl"), dns, found);
         validate_health_check(view, &path, dns, found);
         check_shared_failure(view, &path.field("provider"), dns, found);
     }
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
-        if !view
-            .spec
-            .dns
-            .iter()
-            .any(|dns| dns.load_balancer == balancer.name)
-        {
+    for (path, balancer) in view.load_balancers() {
+        if !view.dns().any(|(_, it)| it.load_balancer == balancer.name) {
             let message = format!(
                 "no DNS record points to the load balancer `{}`",
                 balancer.name
@@ -44,14 +39,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn check_ttl(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
     let ttl = dns.ttl.0;
     if ttl < Span::from_secs(1) || ttl > TTL_MAX || !ttl.0.is_multiple_of(1_000_000_000) {
+        let message = format!("{} is not a valid TTL", dns.ttl);
         found.push(
-            Finding::error(
-                "ttl-out-of-bounds",
-                path,
-                format!("{} is not a valid TTL", dns.ttl),
-            )
-            .why("a TTL is a number of whole seconds (RFC 1035) of at most one week")
-            .fix("write `60s`"),
+            Finding::error("ttl-out-of-bounds", path, message)
+                .why("a TTL is a number of whole seconds (RFC 1035) of at most one week")
+                .fix("write `60s`"),
         );
     } else if let Some(provider) = view.provider(&dns.provider)
         && let Some((vendor, shortest, why)) = shortest_ttl(provider.kind)
@@ -156,25 +148,18 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
 
 /// Warns if the DNS zone's provider also hosts the record's load balancer, or shares a failure group with its host.
 fn check_shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
-    let (Some(zone_provider), Some(balancer)) = (
-        view.provider(&dns.provider),
-        view.spec
-            .load_balancers
-            .iter()
-            .find(|b| b.name == dns.load_balancer),
-    ) else {
+    let balancer = view.load_balancer(&dns.load_balancer);
+    let (Some(zone_provider), Some(balancer)) = (view.provider(&dns.provider), balancer) else {
         return;
     };
     let pools = balancer.pools.iter().filter_map(|name| view.pool(name));
     let lb_providers = provider_names(pools.filter(|pool| pool.node_range().1 > 0));
     let shares_failure = |name: &str| {
-        let lb_provider = view.provider(name);
-        name == zone_provider.name
-            || lb_provider.is_some_and(|c| {
-                c.failure_groups
-                    .iter()
-                    .any(|g| zone_provider.failure_groups.contains(g))
-            })
+        let mut groups = view
+            .provider(name)
+            .into_iter()
+            .flat_map(|it| &it.failure_groups);
+        name == zone_provider.name || groups.any(|it| zone_provider.failure_groups.contains(it))
     };
     if view.must_survive(Domain::Provider)
         && let Some(lb_provider) = lb_providers.iter().find(|name| shares_failure(name))
@@ -202,10 +187,9 @@ pub(crate) mod tests {
     use serde_json::{Value, json};
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let check = |interval: &str, threshold: u8, timeout: &str| {
-            json!({
-                "interval": interval, "threshold": threshold, "timeout": timeout
-            })
+        let invalid_check = |interval: &str, threshold: u8, timeout: &str| {
+            let check = json!({"interval": interval, "threshold": threshold, "timeout": timeout});
+            case("dns-check-invalid", "dns/1/healthCheck", check)
         };
         vec![
             case("ttl-out-of-bounds", "dns/0/ttl", "0s"),
@@ -213,16 +197,8 @@ pub(crate) mod tests {
             case("ttl-out-of-bounds", "dns/0/ttl", "8d").with("dns-slower-than-rto"),
             case("ttl-below-minimum", "dns/0/ttl", "30s"),
             case("dns-without-health-check", "dns/1/healthCheck", Value::Null),
-            case(
-                "dns-check-invalid",
-                "dns/1/healthCheck",
-                check("10s", 0, "2s"),
-            ),
-            case(
-                "dns-check-invalid",
-                "dns/1/healthCheck",
-                check("1s", 3, "2s"),
-            ),
+            invalid_check("10s", 0, "2s"),
+            invalid_check("1s", 3, "2s"),
             case("dns-check-ignored", "providers/3/type", "rfc2136")
                 .and_set("providers/3/endpoint", "ns1.example.com")
                 .with_warning(),

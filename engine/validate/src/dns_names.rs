@@ -1,14 +1,14 @@
 //! Validates DNS names: their syntax, uniqueness at each provider, and wildcards at providers that support none.
 
 use super::names::{LABEL_MAX, is_label};
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::ProviderKind;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
-    for (base, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+    for (base, dns) in view.dns() {
         let aliases = base.field("alternativeNames");
         let aliases = (0..dns.alternative_names.len()).map(|index| aliases.index(index));
         let paths = std::iter::once(base.field("hostname")).chain(aliases);
@@ -19,17 +19,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             }
             // Two providers may serve the same name, so that one can take over from the other.
             if !seen.insert((&dns.provider, fqdn.clone())) {
+                let message = format!("{fqdn} is given twice");
                 found.push(
-                    Finding::error(
-                        "duplicate-dns-name",
-                        &path,
-                        format!("{fqdn} is given twice"),
-                    )
-                    .why(
-                        "a DNS record has one set of addresses, so the entries would overwrite \
-                         each other",
-                    )
-                    .fix("choose another name for one of the two"),
+                    Finding::error("duplicate-dns-name", &path, message)
+                        .why(
+                            "a DNS record has one set of addresses, so the entries would overwrite \
+                             each other",
+                        )
+                        .fix("choose another name for one of the two"),
                 );
             }
         }

@@ -8,17 +8,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if let Some(proxy) = &egress.proxy {
         let path = path.field("proxy");
         if proxy.contains('@') {
+            let message = "the proxy URL contains credentials";
             found.push(
-                Finding::error(
-                    "proxy-malformed",
-                    &path,
-                    "the proxy URL contains credentials",
-                )
-                .why("a manifest must not contain credentials")
-                .fix(
-                    "remove the credentials, and configure the proxy to accept the machines' \
+                Finding::error("proxy-malformed", &path, message)
+                    .why("a manifest must not contain credentials")
+                    .fix(
+                        "remove the credentials, and configure the proxy to accept the machines' \
                          addresses",
-                ),
+                    ),
             );
         } else if !is_proxy_address(proxy) {
             let message = format!("`{proxy}` is not the address of an HTTP proxy");

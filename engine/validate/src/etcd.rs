@@ -40,13 +40,10 @@ fn check_timing(
         given.is_none_or(|given| given.0.0 > 0 && given.0.0.is_multiple_of(1_000_000))
     };
     if !is_whole_ms(etcd.heartbeat) || !is_whole_ms(etcd.election) {
+        let message = "etcd needs whole milliseconds, at least 1";
         found.push(
-            Finding::error(
-                "etcd-timing-not-whole",
-                path,
-                "etcd needs whole milliseconds, at least 1",
-            )
-            .fix("write times like `100ms` and `1s`"),
+            Finding::error("etcd-timing-not-whole", path, message)
+                .fix("write times like `100ms` and `1s`"),
         );
         return;
     }
@@ -152,14 +149,11 @@ fn check_round_trips(
     }
     if rtt > ADVISED_RTT_MAX {
         let message = format!("the round-trip time {between} is {rtt}");
+        let path = view.spec_path("nodePools");
         found.push(
-            Finding::note(
-                "etcd-members-far-apart",
-                &view.spec_path("nodePools"),
-                message,
-            )
-            .why("each write waits for a majority, so every API call becomes that much slower")
-            .fix("choose regions on one continent, within about 50 ms of each other"),
+            Finding::note("etcd-members-far-apart", &path, message)
+                .why("each write waits for a majority, so every API call becomes that much slower")
+                .fix("choose regions on one continent, within about 50 ms of each other"),
         );
     }
 }

@@ -1,31 +1,28 @@
 //! Reports settings with which failover agents cannot work.
 
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
-use quorate_manifest::manifest::{Manifest, Role};
+use quorate_manifest::manifest::Manifest;
 
 /// Limited because witnesses ping every machine five times a second, and agents that lose a peer query all witnesses.
 pub const MAX_FAILOVER_MACHINES: u64 = 250;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     check_avoided_providers(view, found);
-    if view
-        .spec
-        .failover
-        .is_some_and(|it| it.pods && !it.endpoints)
-    {
+    let Some(failover) = view.spec.failover else {
+        return;
+    };
+    if failover.pods && !failover.endpoints {
         let path = view.spec_path("failover").field("pods");
         let message = "`pods` requires `endpoints`, which detects lost nodes";
         let finding = Finding::error("failover-without-witnesses", &path, message);
         found.push(finding.fix("remove `pods`, or remove `endpoints: false`"));
     }
-    let Some(failover) = view.spec.failover.filter(|it| it.endpoints || it.relays) else {
+    if !failover.endpoints && !failover.relays {
         return;
-    };
+    }
     let path = view.spec_path("failover");
-    let control_planes = view.pools_with_role(Role::ControlPlane);
-    let witnesses: u64 = control_planes.map(|pool| pool.node_range().0).sum();
-    if failover.endpoints && witnesses < 2 {
+    if failover.endpoints && view.control_plane_nodes() < 2 {
         let message = "endpoint failover needs more than one control plane node";
         found.push(
             Finding::error("failover-without-witnesses", &path, message)
@@ -36,7 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("use three control plane nodes, or set `endpoints: false`"),
         );
     }
-    let machines: u64 = view.pools().map(|(_, pool)| pool.node_range().1).sum();
+    let machines = view.max_machines();
     if machines > MAX_FAILOVER_MACHINES {
         let message = format!(
             "failover supports at most {MAX_FAILOVER_MACHINES} machines, but the pools can have \
@@ -54,8 +51,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 fn check_avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
-    for (path, provider) in providers.filter(|(_, it)| it.avoid) {
+    for (path, provider) in view.providers().filter(|(_, it)| it.avoid) {
         let why = if view.spec.failover.is_some_and(|it| it.endpoints) {
             "its load balancers are removed from all DNS records, even if all other load \
                  balancers fail"
@@ -72,11 +68,10 @@ fn check_avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// Returns a hint about the benefits of `spec.failover` if the cluster could use it but does not set it.
 #[must_use]
 pub fn failover_hint(manifest: &Manifest) -> Option<&'static str> {
-    let (spec, pools) = (&manifest.spec, manifest.spec.node_pools.iter());
-    let machines: u64 = pools.clone().map(|pool| pool.node_range().1).sum();
-    let control_planes = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
-    let witnesses: u64 = control_planes.map(|pool| pool.node_range().0).sum();
-    (spec.failover.is_none() && witnesses >= 3 && machines <= MAX_FAILOVER_MACHINES).then_some(
+    let view = ManifestView::new(manifest);
+    let is_possible =
+        view.control_plane_nodes() >= 3 && view.max_machines() <= MAX_FAILOVER_MACHINES;
+    (view.spec.failover.is_none() && is_possible).then_some(
         "with `failover: { pods: true }` in `spec`, requests avoid a lost node in seconds \
          instead of a minute, and its stateless pods move five minutes sooner",
     )

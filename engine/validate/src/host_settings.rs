@@ -42,11 +42,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         check_names(&path, pool, found);
         for (name, value) in &pool.sysctls {
-            found.extend(check_sysctl(
-                &path.field("sysctls"),
-                name,
-                &value.to_string(),
-            ));
+            let path = path.field("sysctls");
+            found.extend(check_sysctl(&path, name, &value.to_string()));
         }
         let mut paths = BTreeSet::new();
         for (path, entry) in with_paths(path.field("files"), &pool.files) {
@@ -175,14 +172,11 @@ fn check_file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
     }
     let mode = file.permissions();
     if !(3..=4).contains(&mode.len()) || !mode.chars().all(|it| it.is_digit(8)) {
+        let message = format!("`{mode}` is not a file mode");
         found.push(
-            Finding::error(
-                INVALID,
-                &path.field("mode"),
-                format!("`{mode}` is not a file mode"),
-            )
-            .why("a mode has three or four octal digits")
-            .fix("write it in quotes, like `\"0600\"`"),
+            Finding::error(INVALID, &path.field("mode"), message)
+                .why("a mode has three or four octal digits")
+                .fix("write it in quotes, like `\"0600\"`"),
         );
     }
 }

@@ -1,7 +1,7 @@
 //! Validates the Kubernetes version and package source. If there is no Kubernetes, reports the fields that need it.
 
 use super::view::ManifestView;
-use quorate_manifest::diagnostic::Finding;
+use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Packages;
 use quorate_model::etcd_version::EtcdVersion;
 
@@ -13,30 +13,26 @@ const SUPPORTED_MINORS: std::ops::RangeInclusive<u32> = 35..=37;
 const SUGGESTED_VERSION: &str = "1.35.12";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let Some(version) = view.spec.kubernetes.as_ref().map(|k| &k.version) else {
+    let Some(kubernetes) = &view.spec.kubernetes else {
         return check_without_kubernetes(view, found);
     };
-    check_archive_checksum(view, found);
-    check_repository_fingerprint(view, found);
-    check_binary_mirrors(view, found);
+    let (version, packages) = (&kubernetes.version, kubernetes.packages.as_ref());
+    check_packages(view, packages, found);
     let path = view.spec_path("kubernetes").field("version");
     let Some((major, minor, patch)) = version_parts(version) else {
+        let message = format!("`{version}` is not a version of Kubernetes");
         found.push(
-            Finding::error(
-                "kubernetes-version-form",
-                &path,
-                format!("`{version}` is not a version of Kubernetes"),
-            )
-            .why("packages and images are chosen by the exact version")
-            .fix(format!(
-                "write three numbers, like `{}`",
-                suggest_version(version)
-            )),
+            Finding::error("kubernetes-version-form", &path, message)
+                .why("packages and images are chosen by the exact version")
+                .fix(format!(
+                    "write three numbers, like `{}`",
+                    suggest_version(version)
+                )),
         );
         return;
     };
     let release = format!("{major}.{minor}.{patch}");
-    if version.trim_start_matches('v') != release && !has_custom_packages(view) {
+    if version.trim_start_matches('v') != release && !packages.is_some_and(is_custom) {
         let message = format!("the Kubernetes project has no packages of `{version}`");
         found.push(
             Finding::warning("kubernetes-version-without-packages", &path, message)
@@ -44,22 +40,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix(format!("write `{release}`, or name a source in `packages`")),
         );
     }
+    let (oldest, newest) = SUPPORTED_MINORS.into_inner();
     if EtcdVersion::for_kubernetes(version).is_err() {
+        let message = format!("Kubernetes {version} is not supported");
         found.push(
-            Finding::error(
-                "kubernetes-version-unsupported",
-                &path,
-                format!("Kubernetes {version} is not supported"),
-            )
-            .why("Quorate does not know which etcd version it uses")
-            .fix(format!(
-                "use 1.{} to 1.{}",
-                SUPPORTED_MINORS.start(),
-                SUPPORTED_MINORS.end()
-            )),
+            Finding::error("kubernetes-version-unsupported", &path, message)
+                .why("Quorate does not know which etcd version it uses")
+                .fix(format!("use 1.{oldest} to 1.{newest}")),
         );
     } else if major == 1 && !SUPPORTED_MINORS.contains(&minor) {
-        let status = if minor < *SUPPORTED_MINORS.start() {
+        let status = if minor < oldest {
             "no longer supported"
         } else {
             "not known"
@@ -71,11 +61,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     "the Kubernetes project maintains three minor versions, and Quorate is tested \
                      with those",
                 )
-                .fix(format!(
-                    "use 1.{} to 1.{}",
-                    SUPPORTED_MINORS.start(),
-                    SUPPORTED_MINORS.end()
-                )),
+                .fix(format!("use 1.{oldest} to 1.{newest}")),
         );
     }
 }
@@ -93,77 +79,64 @@ fn suggest_version(written: &str) -> String {
 }
 
 /// Whether packages come from a source other than the Kubernetes project's repository.
-fn has_custom_packages(view: ManifestView<'_>) -> bool {
-    let kubernetes = view.spec.kubernetes.as_ref();
-    match kubernetes.and_then(|k| k.packages.as_ref()) {
-        Some(Packages::Repository(repository)) => repository.url.is_some(),
-        other => other.is_some(),
+fn is_custom(packages: &Packages) -> bool {
+    !matches!(packages, Packages::Repository(repository) if repository.url.is_none())
+}
+
+fn check_packages(view: ManifestView<'_>, packages: Option<&Packages>, found: &mut Vec<Finding>) {
+    let path = view.spec_path("kubernetes").field("packages");
+    match packages {
+        Some(Packages::Archive(archive)) => check_checksum(&path, archive.sha256(), found),
+        Some(Packages::Repository(repository)) => {
+            check_fingerprint(&path, repository.fingerprint.as_deref(), found);
+        }
+        Some(Packages::Binaries(mirrors)) => {
+            for (field, url) in [("url", &mirrors.url), ("githubUrl", &mirrors.github_url)] {
+                check_mirror_url(&path.field("binaries").field(field), url.as_deref(), found);
+            }
+        }
+        _ => {}
     }
 }
 
-fn check_archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let kubernetes = view.spec.kubernetes.as_ref();
-    let Some(Packages::Archive(archive)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
-        return;
-    };
+fn check_checksum(path: &Path, sha256: Option<&str>, found: &mut Vec<Finding>) {
     let is_hex_digit = |b: u8| b.is_ascii_digit() || (b'a'..=b'f').contains(&b);
     let is_malformed = |sum: &&str| sum.len() != 64 || !sum.bytes().all(is_hex_digit);
-    if let Some(sum) = archive.sha256().filter(is_malformed) {
-        let path = view.spec_path("kubernetes").field("packages");
+    if let Some(sum) = sha256.filter(is_malformed) {
+        let path = path.field("archive").field("sha256");
+        let message = format!("`{sum}` is not a SHA-256 checksum");
         found.push(
-            Finding::error(
-                "checksum-malformed",
-                &path.field("archive").field("sha256"),
-                format!("`{sum}` is not a SHA-256 checksum"),
-            )
-            .why("no archive can match it, so every machine would reject the packages")
-            .fix("write the 64 digits that `sha256sum` prints, in lower case"),
+            Finding::error("checksum-malformed", &path, message)
+                .why("no archive can match it, so every machine would reject the packages")
+                .fix("write the 64 digits that `sha256sum` prints, in lower case"),
         );
     }
 }
 
-fn check_repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let kubernetes = view.spec.kubernetes.as_ref();
-    let Some(Packages::Repository(repository)) = kubernetes.and_then(|k| k.packages.as_ref())
-    else {
-        return;
-    };
+fn check_fingerprint(path: &Path, fingerprint: Option<&str>, found: &mut Vec<Finding>) {
     let is_invalid = |text: &&str| text.len() != 40 || !text.bytes().all(|b| b.is_ascii_hexdigit());
-    if let Some(fingerprint) = repository.fingerprint.as_deref().filter(is_invalid) {
-        let path = view.spec_path("kubernetes").field("packages");
+    if let Some(fingerprint) = fingerprint.filter(is_invalid) {
+        let path = path.field("repository").field("fingerprint");
+        let message = format!("`{fingerprint}` is not the fingerprint of an OpenPGP key");
         found.push(
-            Finding::error(
-                "checksum-malformed",
-                &path.field("repository").field("fingerprint"),
-                format!("`{fingerprint}` is not the fingerprint of an OpenPGP key"),
-            )
-            .why("no key can match it, so every machine would reject the packages")
-            .fix("write the 40 digits that `gpg --show-keys` prints, without spaces"),
+            Finding::error("checksum-malformed", &path, message)
+                .why("no key can match it, so every machine would reject the packages")
+                .fix("write the 40 digits that `gpg --show-keys` prints, without spaces"),
         );
     }
 }
 
-fn check_binary_mirrors(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let kubernetes = view.spec.kubernetes.as_ref();
-    let Some(Packages::Binaries(mirrors)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
-        return;
-    };
+fn check_mirror_url(path: &Path, url: Option<&str>, found: &mut Vec<Finding>) {
     let is_url = |text: &str| {
         let rest = text
             .strip_prefix("https://")
             .or(text.strip_prefix("http://"));
         rest.is_some_and(|it| !it.is_empty() && !it.contains(char::is_whitespace))
     };
-    let path = view
-        .spec_path("kubernetes")
-        .field("packages")
-        .field("binaries");
-    for (field, url) in [("url", &mirrors.url), ("githubUrl", &mirrors.github_url)] {
-        if let Some(url) = url.as_deref().filter(|it| !is_url(it)) {
-            let message = format!("`{url}` is not a URL");
-            let finding = Finding::error("mirror-url-invalid", &path.field(field), message);
-            found.push(finding.fix("write it like `https://mirror.example.com/kubernetes`"));
-        }
+    if let Some(url) = url.filter(|it| !is_url(it)) {
+        let message = format!("`{url}` is not a URL");
+        let finding = Finding::error("mirror-url-invalid", path, message);
+        found.push(finding.fix("write it like `https://mirror.example.com/kubernetes`"));
     }
 }
 

@@ -77,9 +77,8 @@ impl LimitCheck<'_> {
         let mut nodes = 0;
         for (path, pool) in view.pools() {
             // A single pool that is too large gets its own error.
-            nodes += Some(pool.node_range().1)
-                .filter(|most| *most <= NODES_MAX)
-                .unwrap_or(0);
+            let size = pool.node_range().1;
+            nodes += if size <= NODES_MAX { size } else { 0 };
             if let Some(capacity) = pool.capacity {
                 self.check_resources(&path.field("capacity"), capacity);
             }
@@ -132,15 +131,14 @@ impl LimitCheck<'_> {
     }
 
     fn check_health_checks(&mut self, view: ManifestView<'_>) {
-        let balancers = with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers);
-        for (path, balancer) in balancers {
+        for (path, balancer) in view.load_balancers() {
             let (path, check) = (path.field("healthCheck"), balancer.health_check);
             self.check_interval(&path, check.interval, BACKEND_CHECK_MIN);
             self.at_most((&path, "interval"), check.interval, WAIT_MAX);
             self.at_most((&path, "timeout"), check.timeout, WAIT_MAX);
             self.at_most((&path, "connectTimeout"), check.connect_timeout, WAIT_MAX);
         }
-        for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+        for (path, dns) in view.dns() {
             if let Some(check) = dns.health_check {
                 let path = path.field("healthCheck");
                 self.check_interval(&path, check.interval, DNS_CHECK_MIN);

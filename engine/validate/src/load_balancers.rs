@@ -8,8 +8,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
         return; // another rule rejects the whole section
     }
-    let balancers = &view.spec.load_balancers;
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), balancers) {
+    for (path, balancer) in view.load_balancers() {
         check_pools(view, &path, balancer, found);
         if balancer.listeners.is_empty() {
             let message = format!("`{}` has no listeners", balancer.name);
@@ -26,6 +25,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     check_api(view, found);
 }
 
+fn lacks_role(view: ManifestView<'_>, pool: &str, role: Role) -> bool {
+    view.pool(pool).is_some_and(|it| !it.roles.contains(&role))
+}
+
 fn check_pools(
     view: ManifestView<'_>,
     path: &Path,
@@ -34,10 +37,7 @@ fn check_pools(
 ) {
     let path = path.field("pools");
     for (path, name) in with_paths(path.clone(), &balancer.pools) {
-        if view
-            .pool(name)
-            .is_some_and(|p| !p.roles.contains(&Role::LoadBalancer))
-        {
+        if lacks_role(view, name, Role::LoadBalancer) {
             let message = format!("the pool `{name}` does not have the role load-balancer");
             found.push(
                 Finding::error("not-a-load-balancer-pool", &path, message)
@@ -104,10 +104,7 @@ fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: 
         ),
     };
     for (path, name) in with_paths(path.field("targetPools"), &listener.target_pools) {
-        if view
-            .pool(name)
-            .is_some_and(|pool| !pool.roles.contains(&required))
-        {
+        if lacks_role(view, name, required) {
             found.push(
                 Finding::error(code, &path, format!("`{name}` {problem}"))
                     .why("every backend there would be down")
@@ -136,44 +133,31 @@ fn validate_health_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<F
     let check = balancer.health_check;
     let spans = [check.interval, check.timeout, check.connect_timeout];
     if spans.iter().any(|d| d.0.0 == 0) || check.fall == 0 || check.rise == 0 {
+        let message = "no value of a health check may be zero";
         found.push(
-            Finding::error(
-                "health-check-zero",
-                path,
-                "no value of a health check may be zero",
-            )
-            .why("the check would mark every backend down, or none")
-            .fix("remove `healthCheck`: the defaults detect a failed backend within 1.5 s"),
+            Finding::error("health-check-zero", path, message)
+                .why("the check would mark every backend down, or none")
+                .fix("remove `healthCheck`: the defaults detect a failed backend within 1.5 s"),
         );
     }
 }
 
 /// Checks that several API servers have a load balancer, and that there is no second one for the API.
 fn check_api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let balancers = &view.spec.load_balancers;
-    let has_api = |b: &LoadBalancer| b.listeners.iter().any(|r| r.kind == LbKind::Api);
-    let for_api: Vec<_> = with_paths(view.spec_path("loadBalancers"), balancers)
-        .filter(|(_, balancer)| has_api(balancer))
-        .collect();
-    let api_servers: u64 = view
-        .pools_with_role(Role::ControlPlane)
-        .map(|p| p.node_range().0)
-        .sum();
+    let mut for_api: Vec<_> = view.load_balancers().collect();
+    for_api.retain(|(_, balancer)| balancer.listeners.iter().any(|it| it.kind == LbKind::Api));
+    let api_servers = view.control_plane_nodes();
     if for_api.is_empty() && api_servers > 1 {
         let is_error = view.must_survive(Domain::Node);
         let message = format!("{api_servers} API servers have no load balancer");
+        let path = view.spec_path("loadBalancers");
         found.push(
-            error_or_warning(
-                is_error,
-                "api-without-load-balancer",
-                &view.spec_path("loadBalancers"),
-                message,
-            )
-            .why(
-                "nodes can reach all API servers, but external clients use the address of one, \
-                 and lose access when it fails",
-            )
-            .fix("add a load balancer with a listener of `kind: api` on port 6443"),
+            error_or_warning(is_error, "api-without-load-balancer", &path, message)
+                .why(
+                    "nodes can reach all API servers, but external clients use the address of one, \
+                     and lose access when it fails",
+                )
+                .fix("add a load balancer with a listener of `kind: api` on port 6443"),
         );
     }
     if let [_, (path, second), ..] = for_api.as_slice() {

@@ -56,11 +56,8 @@ fn obstacle(view: ManifestView<'_>) -> Option<HintObstacle> {
                 if zone.is_empty() { region } else { zone },
             ];
             for _ in (0..count).take(MAX_HINT_NAMES + 1) {
-                nodes.push(HintedNode::at(
-                    view.manifest,
-                    nodes.len().to_string(),
-                    location,
-                ));
+                let name = nodes.len().to_string();
+                nodes.push(HintedNode::at(view.manifest, name, location));
             }
         }
     }
@@ -71,10 +68,9 @@ fn obstacle(view: ManifestView<'_>) -> Option<HintObstacle> {
 #[must_use]
 pub fn locality_hint(manifest: &Manifest) -> Option<&'static str> {
     let view = ManifestView::new(manifest);
-    let machines: u64 = view.pools().map(|(_, pool)| pool.node_range().1).sum();
     let helps = view.spec.traffic_distribution.is_none()
         && provider_names(view.pools_with_role(Role::Worker)).len() > 1
-        && machines <= MAX_FAILOVER_MACHINES
+        && view.max_machines() <= MAX_FAILOVER_MACHINES
         && obstacle(view).is_none();
     helps.then_some(
         "with `trafficDistribution: PreferSameProvider` in `spec`, load balancers and Services \

@@ -2,7 +2,7 @@
 //!
 //! A type that is not in the catalogue may still exist, so it gives a warning and never an error.
 
-use super::view::{ManifestView, join_with_and, suggest_name, with_paths};
+use super::view::{KEEP_IF_NEWER, ManifestView, join_with_and, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
 use quorate_model::catalog;
@@ -92,11 +92,7 @@ fn check_name(
     found.push(
         Finding::warning("unknown-machine-type", path, message)
             .why("creating machines may fail")
-            .fix(suggest_name(
-                name,
-                names,
-                "keep it if it is newer than Quorate's catalog",
-            )),
+            .fix(suggest_name(name, names, KEEP_IF_NEWER)),
     );
 }
 

@@ -18,30 +18,24 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             "a maintenance window cannot be open for {}",
             window.duration
         );
+        let path = path.field("duration");
         found.push(
-            Finding::error(
-                "maintenance-window-length",
-                &path.field("duration"),
-                message,
-            )
-            .why(
-                "the window opens once on each of its days, and the maintenance of a machine \
-                 must begin while it is open",
-            )
-            .fix("write a time between `1m` and `7d`, like `4h`"),
+            Finding::error("maintenance-window-length", &path, message)
+                .why(
+                    "the window opens once on each of its days, and the maintenance of a machine \
+                     must begin while it is open",
+                )
+                .fix("write a time between `1m` and `7d`, like `4h`"),
         );
     }
     let mut seen = BTreeSet::new();
     for (path, day) in with_paths(path.field("days"), &window.days) {
         if !seen.insert(*day) {
+            let message = format!("{day} is listed twice");
             found.push(
-                Finding::error(
-                    "maintenance-day-twice",
-                    &path,
-                    format!("{day} is listed twice"),
-                )
-                .why("the window opens once on each of its days")
-                .fix("remove one of the two"),
+                Finding::error("maintenance-day-twice", &path, message)
+                    .why("the window opens once on each of its days")
+                    .fix("remove one of the two"),
             );
         }
     }

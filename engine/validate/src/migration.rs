@@ -19,14 +19,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .iter()
         .all(|it| it.0 > 0 && it.0.is_multiple_of(10_000));
     if !are_whole || !steps.is_sorted_by(|a, b| a < b) {
+        let message = "the steps are not whole, ascending percentages above 0%";
         found.push(
-            Finding::error(
-                INVALID,
-                &path("steps"),
-                "the steps are not whole, ascending percentages above 0%",
-            )
-            .why("each step raises the share of the new cluster")
-            .fix("write a list such as `[10%, 50%]`"),
+            Finding::error(INVALID, &path("steps"), message)
+                .why("each step raises the share of the new cluster")
+                .fix("write a list such as `[10%, 50%]`"),
         );
     }
     for (field, value, min) in [

@@ -12,11 +12,8 @@ const VXLAN_OVERHEAD: u16 = 50;
 const MTU_MIN: u16 = 1_280;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let kinds = view
-        .spec
-        .node_pools
-        .iter()
-        .filter_map(|pool| view.kind(pool));
+    let pools = view.spec.node_pools.iter();
+    let kinds = pools.filter_map(|pool| view.kind(pool));
     let path_mtu = path_mtu(kinds.clone());
     let safe_mtu = path_mtu - MESH_OVERHEAD;
     let mesh_path = view.spec_path("mesh").field("mtu");

@@ -7,15 +7,17 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Provider, ProviderKind};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
+    for (path, provider) in view.providers() {
         if provider.name_servers.is_empty() {
             continue;
         }
-        let (list, servers) = (path.field("nameServers"), &provider.name_servers);
-        check_unique(list.clone(), servers, "name server", |one| &one.name, found);
-        let directory = "directory of a name server";
-        check_unique(list.clone(), servers, directory, |one| &one.endpoint, found);
-        for (path, server) in with_paths(list.clone(), servers) {
+        let list = path.field("nameServers");
+        let servers = || with_paths(list.clone(), &provider.name_servers);
+        let names = servers().map(|(path, it)| (path, &it.name));
+        check_unique(names, "name server", found);
+        let directories = servers().map(|(path, it)| (path, &it.endpoint));
+        check_unique(directories, "directory of a name server", found);
+        for (path, server) in servers() {
             check_dns_name(&path.field("name"), &server.name, found);
         }
         check_misplaced(&list, provider, found);

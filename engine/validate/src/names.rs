@@ -2,7 +2,7 @@
 //!
 //! `references` checks that referenced names exist, `dns_names` checks DNS names, and `labels` checks node labels.
 
-use super::view::{ManifestView, with_paths};
+use super::view::{ManifestView, error_or_warning, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -17,51 +17,27 @@ pub(super) const LABEL_MAX: usize = 63;
 const _: () = assert!(CLUSTER_NAME_MAX + 1 + POOL_NAME_MAX + 1 + "4294967295".len() <= LABEL_MAX);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let spec = view.spec;
-    let cluster = Path::root().field("metadata").field("name");
-    check_label(
-        &cluster,
-        "cluster",
-        &view.manifest.metadata.name,
-        CLUSTER_NAME_MAX,
-        found,
-    );
-    check_names(
-        view.spec_path("providers"),
-        &spec.providers,
-        "provider",
-        PROVIDER_NAME_MAX,
-        |p| &p.name,
-        found,
-    );
-    check_names(
-        view.spec_path("nodePools"),
-        &spec.node_pools,
-        "pool",
-        POOL_NAME_MAX,
-        |p| &p.name,
-        found,
-    );
+    let path = Path::root().field("metadata").field("name");
+    let name = &view.manifest.metadata.name;
+    check_label(&path, "cluster", name, CLUSTER_NAME_MAX, found);
+    let providers = view.providers().map(|(path, it)| (path, &it.name));
+    check_names(providers, "provider", PROVIDER_NAME_MAX, found);
+    let pools = view.pools().map(|(path, it)| (path, &it.name));
+    check_names(pools, "pool", POOL_NAME_MAX, found);
     check_storage_classes(view, found);
     check_load_balancers(view, found);
-    check_names(
-        view.spec_path("workloads"),
-        &spec.workloads,
-        "workload",
-        LABEL_MAX,
-        |w| &w.name,
-        found,
-    );
+    let workloads = view.workloads().map(|(path, it)| (path, &it.name));
+    check_names(workloads, "workload", LABEL_MAX, found);
     check_hosts(view, found);
 }
 
 /// Two StorageClasses with one name would overwrite each other.
 fn check_storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let providers = &view.spec.providers;
-    let defaults = providers.iter().filter(|it| it.storage_class.is_none());
+    let providers = view.spec.providers.iter();
+    let defaults = providers.filter(|it| it.storage_class.is_none());
     let mut taken: BTreeSet<_> = defaults.map(|it| format!("longhorn-{}", it.name)).collect();
     taken.insert("longhorn".to_owned());
-    for (path, provider) in with_paths(view.spec_path("providers"), providers) {
+    for (path, provider) in view.providers() {
         let Some(name) = &provider.storage_class else {
             continue;
         };
@@ -77,57 +53,33 @@ fn check_storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 fn check_load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let spec = view.spec;
-    let balancers = view.spec_path("loadBalancers");
-    check_names(
-        balancers.clone(),
-        &spec.load_balancers,
-        "load balancer",
-        LABEL_MAX,
-        |b| &b.name,
-        found,
-    );
-    for (path, balancer) in with_paths(balancers, &spec.load_balancers) {
-        check_names(
-            path.field("roles"),
-            &balancer.listeners,
-            "listener",
-            LABEL_MAX,
-            |r| &r.name,
-            found,
-        );
-        check_unique(
-            path.field("pools"),
-            &balancer.pools,
-            "pool",
-            String::as_str,
-            found,
-        );
-        for (listener_path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            let pools = listener_path.field("targetPools");
-            check_unique(
-                pools,
-                &listener.target_pools,
-                "target pool",
-                String::as_str,
-                found,
-            );
+    let names = view.load_balancers().map(|(path, it)| (path, &it.name));
+    check_names(names, "load balancer", LABEL_MAX, found);
+    for (path, balancer) in view.load_balancers() {
+        let listeners = || with_paths(path.field("roles"), &balancer.listeners);
+        let names = listeners().map(|(path, it)| (path, &it.name));
+        check_names(names, "listener", LABEL_MAX, found);
+        let pools = with_paths(path.field("pools"), &balancer.pools);
+        check_unique(pools, "pool", found);
+        for (path, listener) in listeners() {
+            let pools = with_paths(path.field("targetPools"), &listener.target_pools);
+            check_unique(pools, "target pool", found);
         }
     }
 }
 
-fn check_names<T>(
-    list: Path,
-    items: &[T],
+/// Checks the syntax and the uniqueness of names. Each name comes with the path of the list entry that has it.
+fn check_names<'a>(
+    names: impl Iterator<Item = (Path, &'a String)>,
     what: &str,
     max_len: usize,
-    name: impl Fn(&T) -> &String,
     found: &mut Vec<Finding>,
 ) {
-    for (path, item) in with_paths(list.clone(), items) {
-        check_label(&path.field("name"), what, name(item), max_len, found);
+    let names: Vec<_> = names.collect();
+    for (path, name) in &names {
+        check_label(&path.field("name"), what, name, max_len, found);
     }
-    check_unique(list, items, what, |item| name(item).as_str(), found);
+    check_unique(names, what, found);
 }
 
 /// Whether `text` has the syntax of a DNS label. Does not check its length.
@@ -181,16 +133,13 @@ fn suggest_label(text: &str) -> Option<String> {
     is_label(cleaned).then(|| cleaned.to_owned())
 }
 
-pub(super) fn check_unique<T>(
-    list: Path,
-    items: &[T],
+pub(super) fn check_unique<'a>(
+    names: impl IntoIterator<Item = (Path, &'a String)>,
     what: &str,
-    name: impl Fn(&T) -> &str,
     found: &mut Vec<Finding>,
 ) {
     let mut seen = BTreeSet::new();
-    for (path, item) in with_paths(list, items) {
-        let name = name(item);
+    for (path, name) in names {
         if !seen.insert(name) {
             let message = format!("the {what} `{name}` is listed twice");
             found.push(
@@ -239,13 +188,9 @@ fn check_hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             if address.is_ok_and(|it| !addresses.insert(it)) || is_same_login {
                 let message = format!("the host {} is in the cluster twice", host.address);
                 // If the port differs, the plan blocks only this host and manages the rest of the cluster.
-                let finding = if is_same_login {
-                    Finding::error("duplicate-host", &path.field("address"), message)
-                } else {
-                    Finding::warning("duplicate-host", &path.field("address"), message)
-                };
+                let path = path.field("address");
                 found.push(
-                    finding
+                    error_or_warning(is_same_login, "duplicate-host", &path, message)
                         .why(
                             "Quorate and the mesh identify a host by its address; for an IP \
                              address, a different sshPort is not enough",

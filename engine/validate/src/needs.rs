@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let workloads = &view.spec.workloads;
-    for (at, (path, workload)) in with_paths(view.spec_path("workloads"), workloads).enumerate() {
+    for (at, (path, workload)) in view.workloads().enumerate() {
         let path = path.field("needs");
         for (path, name) in with_paths(path.clone(), &workload.needs) {
             check_name(&path, name, workloads, found);

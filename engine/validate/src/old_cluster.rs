@@ -10,9 +10,9 @@ use std::net::IpAddr;
 const INVALID: &str = "old-cluster-invalid";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let mut listeners = view.spec.load_balancers.iter().flat_map(|it| &it.listeners);
-    let migrates = listeners.any(|it| it.old_cluster.is_some() && can_forward(it));
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
+    let mut listeners = view.listeners();
+    let migrates = listeners.any(|(_, it)| it.old_cluster.is_some() && can_forward(it));
+    for (path, balancer) in view.load_balancers() {
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
             let Some(old) = &listener.old_cluster else {
                 if migrates && listener.kind == LbKind::Ingress {
@@ -70,21 +70,19 @@ fn unsupported(path: &Path, listener: &LbRole) -> Option<Finding> {
 
 /// Why a listener cannot have `oldCluster`, and the fix.
 fn obstacle(listener: &LbRole) -> Option<(&'static str, &'static str)> {
-    Some(
-        if listener.kind == LbKind::Api || !listener.protocol.is_tcp() {
-            (
-                "only a TCP listener of the kind `ingress` can forward to an old cluster",
-                "remove `oldCluster` from this listener",
-            )
-        } else if listener.service {
-            (
-                "a listener for Services cannot forward to an old cluster, because it closes without its Service",
-                "during the migration, remove `service` and set `targetPort` to the Service's node port",
-            )
-        } else {
-            return None;
-        },
-    )
+    if listener.kind == LbKind::Api || !listener.protocol.is_tcp() {
+        Some((
+            "only a TCP listener of the kind `ingress` can forward to an old cluster",
+            "remove `oldCluster` from this listener",
+        ))
+    } else if listener.service {
+        Some((
+            "a listener for Services cannot forward to an old cluster, because it closes without its Service",
+            "during the migration, remove `service` and set `targetPort` to the Service's node port",
+        ))
+    } else {
+        None
+    }
 }
 
 /// The addresses that lead back to this cluster. An existing host may serve the old cluster on another port.
@@ -123,20 +121,17 @@ fn check_addresses(path: &Path, old: &OldCluster, own_addrs: &[String], found: &
 
 fn validate_health_check(path: &Path, old: &OldCluster, found: &mut Vec<Finding>) {
     let is_allowed = |c: char| c.is_ascii_graphic() && !"'\"\\#".contains(c);
-    let error = match &old.health_path {
-        Some(text) if !text.starts_with('/') || !text.chars().all(is_allowed) => Some((
-            path.field("healthPath"),
-            format!("`{text}` is not the path of a URL"),
-        )),
-        None if old.health_host.is_some() || old.health_tls.is_some() => Some((
-            path.clone(),
-            "`healthHost` and `healthTls` require `healthPath`".to_owned(),
-        )),
-        _ => None,
-    };
-    if let Some((path, message)) = error {
-        let fix = "write `healthPath` like `/healthz`, with special characters percent-encoded";
-        found.push(Finding::error(INVALID, &path, message).fix(fix));
+    let fix = "write `healthPath` like `/healthz`, with special characters percent-encoded";
+    match &old.health_path {
+        Some(text) if !text.starts_with('/') || !text.chars().all(is_allowed) => {
+            let message = format!("`{text}` is not the path of a URL");
+            found.push(Finding::error(INVALID, &path.field("healthPath"), message).fix(fix));
+        }
+        None if old.health_host.is_some() || old.health_tls.is_some() => {
+            let message = "`healthHost` and `healthTls` require `healthPath`";
+            found.push(Finding::error(INVALID, path, message).fix(fix));
+        }
+        _ => {}
     }
     if let Some(host) = old.health_host.as_ref().filter(|it| !is_host(it)) {
         let message = format!("`{host}` is not a hostname");

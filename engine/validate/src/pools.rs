@@ -10,7 +10,7 @@ pub(crate) mod tests;
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
-use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
+use quorate_manifest::manifest::{NodePool, ProviderKind, Resources, Role};
 use size::check_size;
 use std::collections::BTreeSet;
 
@@ -34,17 +34,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     let list = view.spec_path("nodePools");
     if view.pools_with_role(Role::ControlPlane).next().is_none() {
+        let message = "no node has the role control-plane";
         found.push(
-            Finding::error(
-                "no-control-plane",
-                &list,
-                "no node has the role control-plane",
-            )
-            .why("without API servers and etcd there is no cluster")
-            .fix(
-                "give pools this role: three pools with one node each, at three providers, are \
-                 best",
-            ),
+            Finding::error("no-control-plane", &list, message)
+                .why("without API servers and etcd there is no cluster")
+                .fix(
+                    "give pools this role: three pools with one node each, at three providers, are \
+                     best",
+                ),
         );
     }
     if view.pools_with_role(Role::Worker).next().is_none() {
@@ -69,13 +66,10 @@ fn check_roles(path: &Path, pool: &NodePool, has_kubernetes: bool, found: &mut V
                 .fix("remove the roles, or add `spec.kubernetes`"),
         );
     } else if has_kubernetes && pool.roles.is_empty() {
+        let message = format!("`{}` has no role", pool.name);
         found.push(
-            Finding::error(
-                "roles-missing",
-                &path,
-                format!("`{}` has no role", pool.name),
-            )
-            .fix("write `roles: [worker]`, or control-plane, or load-balancer"),
+            Finding::error("roles-missing", &path, message)
+                .fix("write `roles: [worker]`, or control-plane, or load-balancer"),
         );
     }
     let mut seen = BTreeSet::new();
@@ -88,12 +82,9 @@ fn check_roles(path: &Path, pool: &NodePool, has_kubernetes: bool, found: &mut V
         }
     }
     if pool.spot && pool.roles.contains(&Role::ControlPlane) {
+        let message = "etcd members must not run on spot machines";
         found.push(
-            Finding::error(
-                "spot-control-plane",
-                &path,
-                "etcd members must not run on spot machines",
-            )
+            Finding::error("spot-control-plane", &path, message)
             .why(
                 "the provider may reclaim all spot machines within a minute, and etcd would lose \
                  its quorum",
@@ -101,12 +92,9 @@ fn check_roles(path: &Path, pool: &NodePool, has_kubernetes: bool, found: &mut V
             .fix("remove `spot` here, and use it for workers only"),
         );
     } else if pool.spot && pool.roles.contains(&Role::LoadBalancer) {
+        let message = "load balancers should not run on spot machines";
         found.push(
-            Finding::warning(
-                "spot-load-balancer",
-                &path,
-                "load balancers should not run on spot machines",
-            )
+            Finding::warning("spot-load-balancer", &path, message)
             .why("each time a machine is reclaimed, clients use its address until the TTL expires")
             .fix("remove `spot` here, and use it for workers only"),
         );
@@ -187,14 +175,11 @@ fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 "clients cannot connect to {}, which is behind NAT",
                 host.address
             );
+            let path = path.field("behindNat");
             found.push(
-                Finding::error(
-                    "load-balancer-behind-nat",
-                    &path.field("behindNat"),
-                    message,
-                )
-                .why("a load balancer must be reachable from outside")
-                .fix("use a host with a public address as load balancer"),
+                Finding::error("load-balancer-behind-nat", &path, message)
+                    .why("a load balancer must be reachable from outside")
+                    .fix("use a host with a public address as load balancer"),
             );
         }
     }
@@ -202,27 +187,13 @@ fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
 
 fn check_zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
-        require_positive(
-            &path.field("size"),
-            "the disk has size 0",
-            disk.size.0,
-            found,
-        );
+        let path = path.field("size");
+        require_positive(&path, "the disk has size 0", disk.size.0, found);
     }
-    if let Some(capacity) = pool.capacity {
-        let path = path.field("capacity");
-        require_positive(
-            &path.field("cpu"),
-            "the nodes have no CPU",
-            capacity.cpu.0,
-            found,
-        );
-        require_positive(
-            &path.field("memory"),
-            "the nodes have no memory",
-            capacity.memory.0,
-            found,
-        );
+    if let Some(Resources { cpu, memory }) = pool.capacity {
+        let path = |field| path.field("capacity").field(field);
+        require_positive(&path("cpu"), "the nodes have no CPU", cpu.0, found);
+        require_positive(&path("memory"), "the nodes have no memory", memory.0, found);
     }
 }
 

@@ -23,18 +23,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             require_port(&path.field("sshPort"), host.ssh_port, found);
         }
     }
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &spec.load_balancers) {
-        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            require_port(&path.field("port"), listener.port, found);
-            require_port(
-                &path.field("targetPort"),
-                listener.target_port.unwrap_or(1),
-                found,
-            );
-            check_listener(&path, listener, found);
+    for (path, listener) in view.listeners() {
+        require_port(&path.field("port"), listener.port, found);
+        if let Some(port) = listener.target_port {
+            require_port(&path.field("targetPort"), port, found);
         }
+        check_listener(&path, listener, found);
     }
-    for (path, dns) in with_paths(view.spec_path("dns"), &spec.dns) {
+    for (path, dns) in view.dns() {
         let balancers = spec
             .load_balancers
             .iter()
@@ -89,41 +85,28 @@ fn check_listener(path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
             !it.is_empty() && it.bytes().all(is_allowed)
         };
         let parts = reserved.split_once('/');
-        let error = if parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name)) {
-            (!listener.service).then(|| {
-                (
-                    "no Service can use the port of this listener".to_owned(),
-                    "add `service: true` and remove `targetPort`, or remove `reservedFor`",
-                )
-            })
-        } else {
-            Some((
-                format!("`{reserved}` does not name a Service with its namespace"),
-                "write it like `gateway/traefik`",
-            ))
+        let error = |message: &str| {
+            let path = path.field("reservedFor");
+            Finding::error("port-reservation-invalid", &path, message)
         };
-        found.extend(error.map(|(message, fix)| {
-            Finding::error(
-                "port-reservation-invalid",
-                &path.field("reservedFor"),
-                message,
-            )
-            .fix(fix)
-        }));
+        if !parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name)) {
+            let message = format!("`{reserved}` does not name a Service with its namespace");
+            found.push(error(&message).fix("write it like `gateway/traefik`"));
+        } else if !listener.service {
+            let fix = "add `service: true` and remove `targetPort`, or remove `reservedFor`";
+            found.push(error("no Service can use the port of this listener").fix(fix));
+        }
     }
     if listener.kind == LbKind::Ingress {
         return;
     }
     if listener.proxy_protocol {
         let path = path.field("proxyProtocol");
+        let message = "API servers do not support the PROXY protocol";
         found.push(
-            Finding::error(
-                "proxy-protocol-to-api",
-                &path,
-                "API servers do not support the PROXY protocol",
-            )
-            .why("they would treat its first line as a broken TLS handshake")
-            .fix("remove proxyProtocol from this listener"),
+            Finding::error("proxy-protocol-to-api", &path, message)
+                .why("they would treat its first line as a broken TLS handshake")
+                .fix("remove proxyProtocol from this listener"),
         );
     }
     let target = listener.target_port.unwrap_or(listener.port);
@@ -170,14 +153,13 @@ fn check_port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<F
     let kubernetes = view.spec.kubernetes.as_ref();
     let mut taken = ports_in_use(kubernetes, pool, view.spec.ssh.port);
     taken.insert((view.spec.mesh.port, Protocol::Udp), "the mesh".to_owned());
-    let mut listeners = view.spec.load_balancers.iter().flat_map(|it| &it.listeners);
     for (port, is_used) in [
         (FAILOVER_PORT, view.spec.has_agents()),
-        (SERVICES_PORT, listeners.any(|it| it.service)),
+        (SERVICES_PORT, view.listeners().any(|(_, it)| it.service)),
     ] {
         taken.extend(is_used.then(|| ((port, Protocol::Tcp), "the failover agent".to_owned())));
     }
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
+    for (path, balancer) in view.load_balancers() {
         if !balancer.pools.contains(&pool.name) {
             continue;
         }

@@ -1,6 +1,6 @@
 //! Warns of settings that work today, but lose data or cause an outage later unless another setting is added.
 
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{EncryptionProvider, Role};
 use quorate_manifest::time::Span;
@@ -30,13 +30,10 @@ fn encryption_without_backup(view: ManifestView<'_>) -> Option<Finding> {
     (provider != EncryptionProvider::Identity && kubernetes.etcd.backup.is_none()).then(|| {
         let path = view.spec_path("kubernetes").field("apiServer");
         let message = "only the control plane nodes have the key that encrypts Secrets";
-        Finding::warning(
-            "encryption-without-backup",
-            &path.field("encryption"),
-            message,
-        )
-        .why("if you lose these nodes, the Secrets in all etcd snapshots are unreadable")
-        .fix("set `kubernetes.etcd.backup`, because backups include the key")
+        let path = path.field("encryption");
+        Finding::warning("encryption-without-backup", &path, message)
+            .why("if you lose these nodes, the Secrets in all etcd snapshots are unreadable")
+            .fix("set `kubernetes.etcd.backup`, because backups include the key")
     })
 }
 
@@ -58,7 +55,7 @@ fn asynchronous_fast_failover(view: ManifestView<'_>, found: &mut Vec<Finding>) 
     if !view.spec.failover.is_some_and(|it| it.endpoints) {
         return;
     }
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         let replication = workload.data.and_then(|data| data.replication);
         if replication.is_some_and(|it| it.fast_failover && it.lag.0 > Span::ZERO) {
             let path = path
@@ -111,20 +108,18 @@ fn missing_kubelet_sysctls(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 fn unreserved_ports(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
-        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            let is_unreserved = listener.service && listener.reserved_for.is_none();
-            if is_unreserved && CONTESTED_PORTS.contains(&listener.port) {
-                let message = format!(
-                    "a Service in any namespace can claim port {}",
-                    listener.port
-                );
-                found.push(
-                    Finding::warning("port-not-reserved", &path.field("service"), message)
-                        .why("while you recreate your Service, another one can take the port and its traffic")
-                        .fix("name your Service in `reservedFor`, such as `gateway/traefik`"),
-                );
-            }
+    for (path, listener) in view.listeners() {
+        let is_unreserved = listener.service && listener.reserved_for.is_none();
+        if is_unreserved && CONTESTED_PORTS.contains(&listener.port) {
+            let message = format!(
+                "a Service in any namespace can claim port {}",
+                listener.port
+            );
+            found.push(
+                Finding::warning("port-not-reserved", &path.field("service"), message)
+                    .why("while you recreate your Service, another one can take the port and its traffic")
+                    .fix("name your Service in `reservedFor`, such as `gateway/traefik`"),
+            );
         }
     }
 }

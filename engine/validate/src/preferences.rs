@@ -1,7 +1,7 @@
 //! Checks `prefer`: one pod of such a workload must run outside the preferred provider, so it must fit elsewhere.
 
 use super::largest_cluster::LargestCluster;
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Workload;
 
@@ -10,7 +10,7 @@ pub(super) fn validate(
     mut largest: LargestCluster<'_>,
     found: &mut Vec<Finding>,
 ) {
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         if workload.preference_spread().is_none() || fits_elsewhere(&mut largest, workload) {
             continue;
         }

@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{Credentials, NodePool, Provider, ProviderKind, 
 use quorate_model::catalog;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
+    for (path, provider) in view.providers() {
         check_credentials(&path, provider, found);
         check_endpoint(&path, provider, found);
         let mut pools = view.spec.node_pools.iter();
@@ -38,17 +38,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 "`{}` hosts DNS zones only and has no machines",
                 pool.provider
             );
+            let path = path.field("provider");
             found.push(
-                Finding::error(
-                    "provider-without-machines",
-                    &path.field("provider"),
-                    message,
-                )
-                .fix("choose a provider with machines for this pool"),
+                Finding::error("provider-without-machines", &path, message)
+                    .fix("choose a provider with machines for this pool"),
             );
         }
     }
-    for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
+    for (path, dns) in view.dns() {
         let kind = view.provider(&dns.provider).map(|p| p.kind);
         if kind.is_some_and(|kind| !kind.has_dns()) {
             let message = format!("`{}` cannot host DNS zones", dns.provider);

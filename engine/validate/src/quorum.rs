@@ -9,16 +9,14 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::quorum::quorum;
 use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// According to etcd's FAQ, more than seven members increase write latency and bring no benefit.
 const VOTERS_MAX: u64 = 7;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let voters: u64 = view
-        .pools_with_role(Role::ControlPlane)
-        .map(|p| p.node_range().0)
-        .sum();
+    let voters = view.control_plane_nodes();
     if voters == 0 {
         return;
     }
@@ -83,14 +81,11 @@ fn check_voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
         );
     }
     if voters > VOTERS_MAX {
+        let message = format!("{voters} etcd members are too many");
         found.push(
-            Finding::warning(
-                "too-many-voters",
-                path,
-                format!("{voters} etcd members are too many"),
-            )
-            .why("each write waits for a majority; etcd advises at most 7, and 5 are usual")
-            .fix("use 3 or 5 members, and workers for the rest"),
+            Finding::warning("too-many-voters", path, message)
+                .why("each write waits for a majority; etcd advises at most 7, and 5 are usual")
+                .fix("use 3 or 5 members, and workers for the rest"),
         );
     }
 }
@@ -123,19 +118,13 @@ fn check_domain_loss(
     found: &mut Vec<Finding>,
 ) -> bool {
     let counts = domains.by_domain(domain);
-    let most = counts
-        .values()
-        .copied()
-        .max()
-        .expect("voters are in some place");
-    let (worst, _) = counts
-        .iter()
-        .find(|(_, n)| **n == most)
-        .expect("one place holds the most");
+    // Of several domains with the most members, this is the first.
+    let largest = counts.iter().min_by_key(|(_, members)| Reverse(**members));
+    let (worst, &most) = largest.expect("voters are in some place");
     let (remaining, needed) = (voters - most, quorum(voters));
     if remaining >= needed {
         if remaining == needed && voters > 3 {
-            no_failure_tolerance(path, voters, remaining, worst, found);
+            found.push(no_failure_tolerance(path, voters, remaining, worst));
             return true;
         }
         return false;
@@ -188,24 +177,16 @@ fn third_provider_fix(worst: &str, in_worst: u64, remaining: u64) -> String {
     }
 }
 
-fn no_failure_tolerance(
-    path: &Path,
-    voters: u64,
-    remaining: u64,
-    worst: &str,
-    found: &mut Vec<Finding>,
-) {
+fn no_failure_tolerance(path: &Path, voters: u64, remaining: u64, worst: &str) -> Finding {
     let message = format!(
         "the loss of {worst} leaves exactly a quorum: {remaining} of {voters} etcd members"
     );
-    found.push(
-        Finding::note("zero-slack-after-loss", path, message)
-            .why("if one more member fails then, etcd accepts no writes")
-            .fix(
-                "no change is needed; one member at each of five providers would survive one more \
-                 failure",
-            ),
-    );
+    Finding::note("zero-slack-after-loss", path, message)
+        .why("if one more member fails then, etcd accepts no writes")
+        .fix(
+            "no change is needed; one member at each of five providers would survive one more \
+             failure",
+        )
 }
 
 /// Reports a failure domain that several providers share, if its loss leaves no quorum.
@@ -217,13 +198,8 @@ fn check_shared_domains(
 ) {
     let path = view.spec_path("providers");
     let by_provider = domains.by_domain(Domain::Provider);
-    let largest_kind = view
-        .spec
-        .resilience
-        .survive
-        .map_or(DomainKind::Region, |survive| {
-            DomainKind::from(survive).max(DomainKind::Region)
-        });
+    let survive = view.spec.resilience.survive.unwrap_or(Domain::Region);
+    let largest_kind = DomainKind::from(survive).max(DomainKind::Region);
     for (domain, members) in &domains.0 {
         let providers = domain.areas.iter().map(|area| area.provider.as_str());
         let hosting = providers.clone().filter(|it| by_provider.contains_key(it));

@@ -9,42 +9,27 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         check_provider(view, &path.field("provider"), &pool.provider, found);
     }
-    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &spec.load_balancers) {
+    for (path, balancer) in view.load_balancers() {
         check_pools(view, path.field("pools"), &balancer.pools, found);
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
-            check_pools(
-                view,
-                path.field("targetPools"),
-                &listener.target_pools,
-                found,
-            );
+            let list = path.field("targetPools");
+            check_pools(view, list, &listener.target_pools, found);
         }
     }
-    for (path, dns) in with_paths(view.spec_path("dns"), &spec.dns) {
+    for (path, dns) in view.dns() {
         check_provider(view, &path.field("provider"), &dns.provider, found);
-        if !spec
-            .load_balancers
-            .iter()
-            .any(|b| b.name == dns.load_balancer)
-        {
+        let name = &dns.load_balancer;
+        if view.load_balancer(name).is_none() {
             let known = spec.load_balancers.iter().map(|b| b.name.as_str());
-            let fix = suggest_name(
-                &dns.load_balancer,
-                known,
-                "declare it in spec.loadBalancers",
-            );
-            let message = format!("there is no load balancer `{}`", dns.load_balancer);
+            let fix = suggest_name(name, known, "declare it in spec.loadBalancers");
+            let message = format!("there is no load balancer `{name}`");
             let path = path.field("loadBalancer");
             found.push(Finding::error("unknown-load-balancer", &path, message).fix(fix));
         }
     }
     if let Some(standbys) = &spec.standbys {
-        check_pools(
-            view,
-            view.spec_path("standbys").field("pools"),
-            &standbys.pools,
-            found,
-        );
+        let list = view.spec_path("standbys").field("pools");
+        check_pools(view, list, &standbys.pools, found);
     }
     check_workloads(view, found);
     check_unused(view, found);
@@ -79,7 +64,7 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .map(|(b, listener)| format!("{}/{}", b.name, listener.name))
         .collect();
     let worker_providers = provider_names(view.pools_with_role(Role::Worker));
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         if let Some(traffic) = &workload.traffic
             && !ingresses.contains(&traffic.through)
         {
@@ -90,17 +75,14 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 "add an ingress listener to a load balancer",
             );
             let message = format!("there is no ingress listener `{}`", traffic.through);
+            let path = path.field("traffic").field("through");
             found.push(
-                Finding::error(
-                    "unknown-traffic-way",
-                    &path.field("traffic").field("through"),
-                    message,
-                )
-                .why(
-                    "clients reach a workload through a listener of a load balancer: \
-                     `balancer/listener`",
-                )
-                .fix(fix),
+                Finding::error("unknown-traffic-way", &path, message)
+                    .why(
+                        "clients reach a workload through a listener of a load balancer: \
+                         `balancer/listener`",
+                    )
+                    .fix(fix),
             );
         }
         if let Some(prefer) = &workload.prefer {
@@ -126,7 +108,7 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 
 fn check_unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
-    for (path, provider) in with_paths(view.spec_path("providers"), &spec.providers) {
+    for (path, provider) in view.providers() {
         let for_pools = spec.node_pools.iter().any(|p| p.provider == provider.name);
         let for_dns = spec.dns.iter().any(|d| d.provider == provider.name);
         let mut named = super::orchestrator::named_providers(view).into_iter();
@@ -141,10 +123,8 @@ fn check_unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     for (path, pool) in view.pools() {
-        let used = spec
-            .load_balancers
-            .iter()
-            .any(|b| b.pools.contains(&pool.name));
+        let mut balancers = spec.load_balancers.iter();
+        let used = balancers.any(|it| it.pools.contains(&pool.name));
         if pool.roles == [Role::LoadBalancer] && pool.count != Some(0) && !used {
             let message = format!("no load balancer uses the pool `{}`", pool.name);
             found.push(

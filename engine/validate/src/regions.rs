@@ -2,7 +2,7 @@
 //!
 //! A name that is not in the catalogue may still exist, so it gives a warning and never an error.
 
-use super::view::{ManifestView, join_with_and, suggest_name, with_paths};
+use super::view::{KEEP_IF_NEWER, ManifestView, join_with_and, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, ProviderKind};
 use quorate_model::catalog;
@@ -102,11 +102,7 @@ fn check_known(
                         "its round-trip time to other regions is unknown, and creating machines \
                          may fail",
                     )
-                    .fix(suggest_name(
-                        name,
-                        names,
-                        "keep it if it is newer than Quorate's catalog",
-                    )),
+                    .fix(suggest_name(name, names, KEEP_IF_NEWER)),
             );
         }
         Some(region) => {
@@ -127,11 +123,7 @@ fn check_known(
                 found.push(
                     Finding::warning("unknown-zone", &path, message)
                         .why("creating machines there may fail")
-                        .fix(suggest_name(
-                            zone,
-                            zones,
-                            "keep it if it is newer than Quorate's catalog",
-                        )),
+                        .fix(suggest_name(zone, zones, KEEP_IF_NEWER)),
                 );
             }
         }

@@ -1,7 +1,7 @@
 //! Validates replicated databases: they need a replica that can take over, and their lag and failover time must meet
 //! the RPO and the RTO.
 
-use super::view::{ManifestView, with_paths};
+use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
 
@@ -10,7 +10,7 @@ pub const CLOUDNATIVE_PG: &str = "Cluster.postgresql.cnpg.io";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let resilience = &view.spec.resilience;
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         found.extend(unknown_operator(workload, &view.spec.workloads, &path));
         let Some(replication) = workload.data.and_then(|data| data.replication) else {
             continue;
@@ -18,14 +18,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let name = &workload.name;
         if workload.replicas == 1 {
             let message = format!("`{name}` has no replica: its only pod is the primary");
+            let path = path.field("replicas");
             found.push(
-                Finding::error(
-                    "replication-without-replica",
-                    &path.field("replicas"),
-                    message,
-                )
-                .why("nothing can take over when the primary is lost")
-                .fix("set replicas to 2 or more, or remove `data.replication`"),
+                Finding::error("replication-without-replica", &path, message)
+                    .why("nothing can take over when the primary is lost")
+                    .fix("set replicas to 2 or more, or remove `data.replication`"),
             );
         }
         if workload.operator.is_none()
@@ -63,16 +60,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let message = format!(
                 "`{name}` has no primary for {failover} during a failover, but the RTO is {rto}"
             );
+            let path = path.field("failover");
             found.push(
-                Finding::warning(
-                    "replication-slower-than-rto",
-                    &path.field("failover"),
-                    message,
-                )
-                .why("the database accepts no writes until a replica takes over")
-                .fix(format!(
-                    "set resilience.rto to `{failover}`, or lower failover"
-                )),
+                Finding::warning("replication-slower-than-rto", &path, message)
+                    .why("the database accepts no writes until a replica takes over")
+                    .fix(format!(
+                        "set resilience.rto to `{failover}`, or lower failover"
+                    )),
             );
         }
     }

@@ -4,7 +4,8 @@
 //! alongside the others.
 
 use super::largest_cluster::LargestCluster;
-use super::view::{ManifestView, domain_name, with_paths};
+use super::pools::require_positive;
+use super::view::{ManifestView, domain_name};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Spread, WhenUnsatisfiable, Workload};
 use quorate_model::scheduling::{pod_template, spread_key};
@@ -19,19 +20,15 @@ pub(super) fn validate(
     largest: Option<&LargestCluster<'_>>,
     found: &mut Vec<Finding>,
 ) {
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         check_growth(&path, workload, found);
         if workload.object.is_some() {
             found.extend(largest.and_then(|it| object_spread(view, it, &path, workload)));
         } else if let Some(spread) = workload.spread {
             let path = path.field("spread");
             let skew = u64::from(spread.max_skew);
-            super::pools::require_positive(
-                &path.field("maxSkew"),
-                "`maxSkew` is 0, so no pod could be scheduled",
-                skew,
-                found,
-            );
+            let message = "`maxSkew` is 0, so no pod could be scheduled";
+            require_positive(&path.field("maxSkew"), message, skew, found);
             if let Some(largest) = largest.filter(|_| skew > 0) {
                 check_spread(view, largest.clone(), &path, workload, spread, found);
             }
@@ -81,7 +78,7 @@ fn check_growth(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
         return;
     };
     let path = path.field("growth");
-    super::pools::require_positive(&path, "the growth is 0", growth.0, found);
+    require_positive(&path, "the growth is 0", growth.0, found);
     if growth.0 > GROWTH_MAX_PERCENT * 10_000 {
         let message = format!("`{}` grows by {growth} every month", workload.name);
         found.push(

@@ -6,6 +6,7 @@ pub(crate) mod replicas;
 pub(crate) mod sizes;
 pub(crate) mod workers;
 
+use super::pools::require_positive;
 use super::view::{ManifestView, domain_name};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Kubernetes, Role, Storage, StorageEngine, Workload};
@@ -52,15 +53,11 @@ fn lacks_domains(
 
 fn check_domains(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let path = view.spec_path("storage");
-    super::pools::require_positive(
-        &path.field("replicas"),
-        "the storage keeps 0 replicas",
-        storage.replicas.into(),
-        found,
-    );
+    let (field, replicas) = (path.field("replicas"), u64::from(storage.replicas));
+    require_positive(&field, "the storage keeps 0 replicas", replicas, found);
     let workers = || view.pools_with_role(Role::Worker);
     let domains = view.domain_count(workers(), storage.spread);
-    if u64::from(storage.replicas) > domains {
+    if replicas > domains {
         let what = domain_name(storage.spread);
         let message = format!(
             "{} replicas need the same number of {what}s with worker nodes, but the cluster has \
@@ -68,16 +65,12 @@ fn check_domains(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Find
             storage.replicas
         );
         found.push(
-            Finding::error(
-                "storage-replicas-exceed-domains",
-                &path.field("replicas"),
-                message,
-            )
-            .why("some replicas cannot be scheduled, so every volume stays degraded")
-            .fix(format!(
-                "add worker nodes in another {what}, or set replicas to {}",
-                domains.max(1)
-            )),
+            Finding::error("storage-replicas-exceed-domains", &field, message)
+                .why("some replicas cannot be scheduled, so every volume stays degraded")
+                .fix(format!(
+                    "add worker nodes in another {what}, or set replicas to {}",
+                    domains.max(1)
+                )),
         );
     }
     if let Some(survive) = view.spec.resilience.survive
@@ -108,17 +101,14 @@ fn check_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Find
             StorageEngine::RookCeph => "Rook",
         };
         let message = format!("no release of {name} is known to work with Kubernetes 1.{minor}");
+        let path = view.spec_path("storage");
         found.push(
-            Finding::warning(
-                "storage-release-unsupported",
-                &view.spec_path("storage"),
-                message,
-            )
-            .why(format!(
-                "{nearest} is the closest release, but it is not tested upstream with this \
-                 Kubernetes version"
-            ))
-            .fix("set `storage.manifest` to the manifest of a release that supports it"),
+            Finding::warning("storage-release-unsupported", &path, message)
+                .why(format!(
+                    "{nearest} is the closest release, but it is not tested upstream with this \
+                     Kubernetes version"
+                ))
+                .fix("set `storage.manifest` to the manifest of a release that supports it"),
         );
     }
 }

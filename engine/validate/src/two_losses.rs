@@ -10,12 +10,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(domain) = view.spec.resilience.survive_two else {
         return;
     };
-    let control_planes = || view.pools_with_role(Role::ControlPlane);
-    let voters: u64 = control_planes().map(|pool| pool.node_range().0).sum();
+    let voters = view.control_plane_nodes();
     let lost: u64 = match domain {
         Domain::Node => voters.min(2),
         Domain::Zone | Domain::Region | Domain::Provider => {
-            let domains = view.nodes_by_domain(control_planes(), domain);
+            let domains = view.nodes_by_domain(view.pools_with_role(Role::ControlPlane), domain);
             let mut members: Vec<u64> = domains.into_values().collect();
             members.sort_unstable();
             members.iter().rev().take(2).sum()

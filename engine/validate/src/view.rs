@@ -4,10 +4,14 @@
 
 use quorate_manifest::diagnostic::{Finding, Path, Severity};
 use quorate_manifest::manifest::{
-    Cluster, Domain, Manifest, NodePool, Provider, ProviderKind, Resources, Role,
+    Cluster, Dns, Domain, LbRole, LoadBalancer, Manifest, NodePool, Provider, ProviderKind,
+    Resources, Role, Workload,
 };
 use quorate_model::catalog::{self, ZoneSpread};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The fallback advice for a name that is not in the catalog.
+pub(super) const KEEP_IF_NEWER: &str = "keep it if it is newer than Quorate's catalog";
 
 #[derive(Clone, Copy)]
 pub(super) struct ManifestView<'a> {
@@ -32,6 +36,32 @@ impl<'a> ManifestView<'a> {
         with_paths(self.spec_path("nodePools"), &self.spec.node_pools)
     }
 
+    pub(super) fn providers(self) -> impl Iterator<Item = (Path, &'a Provider)> {
+        with_paths(self.spec_path("providers"), &self.spec.providers)
+    }
+
+    pub(super) fn load_balancers(self) -> impl Iterator<Item = (Path, &'a LoadBalancer)> {
+        with_paths(self.spec_path("loadBalancers"), &self.spec.load_balancers)
+    }
+
+    /// The listeners of all load balancers.
+    pub(super) fn listeners(self) -> impl Iterator<Item = (Path, &'a LbRole)> {
+        self.load_balancers()
+            .flat_map(|(path, balancer)| with_paths(path.field("roles"), &balancer.listeners))
+    }
+
+    pub(super) fn dns(self) -> impl Iterator<Item = (Path, &'a Dns)> {
+        with_paths(self.spec_path("dns"), &self.spec.dns)
+    }
+
+    pub(super) fn workloads(self) -> impl Iterator<Item = (Path, &'a Workload)> {
+        with_paths(self.spec_path("workloads"), &self.spec.workloads)
+    }
+
+    pub(super) fn load_balancer(self, name: &str) -> Option<&'a LoadBalancer> {
+        self.spec.load_balancers.iter().find(|it| it.name == name)
+    }
+
     pub(super) fn pool(self, name: &str) -> Option<&'a NodePool> {
         self.spec.node_pools.iter().find(|pool| pool.name == name)
     }
@@ -48,6 +78,17 @@ impl<'a> ManifestView<'a> {
     pub(super) fn pools_with_role(self, role: Role) -> impl Iterator<Item = &'a NodePool> {
         let pools = self.spec.node_pools.iter();
         pools.filter(move |pool| pool.roles.contains(&role) && pool.count != Some(0))
+    }
+
+    /// The number of control plane nodes, with the pools at their minimum size.
+    pub(super) fn control_plane_nodes(self) -> u64 {
+        let pools = self.pools_with_role(Role::ControlPlane);
+        pools.map(|pool| pool.node_range().0).sum()
+    }
+
+    /// The number of machines, with all pools at their maximum size.
+    pub(super) fn max_machines(self) -> u64 {
+        self.pools().map(|(_, pool)| pool.node_range().1).sum()
     }
 
     pub(super) fn pools_taking_pods(self) -> impl Iterator<Item = &'a NodePool> {
@@ -93,11 +134,8 @@ impl<'a> ManifestView<'a> {
                 }
                 Domain::Zone => {
                     for (zone, count) in self.nodes_by_zone(pool, nodes) {
-                        add_nodes(
-                            &mut counts,
-                            format!("{}/{region}/{zone}", pool.provider),
-                            count,
-                        );
+                        let name = format!("{}/{region}/{zone}", pool.provider);
+                        add_nodes(&mut counts, name, count);
                     }
                 }
                 Domain::Node => {

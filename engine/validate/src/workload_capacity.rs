@@ -2,7 +2,7 @@
 //! provider. Every pool is at its maximum size.
 
 use super::largest_cluster::LargestCluster;
-use super::view::{ManifestView, error_or_warning, provider_names, with_paths};
+use super::view::{ManifestView, error_or_warning, provider_names};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Resources, Role, Workload};
 use quorate_model::scheduling::pod_template;
@@ -15,7 +15,7 @@ pub(super) fn validate(
     found: &mut Vec<Finding>,
 ) {
     let mut workloads = Vec::new();
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         let template = largest.add_workload(workload, 0);
         let has_capacity = |(node, _)| largest.cluster.capacity_for(template, node) > 0;
         if largest.eligible(template).any(has_capacity) {

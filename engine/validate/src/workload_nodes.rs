@@ -14,7 +14,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         check_resource_names(&path, &pool.extended_resources, found);
     }
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         check_resource_names(&path, &workload.extended_resources, found);
         check_tolerations(&path, workload, found);
         check_volumes(view, &path, workload, found);
@@ -31,13 +31,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn check_resource_names(path: &Path, resources: &BTreeMap<String, u64>, found: &mut Vec<Finding>) {
     for name in resources.keys().filter(|name| !name.contains('/')) {
         let message = format!("`{name}` is not the name of an extended resource");
+        let path = path.field("extendedResources");
         found.push(
-            Finding::error(
-                "extended-resource-name",
-                &path.field("extendedResources"),
-                message,
-            )
-            .fix("write it with its domain, as its device plugin does: nvidia.com/gpu"),
+            Finding::error("extended-resource-name", &path, message)
+                .fix("write it with its domain, as its device plugin does: nvidia.com/gpu"),
         );
     }
 }
@@ -79,12 +76,8 @@ fn check_volumes(
         .node_selector
         .retain(|key, _| !key.starts_with("topology.") && !key.ends_with("/hostname"));
     let template = cluster.add_template(template);
-    let mut tainted = view
-        .spec
-        .node_pools
-        .iter()
-        .filter(|pool| !pool.takes_pods());
-    let eligible = tainted.find(|pool| {
+    let pools = view.spec.node_pools.iter();
+    let eligible = pools.filter(|pool| !pool.takes_pods()).find(|pool| {
         let site = NodeSite {
             machine: &pool.name,
             region: "",
@@ -99,11 +92,8 @@ fn check_volumes(
             "`{}` has data and may run in the tainted pool `{}`",
             workload.name, pool.name
         );
-        Finding::error(
-            "volume-on-tainted-node",
-            &path.field("tolerations"),
-            message,
-        )
+        let path = path.field("tolerations");
+        Finding::error("volume-on-tainted-node", &path, message)
         .why(
             "Quorate supports volumes only on worker nodes without a NoSchedule or NoExecute taint",
         )

@@ -1,7 +1,8 @@
 //! Validates workloads: their pods and traffic, and whether workers remain for them after a failure.
 
 use super::largest_cluster::LargestCluster;
-use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
+use super::pools::require_positive;
+use super::view::{ManifestView, domain_name, error_or_warning};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, NodePool, PodsNeeded, Role, Workload};
 use quorate_manifest::text::count_text;
@@ -12,24 +13,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
         return; // another rule rejects the whole section
     };
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        let size = workload.data.map_or(1, |data| data.size.0);
-        super::pools::require_positive(
-            &path.field("data").field("size"),
-            "the size of the data set is missing or 0",
-            size,
-            found,
-        );
-        let rate = workload
-            .traffic
-            .as_ref()
-            .map_or(1, |traffic| traffic.rate.0);
-        super::pools::require_positive(
-            &path.field("traffic").field("rate"),
-            "the traffic has rate 0",
-            rate,
-            found,
-        );
+    for (path, workload) in view.workloads() {
+        if let Some(data) = workload.data {
+            let path = path.field("data").field("size");
+            let message = "the size of the data set is missing or 0";
+            require_positive(&path, message, data.size.0, found);
+        }
+        if let Some(traffic) = &workload.traffic {
+            let path = path.field("traffic").field("rate");
+            require_positive(&path, "the traffic has rate 0", traffic.rate.0, found);
+        }
         check_traffic(&path, workload, &view.spec.workloads, found);
         let path = path.field("replicas");
         if workload.replicas == 0 {
@@ -89,7 +82,7 @@ fn check_traffic(path: &Path, workload: &Workload, all: &[Workload], found: &mut
     };
     let path = path.field("traffic").field("perPod");
     let per_pod = traffic.per_pod.map_or(1, |per_pod| per_pod.0);
-    super::pools::require_positive(&path, "the request rate per pod is 0", per_pod, found);
+    require_positive(&path, "the request rate per pod is 0", per_pod, found);
     let Some(capacity) = traffic.capacity(workload.replicas) else {
         return;
     };
@@ -125,13 +118,9 @@ fn check_worker_domains(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Some(pool) => format!("raise autoscale.min of `{}` to 2 or more", pool.name),
             None => format!("add a worker pool in another {what}"),
         };
+        let path = view.spec_path("nodePools");
         found.push(
-            error_or_warning(
-                is_error,
-                "workers-in-one-place",
-                &view.spec_path("nodePools"),
-                message,
-            )
+            error_or_warning(is_error, "workers-in-one-place", &path, message)
             .why(format!(
                 "the loss of that {what} stops every workload, even if the control plane survives"
             ))

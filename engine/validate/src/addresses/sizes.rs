@@ -28,20 +28,17 @@ pub(super) fn prefix_for(count: u64) -> u8 {
 
 pub(super) fn check_mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let net = view.spec.mesh.cidr;
-    let max_nodes: u64 = view.spec.node_pools.iter().map(|p| p.node_range().1).sum();
+    let max_nodes = view.max_machines();
     if usable_addresses(net) < max_nodes {
         let message = format!(
             "{net} has {} addresses for up to {max_nodes} nodes",
             usable_addresses(net)
         );
+        let path = view.spec_path("mesh").field("cidr");
         found.push(
-            Finding::error(
-                "mesh-too-small",
-                &view.spec_path("mesh").field("cidr"),
-                message,
-            )
-            .why("every node needs its own mesh address, and keeps it for its whole lifetime")
-            .fix(view.spec.larger_mesh_advice(prefix_for(max_nodes))),
+            Finding::error("mesh-too-small", &path, message)
+                .why("every node needs its own mesh address, and keeps it for its whole lifetime")
+                .fix(view.spec.larger_mesh_advice(prefix_for(max_nodes))),
         );
     }
 }
@@ -54,10 +51,9 @@ pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let runs_pods = |roles: &[Role]| roles.iter().any(|role| *role != Role::LoadBalancer);
     let pools = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
     let max_nodes: u64 = pools.map(|p| p.node_range().1).sum();
-    let capacity = match per_node.checked_sub(net.prefix_len()) {
-        Some(bits) => 1u64 << bits,
-        None => 0,
-    };
+    let capacity = per_node
+        .checked_sub(net.prefix_len())
+        .map_or(0, |bits| 1u64 << bits);
     if capacity < max_nodes {
         let message = format!(
             "{net} has room for {capacity} nodes with a /{per_node} each, but the cluster can have \
@@ -65,14 +61,11 @@ pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         );
         let prefix =
             u32::from(per_node).saturating_sub(max_nodes.next_power_of_two().trailing_zeros());
+        let path = view.spec_path("kubernetes").field("podCidr");
         found.push(
-            Finding::error(
-                "pods-too-small",
-                &view.spec_path("kubernetes").field("podCidr"),
-                message,
-            )
-            .why("a node without a pod range of its own never becomes ready")
-            .fix(format!("use a prefix of /{prefix} or shorter")),
+            Finding::error("pods-too-small", &path, message)
+                .why("a node without a pod range of its own never becomes ready")
+                .fix(format!("use a prefix of /{prefix} or shorter")),
         );
     }
 }
@@ -96,17 +89,14 @@ pub(super) fn check_bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         "the mesh {} has more addresses than the pod range {} has /24 networks",
         view.spec.mesh.cidr, kubernetes.pod_cidr
     );
+    let path = view.spec_path("mesh").field("cidr");
     found.push(
-        Finding::error(
-            "bridge-pods-too-small",
-            &view.spec_path("mesh").field("cidr"),
-            message,
-        )
-        .why("the `bridge` plugin reserves one pod network for each mesh address")
-        .fix(format!(
-            "use a prefix of /{} or longer for the mesh",
-            32 - subnet_bits
-        )),
+        Finding::error("bridge-pods-too-small", &path, message)
+            .why("the `bridge` plugin reserves one pod network for each mesh address")
+            .fix(format!(
+                "use a prefix of /{} or longer for the mesh",
+                32 - subnet_bits
+            )),
     );
 }
 
@@ -116,28 +106,22 @@ pub(super) fn check_services(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     let path = view.spec_path("kubernetes").field("serviceCidr");
     if net.prefix_len() > SERVICE_PREFIX_MAX {
+        let message = format!("{net} is too small for services");
         found.push(
-            Finding::error(
-                "services-too-small",
-                &path,
-                format!("{net} is too small for services"),
-            )
-            .why("kubeadm gives its tenth address to cluster DNS")
-            .fix(format!(
-                "use a prefix of /{SERVICE_PREFIX_MAX} or shorter; /16 is usual"
-            )),
+            Finding::error("services-too-small", &path, message)
+                .why("kubeadm gives its tenth address to cluster DNS")
+                .fix(format!(
+                    "use a prefix of /{SERVICE_PREFIX_MAX} or shorter; /16 is usual"
+                )),
         );
     } else if net.prefix_len() < SERVICE_PREFIX_MIN {
+        let message = format!("{net} is too large for services");
         found.push(
-            Finding::error(
-                "services-too-large",
-                &path,
-                format!("{net} is too large for services"),
-            )
-            .why("API servers refuse service ranges of more than 20 bits")
-            .fix(format!(
-                "use a prefix of /{SERVICE_PREFIX_MIN} or longer; /16 is usual"
-            )),
+            Finding::error("services-too-large", &path, message)
+                .why("API servers refuse service ranges of more than 20 bits")
+                .fix(format!(
+                    "use a prefix of /{SERVICE_PREFIX_MIN} or longer; /16 is usual"
+                )),
         );
     }
 }
@@ -171,16 +155,13 @@ pub(super) fn check_provider_network(
         regions.collect::<Vec<_>>().join(", ")
     );
     let needed_prefix = (PRIVATE_PREFIX_MIN..net.prefix_len()).rev().find(fits);
+    let path = path.field("networkCidr");
     found.push(
-        Finding::error(
-            "provider-network-too-small",
-            &path.field("networkCidr"),
-            message,
-        )
-        .why("each region gets one network: a /24 for up to 251 nodes, a larger one for more")
-        .fix(match needed_prefix {
-            Some(prefix) => format!("use a prefix of /{prefix} or shorter"),
-            None => "make the node pools smaller".to_owned(),
-        }),
+        Finding::error("provider-network-too-small", &path, message)
+            .why("each region gets one network: a /24 for up to 251 nodes, a larger one for more")
+            .fix(match needed_prefix {
+                Some(prefix) => format!("use a prefix of /{prefix} or shorter"),
+                None => "make the node pools smaller".to_owned(),
+            }),
     );
 }

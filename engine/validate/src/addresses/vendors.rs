@@ -1,7 +1,7 @@
 //! Vendors' constraints on a provider's networks. Each region gets one network.
 
 use super::overlaps::nets_overlap;
-use crate::view::{ManifestView, with_paths};
+use crate::view::ManifestView;
 use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Provider, ProviderKind};
@@ -10,7 +10,7 @@ use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, max_machines, region_
 use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
+    for (path, provider) in view.providers() {
         let mut size_ranges = BTreeMap::<&str, (u64, u64)>::new();
         let pools = view.spec.node_pools.iter();
         for pool in pools.filter(|pool| pool.provider == provider.name) {
@@ -99,9 +99,8 @@ fn check_reserved_ranges(
 
 /// DigitalOcean refuses networks that overlap within an account, whatever their regions.
 fn check_digitalocean_accounts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
-    let providers = providers.filter(|(_, provider)| provider.kind == ProviderKind::Digitalocean);
-    let providers: Vec<_> = providers.collect();
+    let mut providers: Vec<_> = view.providers().collect();
+    providers.retain(|(_, provider)| provider.kind == ProviderKind::Digitalocean);
     let net = |provider: &Provider| provider.network_cidr.unwrap_or(PROVIDER_NETWORK);
     for (index, (path, b)) in providers.iter().enumerate() {
         let clashes = |a: &Provider| a.credentials == b.credentials && nets_overlap(net(a), net(b));

@@ -47,20 +47,18 @@ fn check_arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
             );
         }
         if name == "anonymous-auth" && value == "false" {
+            let message =
+                "health checks of the API server would fail without anonymous authentication";
             found.push(
-                Finding::error(
-                    "anonymous-auth-off",
-                    &arg_path,
-                    "health checks of the API server would fail without anonymous authentication",
-                )
-                .why(
-                    "kubelets and load balancers request `/livez` and `/readyz` without \
-                     credentials, and joining nodes read `cluster-info` in the same way",
-                )
-                .fix(
-                    "remove it: anonymous users can access little else, and \
-                     `authentication-config` can limit them to these paths",
-                ),
+                Finding::error("anonymous-auth-off", &arg_path, message)
+                    .why(
+                        "kubelets and load balancers request `/livez` and `/readyz` without \
+                         credentials, and joining nodes read `cluster-info` in the same way",
+                    )
+                    .fix(
+                        "remove it: anonymous users can access little else, and \
+                         `authentication-config` can limit them to these paths",
+                    ),
             );
         }
     }
@@ -91,14 +89,11 @@ fn check_oidc(oidc: &Oidc, path: &Path, found: &mut Vec<Finding>) {
     }
     let ca = oidc.ca.as_deref();
     if ca.is_some_and(|ca| !ca.contains("-----BEGIN CERTIFICATE-----")) {
+        let message = "this is not a certificate in PEM format";
         found.push(
-            Finding::error(
-                "oidc-ca-form",
-                &path.field("ca"),
-                "this is not a certificate in PEM format",
-            )
-            .why("the API server would not start")
-            .fix("write `ca: |`, and below it the text of the file with all its lines"),
+            Finding::error("oidc-ca-form", &path.field("ca"), message)
+                .why("the API server would not start")
+                .fix("write `ca: |`, and below it the text of the file with all its lines"),
         );
     }
 }

@@ -13,14 +13,11 @@ pub(super) fn validate(volumes: &[ExtraVolume], path: &Path, found: &mut Vec<Fin
             ("mountPath", &volume.mount_path),
         ] {
             if !value.starts_with('/') {
+                let message = format!("`{value}` is not an absolute path");
                 found.push(
-                    Finding::error(
-                        "volume-path-relative",
-                        &path.field(field),
-                        format!("`{value}` is not an absolute path"),
-                    )
-                    .why("the component would not start")
-                    .fix("begin it with `/`"),
+                    Finding::error("volume-path-relative", &path.field(field), message)
+                        .why("the component would not start")
+                        .fix("begin it with `/`"),
                 );
             }
         }

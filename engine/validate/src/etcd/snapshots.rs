@@ -30,25 +30,19 @@ fn check_backup(settings: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
         key.len() == AGE_KEY_LENGTH && key.starts_with("age1") && key.bytes().all(is_key_byte)
     };
     if settings.recipients.is_empty() || !settings.recipients.iter().all(is_public_key) {
+        let message = "backups need valid age public keys as recipients";
         found.push(
-            Finding::error(
-                "etcd-backup-recipients",
-                &path.field("recipients"),
-                "backups need valid age public keys as recipients",
-            )
+            Finding::error("etcd-backup-recipients", &path.field("recipients"), message)
             .why("backups contain all secrets of the cluster, so they are always encrypted")
             .fix("run `age-keygen -o key.txt` and write the public key that it prints, `age1...`"),
         );
     }
     if settings.keep == 0 {
+        let message = "no backup is kept";
         found.push(
-            Finding::error(
-                "etcd-backup-none-kept",
-                &path.field("keep"),
-                "no backup is kept",
-            )
-            .why("every backup would be deleted immediately")
-            .fix("write how many to keep, like `30`, or remove `backup`"),
+            Finding::error("etcd-backup-none-kept", &path.field("keep"), message)
+                .why("every backup would be deleted immediately")
+                .fix("write how many to keep, like `30`, or remove `backup`"),
         );
     }
 }
@@ -64,17 +58,14 @@ fn check_snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Find
         );
     }
     if schedule.keep == 0 {
+        let message = "no snapshot is kept";
         found.push(
-            Finding::error(
-                "etcd-snapshots-none-kept",
-                &path.field("keep"),
-                "no snapshot is kept",
-            )
-            .why("every snapshot would be deleted immediately")
-            .fix(
-                "write how many to keep, like `14`; to turn snapshots off, write `every: 0s` \
-                 instead",
-            ),
+            Finding::error("etcd-snapshots-none-kept", &path.field("keep"), message)
+                .why("every snapshot would be deleted immediately")
+                .fix(
+                    "write how many to keep, like `14`; to turn snapshots off, write `every: 0s` \
+                     instead",
+                ),
         );
     }
 }

@@ -23,23 +23,18 @@ fn check_entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 "clients cannot connect to the load balancers of `{}`, which have no public address",
                 pool.name
             );
+            let path = path.field("publicAddress");
             found.push(
-                Finding::error(
-                    "load-balancer-behind-nat",
-                    &path.field("publicAddress"),
-                    message,
-                )
-                .why("clients and DNS records use the public addresses of load balancers")
-                .fix("remove `publicAddress` from this pool"),
+                Finding::error("load-balancer-behind-nat", &path, message)
+                    .why("clients and DNS records use the public addresses of load balancers")
+                    .fix("remove `publicAddress` from this pool"),
             );
         }
     }
-    let balancers = view.spec.load_balancers.iter();
-    let mut listeners = balancers.flat_map(|it| &it.listeners);
     let control_planes = || view.pools_with_role(Role::ControlPlane);
     if control_planes().next().is_some()
         && control_planes().all(NodePool::is_private)
-        && !listeners.any(|it| it.kind == LbKind::Api)
+        && !view.listeners().any(|(_, it)| it.kind == LbKind::Api)
     {
         let message = "the Kubernetes API has no public address";
         found.push(
@@ -72,14 +67,11 @@ fn check_jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: 
     };
     if let Some(domain) = machines.single_point_of_failure(|it| it.is_public, need_jump_node) {
         let message = format!("the loss of {domain} leaves no jump node");
+        let path = view.spec_path("nodePools");
         found.push(
-            Finding::warning(
-                "jump-nodes-in-one-place",
-                &view.spec_path("nodePools"),
-                message,
-            )
-            .why("without a VPN, Quorate then cannot reach the private machines")
-            .fix("add a machine with a public address in another zone or at another provider"),
+            Finding::warning("jump-nodes-in-one-place", &path, message)
+                .why("without a VPN, Quorate then cannot reach the private machines")
+                .fix("add a machine with a public address in another zone or at another provider"),
         );
     }
 }

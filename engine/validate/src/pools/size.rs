@@ -37,13 +37,10 @@ pub(super) fn check_size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>)
     if let Some(bounds) = pool.autoscale {
         let path = path.field("autoscale");
         if bounds.max == 0 {
+            let message = "the pool can never have a node";
             found.push(
-                Finding::error(
-                    "pool-empty",
-                    &path.field("max"),
-                    "the pool can never have a node",
-                )
-                .fix("raise max to at least 1, or remove the pool"),
+                Finding::error("pool-empty", &path.field("max"), message)
+                    .fix("raise max to at least 1, or remove the pool"),
             );
         } else if bounds.min > bounds.max {
             let message = format!("min {} is more than max {}", bounds.min, bounds.max);

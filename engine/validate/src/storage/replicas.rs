@@ -1,7 +1,7 @@
 //! Checks that the data of workloads has a second replica, either in the storage or in a database's other pods.
 
 use crate::replication::CLOUDNATIVE_PG;
-use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
+use crate::view::{ManifestView, domain_name, error_or_warning};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Spread, Storage, WhenUnsatisfiable, Workload};
 use quorate_model::scheduling::spread_key;
@@ -9,8 +9,8 @@ use quorate_model::scheduling::spread_key;
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     check_databases(view, found);
     let non_databases = || {
-        let all = with_paths(view.spec_path("workloads"), &view.spec.workloads);
-        all.filter(|(_, it)| it.is_stateful() && !it.is_database())
+        view.workloads()
+            .filter(|(_, it)| it.is_stateful() && !it.is_database())
     };
     if let Some((path, workload)) = non_databases().find(|it| view.spec.has_local_volumes(it.1)) {
         found.push(unreplicated_data(view, &path, workload));
@@ -60,7 +60,7 @@ fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -
 /// If each volume has one replica, a database's data is spread only as widely as its pods.
 fn check_databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let domain = view.spec.resilience.survive.unwrap_or(Domain::Node);
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         let storage = view.spec.storage_of(workload);
         if storage.is_some_and(|it| it.replicas != 1)
             || !workload.is_database()

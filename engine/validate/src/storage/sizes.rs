@@ -3,7 +3,7 @@
 //! Only adds up sizes, without placing volumes: rejected volumes cannot fit, but accepted ones may not fit either.
 
 use super::lacks_domains;
-use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and, with_paths};
+use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{
     DataSet, DiskCapacity, Domain, NodePool, Storage, StorageEngine, Workload, replicas_fit,
@@ -20,7 +20,7 @@ const LOCAL_FIX: &str = "give worker nodes a larger `systemDisk`, or a machine t
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let count_before = found.len();
-    for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
+    for (path, workload) in view.workloads() {
         let Some(DataSet { size, .. }) = workload.data else {
             continue;
         };
