@@ -6,9 +6,9 @@
 //! their end. `«3:text #»` repeats a text with its number, `\s` is a space, and `\_` a no-break space. If the last
 //! column has no edits, the input is acceptable as it is.
 
+use crate::harness::{bare_program, root, text};
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
 
 /// Codes whose advice is a `quorate replay` command, which the tests of `chaos` and of the search run.
 const RUN_RESULT_CODES: [&str; 4] = [
@@ -25,10 +25,6 @@ struct Finding {
     is_error: bool,
     code: String,
     advice: String,
-}
-
-fn in_repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
 fn expanded(text: &str) -> String {
@@ -67,9 +63,9 @@ fn edited(mut text: String, edits: &str) -> String {
 }
 
 /// Writes the files and runs the command line. Returns the findings, and whether the command refused its input.
-fn run(text: &str) -> (Vec<Finding>, bool) {
+fn run(case: &str) -> (Vec<Finding>, bool) {
     let dir = tempfile::tempdir().unwrap();
-    let mut parts = text.split("\n--- ");
+    let mut parts = case.split("\n--- ");
     let line = parts.next().unwrap();
     for (name, content) in parts.map(|it| it.split_once('\n').unwrap_or((it, ""))) {
         let path = dir.path().join(name);
@@ -78,7 +74,7 @@ fn run(text: &str) -> (Vec<Finding>, bool) {
         fs::write(path, pieces.join(&0xff)).unwrap();
     }
     let (variables, arguments) = line.split_once("quorate ").unwrap();
-    let output = crate::bare_program()
+    let output = bare_program()
         .envs(variables.split(' ').filter_map(|it| it.split_once('=')))
         .args(arguments.split_whitespace())
         .args(arguments.starts_with("check ").then_some("--full"))
@@ -86,7 +82,7 @@ fn run(text: &str) -> (Vec<Finding>, bool) {
         .output()
         .unwrap();
     let mut found: Vec<Finding> = Vec::new();
-    for line in crate::simulated_cluster::text(&output).lines() {
+    for line in text(&output).lines() {
         if let Some((severity @ ("error" | "warning" | "note"), rest)) = line.split_once('[') {
             found.push(Finding {
                 is_error: severity == "error",
@@ -129,7 +125,7 @@ fn check_case(start: &str, case: &str) -> Option<String> {
 }
 
 fn assert_helps(name: &str) {
-    let text = fs::read_to_string(in_repository(&format!("cli/tests/advice/{name}.txt"))).unwrap();
+    let text = fs::read_to_string(root().join(format!("cli/tests/advice/{name}.txt"))).unwrap();
     let (start, cases) = text.split_once("--- cases\n").unwrap();
     let failures: Vec<_> = cases
         .lines()
@@ -180,9 +176,9 @@ fn advice_on_measured_round_trips_helps() {
 
 #[test]
 fn advice_of_every_code_is_followed() {
-    let tables = fs::read_dir(in_repository("cli/tests/advice")).unwrap();
+    let tables = fs::read_dir(root().join("cli/tests/advice")).unwrap();
     let tables = tables.map(|it| it.unwrap().path());
-    let tables = tables.chain([in_repository("engine/validate/src/advice.txt")]);
+    let tables = tables.chain([root().join("engine/validate/src/advice.txt")]);
     let cases: String = tables.map(|it| fs::read_to_string(it).unwrap()).collect();
     let followed = cases.lines().filter_map(|it| Some(it.split_once(" | ")?.0));
     let followed: BTreeSet<_> = followed

@@ -3,6 +3,7 @@
 mod baseline;
 mod formats;
 
+use crate::harness::{WorkDir, assert_has};
 use serde_json::{Value, json};
 
 const ZONE: &str = "topology.kubernetes.io/zone";
@@ -58,79 +59,35 @@ fn cluster(objects: &[Value]) -> Vec<Value> {
     [&["a1", "b1", "c1"].map(|name| node(name, 16)), objects].concat()
 }
 
-/// A temporary directory that contains the file `dump`.
-struct DumpDir(tempfile::TempDir);
-
-impl DumpDir {
-    fn with(objects: &[Value]) -> Self {
-        let dir = Self(tempfile::tempdir().unwrap());
-        dir.dump(objects);
-        dir
-    }
-
-    /// Writes `dump`, adding the pods' Deployments and the objects that show that a dump covers the whole cluster.
-    fn dump(&self, objects: &[Value]) {
-        let rest = [
-            json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration", "metadata": {"name": "none"}}),
-            json!({"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": "v1.apps"}}),
-            json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "done", "namespace": "kube-system"}, "status": {"phase": "Succeeded"}}),
-        ];
-        let items = [objects, &deployments(objects), &rest].concat();
-        self.write(
-            "dump",
-            &format!(
-                "{:#}",
-                json!({"apiVersion": "v1", "kind": "List", "items": items})
-            ),
-        );
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.0.path().join(name), text).unwrap();
-    }
-
-    fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.0.path().join(name)).unwrap()
-    }
-
-    fn json(&self, name: &str) -> Value {
-        serde_json::from_str(&self.read(name)).unwrap()
-    }
-
-    fn sarif_results(&self) -> Vec<Value> {
-        self.json("sarif")["runs"][0]["results"]
-            .as_array()
-            .unwrap()
-            .clone()
-    }
-
-    /// Runs the program, checks its exit code, and returns what it printed.
-    #[track_caller]
-    fn run(&self, line: &str, code: i32) -> String {
-        let mut command = crate::bare_program();
-        let output = command
-            .args(line.split(' '))
-            .current_dir(&self.0)
-            .output()
-            .unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(code), "{text}");
-        text
-    }
+/// Returns a temporary directory that contains the file `dump`.
+fn dir_with_dump(objects: &[Value]) -> WorkDir {
+    let dir = WorkDir::new();
+    write_dump(&dir, objects);
+    dir
 }
 
-/// Asserts that `text` contains `part`. Line breaks and column padding count as one space.
-#[track_caller]
-fn assert_has(text: &str, part: &str) {
-    let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
-    assert!(unwrapped.contains(part), "`{part}` is not in:\n{text}");
+/// Writes `dump`, adding the pods' Deployments and the objects that show that a dump covers the whole cluster.
+fn write_dump(dir: &WorkDir, objects: &[Value]) {
+    let rest = [
+        json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration", "metadata": {"name": "none"}}),
+        json!({"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": "v1.apps"}}),
+        json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "done", "namespace": "kube-system"}, "status": {"phase": "Succeeded"}}),
+    ];
+    let items = [objects, &deployments(objects), &rest].concat();
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
+    dir.write("dump", &format!("{list:#}"));
+}
+
+fn sarif_results(dir: &WorkDir) -> Vec<Value> {
+    let sarif = dir.json("sarif");
+    sarif["runs"][0]["results"].as_array().unwrap().clone()
 }
 
 #[test]
 fn advice_to_state_that_there_are_no_webhooks_helps() {
     let mut agent = pod("agent", "b1");
     agent["metadata"]["namespace"] = "kube-system".into();
-    let dir = DumpDir::with(&[]);
+    let dir = dir_with_dump(&[]);
     let bundle = json!(cluster(&[pod("web", "a1"), agent]));
     dir.write("dump", &bundle.to_string());
     assert_has(&dir.run("chaos dump", 3), "pass `--no-webhooks`");

@@ -4,27 +4,8 @@ mod coverage;
 #[cfg(feature = "live")]
 mod refresh;
 
+use crate::harness::{assert_contains, assert_exit, code, err, out, quorate};
 use std::fs;
-use std::path::Path;
-use std::process::{Output, Stdio};
-
-fn quorate(args: &[&str]) -> Output {
-    let mut command = crate::bare_program();
-    command.args(args).stdin(Stdio::null());
-    command.output().unwrap()
-}
-
-fn code(output: &Output) -> i32 {
-    output.status.code().unwrap()
-}
-
-fn out(output: &Output) -> &str {
-    std::str::from_utf8(&output.stdout).unwrap()
-}
-
-fn err(output: &Output) -> &str {
-    std::str::from_utf8(&output.stderr).unwrap()
-}
 
 const HEADER: &str =
     "provider,region,machine_type,price,per,spot_price,currency,date,source,evidence\n";
@@ -32,23 +13,14 @@ const HEADER: &str =
 #[test]
 fn data_check_accepts_the_included_tables() {
     let check = quorate(&["data", "check"]);
-    assert_eq!(code(&check), 0, "{}", err(&check));
-    for table in [
-        "assumptions",
-        "egress",
-        "incidents",
-        "machines",
-        "prices",
-        "rates",
-    ] {
-        assert!(
-            out(&check).lines().any(|line| line.starts_with(table)),
-            "{}",
-            out(&check)
-        );
+    assert_exit(&check, 0);
+    let tables = "assumptions egress incidents machines prices rates";
+    let listed = out(&check);
+    for table in tables.split(' ') {
+        assert!(listed.lines().any(|it| it.starts_with(table)), "{listed}");
     }
     let show = quorate(&["data", "show", "machines", "--provider", "hetzner"]);
-    assert_eq!(code(&show), 0);
+    assert_exit(&show, 0);
     assert!(
         out(&show).contains("cx33") && !out(&show).contains("m5.large"),
         "{}",
@@ -74,17 +46,11 @@ fn data_check_reports_every_error() {
     fs::write(dir.path().join("rtt.csv"), "measured by another command\n").unwrap();
     fs::write(dir.path().join("notes.txt"), "not a table").unwrap();
     let check = quorate(&["data", "check", dir.path().to_str().unwrap()]);
-    assert_eq!(code(&check), 1);
+    assert_exit(&check, 1);
     assert!(err(&check).contains("notes.txt is not read"));
     let text = out(&check);
-    assert!(
-        text.contains("machines.csv:2, price: `cheap` is not a number"),
-        "{text}"
-    );
-    assert!(
-        text.contains("prizes.csv:1: is not the name of a table"),
-        "{text}"
-    );
+    assert_contains(text, "machines.csv:2, price: `cheap` is not a number");
+    assert_contains(text, "prizes.csv:1: is not the name of a table");
     assert!(text.ends_with("2 mistakes\n"), "{text}");
     let nowhere = quorate(&["data", "check", "/nowhere/at/all"]);
     assert_eq!((code(&nowhere), out(&nowhere)), (1, ""));
@@ -98,17 +64,17 @@ fn data_check_names_files_that_are_not_read() {
     fs::write(dir.path().join("machines.csv.txt"), &rows).unwrap();
     fs::write(dir.path().join("README.md"), "where the prices are from").unwrap();
     let hidden = quorate(&["data", "check", own]);
-    assert_eq!(code(&hidden), 1);
+    assert_exit(&hidden, 1);
     let text = out(&hidden);
-    assert!(
-        text.contains("machines.csv.txt:1: is not the name of a table; save it as CSV"),
-        "{text}"
+    assert_contains(
+        text,
+        "machines.csv.txt:1: is not the name of a table; save it as CSV",
     );
     assert!(text.ends_with("1 mistake\n"), "{text}");
 
     fs::write(dir.path().join("MACHINES.CSV"), &rows).unwrap();
     let check = quorate(&["data", "check", own]);
-    assert_eq!(code(&check), 0, "{}", out(&check));
+    assert_exit(&check, 0);
     let warnings: Vec<&str> = err(&check).lines().collect();
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(
@@ -139,11 +105,10 @@ fn data_check_reads_files_of_spreadsheets() {
         .collect();
     fs::write(dir.path().join("machines.csv"), ansi).unwrap();
     let check = quorate(&["data", "check", own]);
-    assert_eq!(code(&check), 1);
-    assert!(
-        out(&check).contains("machines.csv:2: is not UTF-8, but probably Windows-1252"),
-        "{}",
-        out(&check)
+    assert_exit(&check, 1);
+    assert_contains(
+        out(&check),
+        "machines.csv:2: is not UTF-8, but probably Windows-1252",
     );
     assert!(out(&check).ends_with("\n1 mistake\n"), "{}", out(&check));
 }
@@ -164,26 +129,18 @@ fn data_update_shows_writes_and_applies_changes() {
         quorate(&args)
     };
     let unnamed = update(&["--yes"]);
-    assert_eq!(code(&unnamed), 1);
-    assert!(err(&unnamed).contains("--table"), "{}", err(&unnamed));
+    assert_exit(&unnamed, 1);
+    assert_contains(err(&unnamed), "--table");
 
     let refused = update(&["--table", "machines"]);
     assert_eq!(code(&refused), 130, "there is no terminal to ask");
-    assert!(
-        out(&refused).contains("hetzner fsn1 cx33: price 8.49 -> 9.99"),
-        "{}",
-        out(&refused)
-    );
-    assert!(
-        out(&refused).contains("static rack: new, price 120"),
-        "{}",
-        out(&refused)
-    );
+    assert_contains(out(&refused), "hetzner fsn1 cx33: price 8.49 -> 9.99");
+    assert_contains(out(&refused), "static rack: new, price 120");
     assert!(!data.exists(), "nothing is written without confirmation");
 
     assert_eq!(code(&update(&["--table", "machines", "--yes"])), 0);
     let again = update(&["--table", "machines", "--yes"]);
-    assert!(out(&again).contains("nothing to change"), "{}", out(&again));
+    assert_contains(out(&again), "nothing to change");
     let written = fs::read_to_string(data.join("machines.csv")).unwrap();
     assert_eq!(
         written.lines().count(),
@@ -209,33 +166,21 @@ fn data_update_reads_a_generated_price_list() {
     let go = "var p = map[string]map[string]float64{\n\t\"eu-central-1\": {\n\
         \t\t\"m5.large\": 0.123000, \"z1d.unheard\": 9.0,\n\t},\n}\n";
     fs::write(&list, go).unwrap();
-    let args = |date| {
-        vec![
-            "data",
-            "update-from",
-            list.to_str().unwrap(),
-            "--provider",
-            "aws",
-            "--date",
-            date,
-            "--source",
-            "a list",
-            "--data",
-            own.to_str().unwrap(),
-            "--yes",
-        ]
+    let (list, data) = (list.to_str().unwrap(), own.to_str().unwrap());
+    let update_from = |file: &str, date: &str| {
+        let command = ["data", "update-from", file, "--data", data, "--yes"];
+        let origin = ["--provider", "aws", "--date", date, "--source", "a list"];
+        quorate(&[command, origin].concat())
     };
-    let update = quorate(&args("2026-11-02"));
-    assert_eq!(code(&update), 0, "{}", err(&update));
+    let update = update_from(list, "2026-11-02");
+    assert_exit(&update, 0);
     let change = "aws eu-central-1 m5.large: price 0.115 -> 0.123, spot_price";
-    assert!(out(&update).contains(change), "{}", out(&update));
-    assert_eq!(code(&quorate(&args("yesterday"))), 1);
-    assert!(Path::new(&own).join("machines.csv").exists());
+    assert_contains(out(&update), change);
+    assert_eq!(code(&update_from(list, "yesterday")), 1);
+    assert!(own.join("machines.csv").exists());
     let nothing = dir.path().join("nothing.go");
     fs::write(&nothing, "package pricing\n").unwrap();
-    let mut args = args("2026-11-02");
-    args[2] = nothing.to_str().unwrap();
-    let empty = quorate(&args);
-    assert_eq!(code(&empty), 1);
-    assert!(err(&empty).contains("has no prices"), "{}", err(&empty));
+    let empty = update_from(nothing.to_str().unwrap(), "2026-11-02");
+    assert_exit(&empty, 1);
+    assert_contains(err(&empty), "has no prices");
 }

@@ -1,19 +1,16 @@
 //! End-to-end tests of manifests that extend others. The files come from `docs/guides/provisioning.md`.
 
-use crate::simulated_cluster::text;
-use serde_json::Value;
-use std::process::{Output, Stdio};
-use tempfile::TempDir;
+use crate::harness::{WorkDir, assert_contains, text};
+use std::process::Output;
 
 const PAGE: &str = include_str!("../../docs/guides/provisioning.md");
 
 /// A directory `clusters` with a file for each YAML block of the page that starts with a file name.
-struct Environments(TempDir);
+struct Environments(WorkDir);
 
 impl Environments {
     fn new() -> Self {
-        let all = Self(tempfile::tempdir().unwrap());
-        std::fs::create_dir(all.0.path().join("clusters")).unwrap();
+        let all = Self(WorkDir::new());
         for block in PAGE.split("```yaml\n# ").skip(1) {
             let (name, rest) = block.split_once('\n').unwrap();
             all.write(name, rest.split_once("```").unwrap().0);
@@ -22,20 +19,19 @@ impl Environments {
     }
 
     fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.0.path().join("clusters").join(name), text).unwrap();
+        self.0.write(&format!("clusters/{name}"), text);
     }
 
     fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.0.path().join("clusters").join(name)).unwrap()
+        self.0.read(&format!("clusters/{name}"))
     }
 
     fn run(&self, line: &str) -> Output {
-        let mut command = crate::bare_program();
-        command.args(line.split(' ')).current_dir(self.0.path());
+        let mut command = self.0.command(line);
         if line.contains("staging") {
             command.env("QUORATE_VAR_ZONE", "example.org");
         }
-        command.stdin(Stdio::null()).output().unwrap()
+        command.output().unwrap()
     }
 
     /// The file and the line of the first result in the SARIF of a run.
@@ -44,7 +40,7 @@ impl Environments {
             "chaos {arguments} --seeds 1 --sarif clusters/sarif"
         ));
         assert!(!output.status.success(), "{}", text(&output));
-        let sarif: Value = serde_json::from_str(&self.read("sarif")).unwrap();
+        let sarif = self.0.json("clusters/sarif");
         let place = &sarif["runs"][0]["results"][0]["locations"][0]["physicalLocation"];
         let file = place["artifactLocation"]["uri"].as_str().unwrap();
         let line = place["region"]["startLine"].as_u64().unwrap();
@@ -61,7 +57,7 @@ fn rendered_manifest_has_the_same_plan_as_its_files() {
     let all = Environments::new();
     for name in ["production", "staging"] {
         let printed = text(&all.run(&format!("check clusters/{name}.yaml")));
-        assert!(printed.contains("no errors, no warnings"), "{printed}");
+        assert_contains(&printed, "no errors, no warnings");
     }
     let rendered = String::from_utf8(all.run("render clusters/staging.yaml").stdout).unwrap();
     assert!(
@@ -75,11 +71,7 @@ fn rendered_manifest_has_the_same_plan_as_its_files() {
     });
     assert!(plans[0] == plans[1] && plans[0] != plans[2]);
     let job = all.run("chaos clusters/staging.yaml --kubernetes quorate --shards 2");
-    assert!(
-        text(&job).contains("path: clusters/base.yaml"),
-        "{}",
-        text(&job)
-    );
+    assert_contains(&text(&job), "path: clusters/base.yaml");
 }
 
 #[test]
@@ -89,11 +81,8 @@ fn errors_and_failures_are_shown_at_the_line_of_the_base() {
     all.write("base.yaml", &base.replace("region: fsn1", "region: 1"));
     let line = line_of(&base, "region: fsn1");
     let printed = text(&all.run("plan --offline clusters/staging.yaml"));
-    assert!(
-        printed.contains(&format!("clusters/base.yaml:{line}:")),
-        "{printed}"
-    );
-    assert!(printed.contains("region: 1"), "{printed}");
+    assert_contains(&printed, &format!("clusters/base.yaml:{line}:"));
+    assert_contains(&printed, "region: 1");
     let expected = ("clusters/base.yaml".to_owned(), line);
     assert_eq!(all.sarif_location("clusters/staging.yaml"), expected);
 
@@ -105,8 +94,8 @@ fn errors_and_failures_are_shown_at_the_line_of_the_base() {
 #[test]
 fn extends_stays_inside_the_repository_unless_a_flag_allows_more() {
     let all = Environments::new();
-    let clusters = all.0.path().join("clusters");
-    std::fs::rename(clusters.join("base.yaml"), all.0.path().join("base.yaml")).unwrap();
+    let clusters = all.0.join("clusters");
+    std::fs::rename(clusters.join("base.yaml"), all.0.join("base.yaml")).unwrap();
     std::os::unix::fs::symlink("../base.yaml", clusters.join("base.yaml")).unwrap();
     let renders = |flags: &str| {
         let output = all.run(&format!("render clusters/staging.yaml{flags}"));

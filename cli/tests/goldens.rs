@@ -3,18 +3,11 @@
 //! `quorate replay` runs its seed twice and reports if the two runs differ. Review a changed
 //! transcript (`cargo insta review`, or the `.snap.new` beside it) before you accept it.
 
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use crate::harness::{code, err, quorate, root};
+use std::path::PathBuf;
 
 /// The longest transcript that is still easy to read.
 const LINES_MAX: usize = 80;
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .parent()
-        .unwrap()
-        .to_path_buf()
-}
 
 /// Returns all scenarios except `ten-years`, whose two runs take minutes in an unoptimized build. A simulation test
 /// runs its first weeks.
@@ -28,18 +21,8 @@ fn scenarios() -> Vec<PathBuf> {
 }
 
 fn replay(file: &str, seed: u64) -> String {
-    let output = crate::bare_program()
-        .args(["replay", file, "--seed", &seed.to_string(), "--lines", "60"])
-        .current_dir(root())
-        .stdin(Stdio::null())
-        .output()
-        .unwrap();
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(
-        output.status.code(),
-        Some(0),
-        "{file} passes with seed {seed}: {stderr}"
-    );
+    let output = quorate(&["replay", file, "--seed", &seed.to_string(), "--lines", "60"]);
+    assert_eq!(code(&output), 0, "{file}, seed {seed}: {}", err(&output));
     String::from_utf8(output.stdout).unwrap()
 }
 

@@ -2,88 +2,58 @@
 //!
 //! `QUORATE_STARTERS=all` tries every combination of providers instead of a selection.
 
+use crate::harness::{WorkDir, assert_contains, assert_exit, err, text};
 use crate::killed_applies::clouds::SimulatedClouds;
 use crate::killed_applies::until_logins;
-use crate::simulated_cluster::text;
 use serde_json::Value;
-use std::path::Path;
-use std::process::{Output, Stdio};
-
-fn quorate(dir: &Path, args: &[&str]) -> Output {
-    let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(dir).stdin(Stdio::null());
-    command.output().unwrap()
-}
+use std::process::Output;
 
 #[test]
 fn init_writes_a_manifest_that_check_accepts_and_overwrites_nothing() {
-    let dir = tempfile::tempdir().unwrap();
-    let code = |args: &[&str]| quorate(dir.path(), args).status.code();
-    let init = ["init", "shop.yaml", "--provider", "hetzner"];
-    assert_eq!(code(&init), Some(0));
-    assert_eq!(code(&["check", "shop.yaml"]), Some(0));
-    assert_eq!(code(&["plan", "shop.yaml", "--offline"]), Some(2));
-    let written = std::fs::read_to_string(dir.path().join("shop.yaml")).unwrap();
-    assert!(written.contains("name: shop\n"), "{written}");
+    let dir = WorkDir::new();
+    dir.run("init shop.yaml --provider hetzner", 0);
+    dir.run("check shop.yaml", 0);
+    dir.run("plan shop.yaml --offline", 2);
+    let written = dir.read("shop.yaml");
+    assert_contains(&written, "name: shop\n");
 
-    let other = ["init", "shop.yaml", "--provider", "digitalocean"];
-    assert_eq!(code(&other), Some(1));
-    let kept = std::fs::read_to_string(dir.path().join("shop.yaml")).unwrap();
-    assert_eq!(kept, written);
+    dir.run("init shop.yaml --provider digitalocean", 1);
+    assert_eq!(dir.read("shop.yaml"), written);
 }
 
 #[test]
 #[cfg(feature = "reports")]
 fn sized_cluster_passes_check_and_survives_a_provider() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = WorkDir::new();
     let dump = include_str!("../src/init/sized/kubeadm.yaml");
-    let dump = dump.replace("replicas: 1", "replicas: 3");
-    std::fs::write(dir.path().join("dump.yaml"), dump).unwrap();
-    for (line, code) in [
-        ("init --from none.yaml --provider aws", 1),
-        ("init --from dump.yaml --provider libvirt", 1),
-        (
-            "init --from dump.yaml --provider hetzner,aws,gcp --zone example.com",
-            0,
-        ),
-        ("check cluster.yaml", 0),
-        (
-            "init other.yaml --from dump.yaml --provider exoscale,oci,verda",
-            0,
-        ),
-        ("check other.yaml", 0),
-        (
-            "chaos cluster.yaml --failure provider-hetzner --seed 1 --fail-on-unknown",
-            0,
-        ),
+    dir.write("dump.yaml", &dump.replace("replicas: 1", "replicas: 3"));
+    dir.run("init --from none.yaml --provider aws", 1);
+    dir.run("init --from dump.yaml --provider libvirt", 1);
+    for line in [
+        "init --from dump.yaml --provider hetzner,aws,gcp --zone example.com",
+        "check cluster.yaml",
+        "init other.yaml --from dump.yaml --provider exoscale,oci,verda",
+        "check other.yaml",
+        "chaos cluster.yaml --failure provider-hetzner --seed 1 --fail-on-unknown",
     ] {
-        let output = quorate(dir.path(), &Vec::from_iter(line.split(' ')));
-        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+        dir.run(line, 0);
     }
 }
 
 #[test]
 fn init_writes_nothing_that_check_would_refuse() {
-    let dir = tempfile::tempdir().unwrap();
-    let args = ["init", "--provider", "hetzner", "--name", "Shop!"];
-    let output = quorate(dir.path(), &args);
-    assert_eq!(output.status.code(), Some(1));
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(stderr.contains("name-not-a-dns-label"), "{stderr}");
-    assert!(!dir.path().join("cluster.yaml").exists());
+    let dir = WorkDir::new();
+    let output = dir.output("init --provider hetzner --name Shop!");
+    assert_exit(&output, 1);
+    assert_contains(err(&output), "name-not-a-dns-label");
+    assert!(!dir.join("cluster.yaml").exists());
 }
 
 #[test]
 fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
-    let dir = tempfile::tempdir().unwrap();
-    let init = [
-        "init",
-        "eu/shop.yaml",
-        "--provider=aws",
-        "--zone=example.org",
-    ];
-    assert!(quorate(dir.path(), &init).status.success());
-    let read = |name: &str| std::fs::read_to_string(dir.path().join("eu").join(name)).unwrap();
+    let dir = WorkDir::new();
+    dir.run("init eu/shop.yaml --provider=aws --zone=example.org", 0);
+    let read = |name: &str| dir.read(&format!("eu/{name}"));
     let written = format!("{}x-a: 1\nvariables: {{}}\n", read("shop.yaml"));
     let line = written.lines().next().unwrap();
     let named = line
@@ -102,18 +72,17 @@ fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
 /// The steps that need accounts are tested against simulated clouds, in `rehearse`.
 #[test]
 fn next_steps_work_for_two_clouds_and_bare_metal() {
-    let dir = tempfile::tempdir().unwrap();
-    let run = |line: &str| quorate(dir.path(), &Vec::from_iter(line.split_whitespace()));
-    let printed = text(&run(
-        "init --provider hetzner,digitalocean,bare-metal --host 192.0.2.1 --zone example.org",
-    ));
+    let dir = WorkDir::new();
+    let init =
+        "init --provider hetzner,digitalocean,bare-metal --host 192.0.2.1 --zone example.org";
+    let printed = dir.run(init, 0);
     for words in [
         "survives the loss of any one provider",
         "Failover is enabled",
         "Assumption: each existing host",
         "HCLOUD_TOKEN",
     ] {
-        assert!(printed.contains(words), "{printed}");
+        assert_contains(&printed, words);
     }
     let steps = printed
         .lines()
@@ -130,21 +99,18 @@ fn next_steps_work_for_two_clouds_and_bare_metal() {
         ]
     );
     for (step, (more, code)) in steps.iter().zip([("--seeds 1", 0), ("", 0), ("", 2)]) {
-        let output = run(&format!("{step} {more}"));
-        let printed = text(&output);
-        assert_eq!(output.status.code(), Some(code), "{printed}");
+        let printed = dir.run(&format!("{step} {more}"), code);
         assert!(!printed.contains("No price"), "{printed}");
     }
-    assert!(text(&run("validate")).contains("no errors, no warnings"));
+    dir.expect("validate", 0, "no errors, no warnings");
 }
 
 #[test]
 fn everything_in_a_starter_has_a_price() {
     let plan = |flags: &str| {
-        let dir = tempfile::tempdir().unwrap();
-        let init = format!("init --provider {flags}");
-        quorate(dir.path(), &Vec::from_iter(init.split(' ')));
-        text(&quorate(dir.path(), &["plan", "--offline"]))
+        let dir = WorkDir::new();
+        dir.run(&format!("init --provider {flags}"), 0);
+        text(&dir.output("plan --offline"))
     };
     for size in ["small", "medium", "large"] {
         let printed = plan(&format!(
@@ -157,7 +123,7 @@ fn everything_in_a_starter_has_a_price() {
         );
     }
     let printed = plan("static --host 192.0.2.1,192.0.2.2,192.0.2.3 --host-price 45.90EUR");
-    assert!(printed.contains("137.70 EUR"), "{printed}");
+    assert_contains(&printed, "137.70 EUR");
 }
 
 const CLOUDS: [&str; 5] = ["hetzner", "digitalocean", "aws", "gcp", "azure"];
@@ -173,16 +139,10 @@ fn combinations(all: &[&'static str]) -> Vec<Vec<&'static str>> {
 }
 
 /// Creates a starter manifest with `flags`, and returns the output of its suite and the output of `init`.
-fn run_starter_suite(flags: &str, more: &[&str]) -> (Output, String) {
-    let dir = tempfile::tempdir().unwrap();
-    let init: Vec<&str> = ["init"]
-        .into_iter()
-        .chain(flags.split_whitespace())
-        .collect();
-    let written = quorate(dir.path(), &init);
-    assert!(written.status.success(), "{flags}: {}", text(&written));
-    let chaos = [&["chaos", "--seeds", "1"], more].concat();
-    (quorate(dir.path(), &chaos), text(&written))
+fn run_starter_suite(flags: &str, more: &str) -> (Output, String) {
+    let dir = WorkDir::new();
+    let written = dir.run(&format!("init {flags}"), 0);
+    (dir.output(&format!("chaos --seeds 1 {more}")), written)
 }
 
 #[test]
@@ -208,7 +168,7 @@ fn starter_passes_its_own_suite() {
         all.push(flags);
     }
     all.retain(|flags| {
-        let (output, _) = run_starter_suite(flags, &[]);
+        let (output, _) = run_starter_suite(flags, "");
         println!("{flags}: {}", text(&output).lines().next().unwrap());
         !output.status.success()
     });
@@ -225,38 +185,29 @@ fn starter_that_cannot_lose_a_machine_says_so_and_its_suite_fails() {
         ),
         ("--load-balancers 2", "node-lb-aws", "- a load balancer"),
     ] {
-        let (output, written) =
-            run_starter_suite(&format!("--provider aws {flags}"), &["--failure", failure]);
+        let flags = format!("--provider aws {flags}");
+        let (output, written) = run_starter_suite(&flags, &format!("--failure {failure}"));
         assert!(
             written.contains("does not survive") && written.contains(expected),
             "{written}"
         );
-        assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+        assert_exit(&output, 1);
     }
 }
 
 /// Applies the starter manifest to simulated clouds, using the variables that they print, and destroys it. Their
 /// machines have no operating system, so the apply stops at the logins.
-fn rehearse(providers: &[&'static str], flags: &[&str]) {
+fn rehearse(providers: &[&'static str], flags: &str) {
     let clouds = SimulatedClouds::of(&[providers, &["cloudflare"]].concat(), 1, "faults: []");
     let (dir, named) = (clouds.dir(), providers.join(","));
     std::fs::create_dir(dir.join(".ssh")).unwrap();
     for (from, to) in [("key", "id_ed25519"), ("key.pub", "id_ed25519.pub")] {
         std::fs::rename(dir.join(from), dir.join(".ssh").join(to)).unwrap();
     }
-    let run = |args: &[&str]| {
-        let output = clouds.command(args).output().unwrap();
-        assert!(
-            output.status.success(),
-            "{named} {flags:?}: {}",
-            text(&output)
-        );
-    };
-    run(&[
-        &["init", "--provider", &named, "--zone", "example.org"],
-        flags,
-    ]
-    .concat());
+    let run = |line: &str| clouds.expect(line, 0);
+    run(&format!(
+        "init --provider {named} --zone example.org {flags}"
+    ));
     let written = std::fs::read_to_string(dir.join("cluster.yaml")).unwrap();
     let counts = written
         .lines()
@@ -269,7 +220,7 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         .filter(|line| !addons.iter().any(|it| line.contains(it)))
         .collect();
     std::fs::write(dir.join("cluster.yaml"), offline).unwrap();
-    run(&["providers", "test"]);
+    run("providers test");
     // No machine requests the agent, so any file works. Hashing the whole program would be slow.
     let apply = ["apply", "--yes", "--agent", "cluster.yaml"];
     let printed = until_logins(clouds.command(&apply), machines);
@@ -280,13 +231,10 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         "{printed}"
     );
     let destroy = ["destroy", "cluster.yaml", "--yes"];
-    let protected = text(&clouds.command(&destroy).output().unwrap());
+    let protected = text(&clouds.run(&destroy));
     let (_, code) = protected.split_once("`--confirm ").expect(&protected);
-    run(&[
-        &destroy[..],
-        &["--confirm", code.split('`').next().unwrap()],
-    ]
-    .concat());
+    let code = code.split('`').next().unwrap();
+    run(&format!("destroy cluster.yaml --yes --confirm {code}"));
     let mut left = clouds.resources();
     // The zone is expected to remain, and DigitalOcean creates a default network in each region.
     let stay = ["cloudflare zone", "digitalocean vpc default-"];
@@ -296,33 +244,22 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
 
 #[test]
 fn starter_is_rehearsed_at_exoscale_oci_verda_and_cloudrift() {
-    rehearse(
-        &["exoscale", "oci", "verda", "cloudrift"],
-        &["--workers", "4"],
-    );
+    rehearse(&["exoscale", "oci", "verda", "cloudrift"], "--workers 4");
 }
 
 #[test]
 fn default_types_and_regions_are_rehearsed_at_aws_azure_and_google_cloud() {
-    rehearse(&["aws", "azure", "gcp"], &[]);
+    rehearse(&["aws", "azure", "gcp"], "");
 }
 
 #[test]
 fn starter_is_rehearsed_at_simulated_clouds() {
-    let regions = [
-        "--region",
-        "ash,fsn1",
-        "--size",
-        "large",
-        "--control-planes",
-        "5",
-    ];
-    rehearse(&CLOUDS, &regions);
+    rehearse(&CLOUDS, "--region ash,fsn1 --size large --control-planes 5");
     // A rehearsal spends most of its time waiting, so several run at once.
     for some in combinations(&CLOUDS).chunks(8) {
         std::thread::scope(|scope| {
             for providers in some {
-                scope.spawn(move || rehearse(providers, &[]));
+                scope.spawn(move || rehearse(providers, ""));
             }
         });
     }

@@ -6,12 +6,11 @@
 
 pub(crate) mod clouds;
 
-use crate::simulated_cluster::text;
+use crate::harness::{kill, lines_of, send_signal, text};
 use clouds::SimulatedClouds;
 use quorate_manifest::time::Span;
 use quorate_model::random::Seed;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -51,15 +50,13 @@ fn kill_apply(clouds: &SimulatedClouds, number: u64) {
     let mut apply = clouds.command(&["apply", "shop.yaml", "--yes", "--full"]);
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
     let _watchdog = quorate_testing::Watchdog::start(&apply);
-    let printed = BufReader::new(apply.stderr.take().unwrap()).lines();
-    let mut printed = printed.map_while(Result::ok);
+    let mut printed = lines_of(apply.stderr.take());
     let after_plan = printed
         .by_ref()
         .skip_while(|line| !line.starts_with("Expected duration"));
     after_plan.take(1 + steps).for_each(drop);
     std::thread::sleep(Duration::from_nanos(pause.0));
-    apply.kill().unwrap();
-    apply.wait().unwrap();
+    kill(&mut apply);
 }
 
 /// Runs `apply` until every machine has been created and has refused the login.
@@ -73,16 +70,13 @@ pub(crate) fn until_logins(mut apply: Command, machines: usize) -> Result<String
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
     let (mut refused, mut all) = (BTreeSet::new(), String::new());
     let _watchdog = quorate_testing::Watchdog::start(&apply);
-    let printed = BufReader::new(apply.stderr.take().unwrap()).lines();
-    for line in printed.map_while(Result::ok) {
+    for line in lines_of(apply.stderr.take()) {
         let host = line.split_once("/host FAILED");
         let machine = host.and_then(|(before, _)| before.split_whitespace().next_back());
         let is_last = machine.is_some_and(|machine| refused.insert(machine.to_owned()))
             && refused.len() == machines;
         if is_last {
-            let id = apply.id().to_string();
-            let sent = Command::new("kill").args(["-s", "INT", &id]).status();
-            assert!(sent.unwrap().success());
+            send_signal(&apply, "INT");
         }
         all.push_str(&line);
         all.push('\n');
@@ -116,8 +110,7 @@ fn kill_and_repair(number: u64, expected: &[String]) -> KilledApply {
     let repaired = apply_to_the_end(&clouds);
     let created = clouds.resources();
     let missing = surplus(expected, &created);
-    let destroyed = clouds.command(&["destroy", "shop.yaml", "--yes"]).output();
-    let destroyed = destroyed.unwrap();
+    let destroyed = clouds.run(&["destroy", "shop.yaml", "--yes"]);
     let mut orphans = clouds.resources();
     if !destroyed.status.success() {
         orphans.push(text(&destroyed));

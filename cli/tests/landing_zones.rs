@@ -2,9 +2,9 @@
 //!
 //! A script stands in for ssh and the machines. It cannot run kubeadm, so the machines only form a mesh.
 
+use crate::harness::{assert_exit, exits_with};
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::text;
-use crate::stopped_machines::{AZURE_MACHINES, apply, path_in, with_machines};
+use crate::stopped_machines::{AZURE_VERSION, apply, azure_machine, google_machine, with_machines};
 use serde_json::{Value, json};
 
 const GUIDE: &str = include_str!("../../docs/guides/company-accounts.md");
@@ -47,8 +47,7 @@ fn write(clouds: &SimulatedClouds, manifest: &Value) {
 }
 
 fn converge(clouds: &SimulatedClouds) {
-    let output = apply(clouds).output().unwrap();
-    assert!(output.status.success(), "{}", text(&output));
+    exits_with(0, &mut apply(clouds));
 }
 
 fn inspect(clouds: &SimulatedClouds, vendor: &str, what: &str) -> Value {
@@ -69,26 +68,14 @@ fn delete_machines(clouds: &SimulatedClouds) {
     let terminate =
         format!("Action=TerminateInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
     clouds.send("aws", "POST /", &terminate);
-    let list = clouds.send(
-        "gcp",
-        "GET /compute/v1/projects/lab/aggregated/instances",
-        "",
-    );
-    let google = path_in(&list, "/projects/", "shop-gcp-1");
+    let google = google_machine(clouds, "shop-gcp-1");
     clouds.send("gcp", &format!("DELETE /compute/v1{google}"), "");
-    let version = "api-version=2026-04-01";
-    let list = clouds.send("azure", &format!("GET {AZURE_MACHINES}?{version}"), "");
-    let azure = path_in(&list, "/subscriptions/", "shop-azure-1");
-    clouds.send("azure", &format!("DELETE {azure}?{version}"), "");
+    let azure = azure_machine(clouds, "shop-azure-1");
+    clouds.send("azure", &format!("DELETE {azure}?{AZURE_VERSION}"), "");
     for vendor in LANDING_ZONES {
         std::fs::remove_dir_all(clouds.dir().join(format!("machines/shop_{vendor}_1"))).unwrap();
     }
-    let are_gone = || {
-        clouds
-            .machines()
-            .iter()
-            .all(|(_, state)| state == "terminated")
-    };
+    let are_gone = || clouds.machines().iter().all(|it| it.1 == "terminated");
     quorate_testing::wait_until("the machines are gone", are_gone);
 }
 
@@ -120,15 +107,10 @@ fn documented_manifest_is_created_changed_repaired_and_destroyed() {
     let machines = clouds.machines();
     assert_eq!(machines.len(), 3);
     for vendor in LANDING_ZONES {
-        assert_eq!(
-            inspect(&clouds, vendor, "machines")["machines"][0]["public"],
-            Value::Null
-        );
-        assert_eq!(
-            machine_labels(&clouds, vendor)["cost-center"],
-            "shop",
-            "{vendor}"
-        );
+        let listed = inspect(&clouds, vendor, "machines");
+        assert_eq!(listed["machines"][0]["public"], Value::Null);
+        let labels = machine_labels(&clouds, vendor);
+        assert_eq!(labels["cost-center"], "shop", "{vendor}");
     }
 
     for provider in manifest["spec"]["providers"].as_array_mut().unwrap() {
@@ -153,18 +135,10 @@ fn documented_manifest_is_created_changed_repaired_and_destroyed() {
     let mut successors = clouds.machines();
     successors.retain(|(_, state)| state != "terminated");
     assert_eq!(successors.len(), 3);
-    assert!(
-        successors
-            .iter()
-            .zip(&machines)
-            .all(|(new, old)| new.0 != old.0)
-    );
+    let mut pairs = successors.iter().zip(&machines);
+    assert!(pairs.all(|(new, old)| new.0 != old.0));
 
-    let destroyed = clouds
-        .command(&["destroy", "shop.yaml", "--yes"])
-        .output()
-        .unwrap();
-    assert!(destroyed.status.success(), "{}", text(&destroyed));
+    clouds.expect("destroy shop.yaml --yes", 0);
     assert_eq!(clouds.resources(), [""; 0]);
     assert_eq!(company(), before);
 }
@@ -181,13 +155,9 @@ fn manifest_without_the_settings_is_denied_before_anything_is_created() {
         pool.retain(|field, _| !["publicAddress", "secureBoot"].contains(&field.as_str()));
     }
     let clouds = start(&manifest);
-    let tested = clouds
-        .command(&["providers", "test", "shop.yaml"])
-        .output()
-        .unwrap();
+    let tested = clouds.run(&["providers", "test", "shop.yaml"]);
     for output in [tested, apply(&clouds).output().unwrap()] {
-        let printed = text(&output);
-        assert_eq!(output.status.code(), Some(1), "{printed}");
+        let printed = assert_exit(&output, 1);
         let policies = [
             "service control policy",
             "vmExternalIpAccess",

@@ -4,7 +4,8 @@ mod forget;
 mod guide;
 mod state;
 
-use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
+use crate::harness::{assert_contains, assert_exit, exits_with, out, send_signal, text};
+use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest};
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::process::{Command, Output, Stdio};
@@ -14,53 +15,37 @@ use std::time::{Duration, Instant};
 fn apply_reports_problems_before_the_first_change() {
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "no-such-type"));
-    let refused = cluster.run(&["apply", "shop.yaml", "--yes"]);
-    assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
-    assert!(
-        text(&refused).contains("no-such-type"),
-        "{}",
-        text(&refused)
-    );
+    let refused = cluster.expect("apply shop.yaml --yes", 1);
+    assert_contains(&refused, "no-such-type");
     cluster.write(&manifest(1, "cx23"));
-    let asked = cluster.run(&["apply", "shop.yaml"]);
-    assert_eq!(asked.status.code(), Some(130), "{}", text(&asked));
-    assert!(text(&asked).contains("--yes"), "{}", text(&asked));
+    let asked = cluster.expect("apply shop.yaml", 130);
+    assert_contains(&asked, "--yes");
     let plan = cluster.run(&["plan", "shop.yaml", "--json"]);
-    assert_eq!(plan.status.code(), Some(2), "{}", text(&plan));
+    assert_exit(&plan, 2);
     // PowerShell's `>` writes UTF-16.
     let save = |name: &str, output: &Output| {
-        let text = std::str::from_utf8(&output.stdout).unwrap();
+        let text = out(output);
         let units = format!("\u{feff}{text}").encode_utf16().collect::<Vec<_>>();
         let bytes: Vec<u8> = units.into_iter().flat_map(u16::to_le_bytes).collect();
         std::fs::write(cluster.dir.path().join(name), bytes).unwrap();
     };
     save("plan.json", &plan);
     cluster.write(&manifest(2, "cx23"));
-    let stale = cluster.run(&["apply", "shop.yaml", "--plan", "plan.json"]);
-    assert_eq!(stale.status.code(), Some(1), "{}", text(&stale));
-    assert!(text(&stale).contains("stale"), "{}", text(&stale));
+    let stale = cluster.expect("apply shop.yaml --plan plan.json", 1);
+    assert_contains(&stale, "stale");
     let status = cluster.run(&["status", "shop.yaml", "--json"]);
-    assert_eq!(status.status.code(), Some(2), "{}", text(&status));
+    assert_exit(&status, 2);
     assert!(!text(&status).contains("\"runs"), "nothing was created");
     save("seen.json", &status);
-    for (file, code, expected) in [
-        ("seen.json", 2, "starting from the saved observation"),
-        (
-            "plan.json",
-            1,
-            "plan.json is a saved plan, not an observation",
-        ),
-    ] {
-        let plan = cluster.run(&["plan", "shop.yaml", "--observed", file]);
-        assert_eq!(plan.status.code(), Some(code), "{}", text(&plan));
-        assert!(text(&plan).contains(expected), "{}", text(&plan));
-    }
+    let planned = cluster.expect("plan shop.yaml --observed seen.json", 2);
+    assert_contains(&planned, "starting from the saved observation");
+    let refused = cluster.expect("plan shop.yaml --observed plan.json", 1);
+    assert_contains(&refused, "plan.json is a saved plan, not an observation");
 }
 
 #[test]
 fn interrupt_before_the_first_change_ends_at_once() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
+    let cluster = SimulatedCluster::with_machines(1);
     for args in [
         &["status", "shop.yaml"][..],
         &["apply", "shop.yaml", "--yes"],
@@ -73,13 +58,11 @@ fn interrupt_before_the_first_change_ends_at_once() {
         let child = child.stderr(Stdio::piped()).spawn().unwrap();
         // The program is now waiting for a response.
         let _connection = hanging.accept().unwrap();
-        let id = child.id().to_string();
-        let sent = Command::new("kill").args(["-s", "INT", &id]).status();
-        assert!(sent.unwrap().success());
+        send_signal(&child, "INT");
         let started = Instant::now();
         let _watchdog = quorate_testing::Watchdog::start(&child);
         let ended = child.wait_with_output().unwrap();
-        assert_eq!(ended.status.code(), Some(130), "{}", text(&ended));
+        assert_exit(&ended, 130);
         assert!(text(&ended).contains("nothing was changed"));
         // A request may last for 40 s.
         assert!(started.elapsed() < Duration::from_secs(30));
@@ -88,8 +71,7 @@ fn interrupt_before_the_first_change_ends_at_once() {
 
 #[test]
 fn interrupt_at_the_prompt_changes_nothing() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
+    let cluster = SimulatedCluster::with_machines(1);
     // `script` provides a terminal, and passes on its own input as keystrokes.
     let line = format!("{} apply shop.yaml", env!("CARGO_BIN_EXE_quorate"));
     let mut terminal = Command::new("script");
@@ -116,10 +98,7 @@ fn interrupt_at_the_prompt_changes_nothing() {
     shown.read_to_end(&mut printed).unwrap();
     let printed = String::from_utf8_lossy(&printed);
     assert_eq!(terminal.wait().unwrap().code(), Some(130), "{printed}");
-    assert!(
-        printed.contains("Stopped: nothing was changed."),
-        "{printed}"
-    );
+    assert_contains(&printed, "Stopped: nothing was changed.");
 }
 
 #[test]
@@ -129,12 +108,10 @@ fn apply_ends_with_a_summary_and_next_commands() {
         "apiVersion: quorate.dev/v1\nkind: Cluster\nmetadata: { name: shop }\nspec:\n  \
          providers: [{ name: lab, type: static }]\n  nodePools: []\n",
     );
-    let unasked = cluster.run(&["apply", "shop.yaml", "--json"]);
-    assert_eq!(unasked.status.code(), Some(64), "{}", text(&unasked));
-    assert!(text(&unasked).contains("--yes"), "{}", text(&unasked));
+    let unasked = cluster.expect("apply shop.yaml --json", 64);
+    assert_contains(&unasked, "--yes");
     let done = cluster.run(&["apply", "shop.yaml", "--yes", "--state", "my state"]);
-    assert_eq!(done.status.code(), Some(0), "{}", text(&done));
-    let printed = text(&done);
+    let printed = assert_exit(&done, 0);
     for command in ["status", "destroy"] {
         let line = printed
             .lines()
@@ -143,7 +120,7 @@ fn apply_ends_with_a_summary_and_next_commands() {
         assert_eq!(line.1, " shop.yaml --state 'my state'");
     }
     let gone = cluster.run(&["destroy", "--state", "my state", "--yes", "--json"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
+    assert_exit(&gone, 0);
     let json: serde_json::Value = serde_json::from_slice(&gone.stdout).unwrap();
     assert_eq!(json["ending"], "Converged", "{json}");
     assert!(json["removed"].is_object(), "{json}");
@@ -158,7 +135,7 @@ fn plan_warns_about_disks_that_it_does_not_create() {
         .replace("debian-12", "debian-12-x64");
     cluster.write(&droplets.replace("count: 1", "count: 1, disks: [{ size: 10Gi }]"));
     let printed = text(&cluster.run(&["plan", "shop.yaml"]));
-    assert!(printed.contains("cannot add `disks`"), "{printed}");
+    assert_contains(&printed, "cannot add `disks`");
     cluster.write(&droplets);
     let printed = text(&cluster.run(&["plan", "shop.yaml"]));
     assert!(!printed.contains("`disks`"), "{printed}");
@@ -171,14 +148,13 @@ fn apply_checks_local_files_before_the_first_change() {
                       storage: { engine: longhorn, replicas: 1, spread: node, manifest: lh.yaml }\n";
     let machines = manifest(1, "cx23").replace("count:", "roles: [control-plane, worker], count:");
     cluster.write(&(machines + kubernetes));
-    let refused = cluster.run(&["apply", "shop.yaml", "--yes"]);
-    assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
+    let refused = cluster.expect("apply shop.yaml --yes", 1);
     for wrong in [
         "spec.kubernetes.packages.directory: releases has no bin/kubeadm, no bin/kubelet",
         "spec.kubernetes.cni.manifest: the Cilium project publishes no static manifest",
         "spec.storage.manifest: lh.yaml: No such file",
     ] {
-        assert!(text(&refused).contains(wrong), "{}", text(&refused));
+        assert_contains(&refused, wrong);
     }
     let status = cluster.run(&["status", "shop.yaml", "--json"]);
     assert!(!text(&status).contains("\"runs"), "nothing was created");
@@ -192,18 +168,13 @@ fn digitalocean_accepts_tokens_of_the_vendors_tools() {
         .replace("provider: htz, region: fsn1", "provider: do, region: fra1")
         .replace("debian-12", "debian-12-x64");
     cluster.write(&own.replace(", credentials: { env: QTOKEN }", ""));
-    let no_token = cluster.run(&["plan", "shop.yaml"]);
-    assert_eq!(no_token.status.code(), Some(1), "{}", text(&no_token));
-    let printed = text(&no_token);
-    assert!(printed.contains("DIGITALOCEAN_TOKEN"), "{printed}");
+    assert_contains(&cluster.expect("plan shop.yaml", 1), "DIGITALOCEAN_TOKEN");
     for name in ["DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN"] {
         let mut plan = cluster.command(&["plan", "shop.yaml"]);
-        let plan = plan.env(name, TOKEN).output().unwrap();
-        assert_eq!(plan.status.code(), Some(2), "{name}: {}", text(&plan));
+        exits_with(2, plan.env(name, TOKEN));
     }
     cluster.write(&own);
     cluster.kill_apply_after(1);
-    let gone = cluster.run(&["destroy", "shop.yaml", "--yes"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
-    assert!(text(&gone).contains("delete shop/w/1"), "{}", text(&gone));
+    let gone = cluster.expect("destroy shop.yaml --yes", 0);
+    assert_contains(&gone, "delete shop/w/1");
 }

@@ -1,14 +1,14 @@
 //! Tests that `plan`, `apply` and `providers test` print the account of each login, and stop if an account is wrong.
 
+use crate::harness::{assert_contains, assert_exit, out, split, text};
 use crate::killed_applies::clouds::{MACHINES, SimulatedClouds};
 use crate::killed_applies::until_logins;
-use crate::simulated_cluster::text;
 
 #[test]
 fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
     let clouds = SimulatedClouds::start(1, "faults: []");
     let run = |line: &str, variables: &[(&str, &str)]| {
-        let mut command = clouds.command(&line.split(' ').collect::<Vec<_>>());
+        let mut command = clouds.command(&split(line));
         command.envs(variables.iter().copied()).output().unwrap()
     };
     let named = [
@@ -25,8 +25,7 @@ fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
 
     let exported = run("state export --state .quorate/shop", &[]);
     std::fs::write(clouds.dir().join("state.json"), exported.stdout).unwrap();
-    let imported = run("state import state.json --state copy", &[]);
-    assert!(imported.status.success(), "{}", text(&imported));
+    clouds.expect("state import state.json --state copy", 0);
     let other = [("GOOGLE_CLOUD_PROJECT", "sandbox")];
     let objects = clouds.resources();
     for line in [
@@ -37,16 +36,9 @@ fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
     ] {
         let output = run(line, &other);
         let first = "error: provider gcp: the login is for the project sandbox, but the cluster is in the project ";
-        assert!(
-            text(&output).starts_with(first),
-            "{line}: {}",
-            text(&output)
-        );
-        assert_eq!(
-            (output.status.code(), &*output.stdout),
-            (Some(1), &b""[..]),
-            "{line}"
-        );
+        let printed = assert_exit(&output, 1);
+        assert!(printed.starts_with(first), "{line}: {printed}");
+        assert_eq!(out(&output), "", "{line}");
     }
     assert_eq!(clouds.resources(), objects);
 
@@ -57,12 +49,9 @@ fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
     ];
     quorate_testing::write_program(&clouds.dir().join("bin/aws"), "#!/bin/sh\nexit 1");
     let output = run("plan shop.yaml", &role);
-    assert!(
-        text(&output).starts_with("error: provider aws: "),
-        "{}",
-        text(&output)
-    );
-    assert_eq!((output.status.code(), &*output.stdout), (Some(1), &b""[..]));
+    let printed = assert_exit(&output, 1);
+    assert!(printed.starts_with("error: provider aws: "), "{printed}");
+    assert_eq!(out(&output), "");
     let without = text(&run("apply shop.yaml --lost-provider aws", &role));
-    assert!(without.contains("Provider gcp uses"), "{without}");
+    assert_contains(&without, "Provider gcp uses");
 }

@@ -5,6 +5,7 @@ mod answer;
 mod data;
 mod environments;
 mod goldens;
+mod harness;
 mod imported;
 mod init;
 mod installed;
@@ -31,15 +32,3 @@ mod standby;
 mod stopped_machines;
 mod suite;
 mod support;
-
-use std::process::Command;
-
-/// Returns a command for the program that is isolated from the user's cloud accounts, settings and terminal width.
-fn bare_program() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    command.env_clear().env("HOME", "/nonexistent");
-    for name in ["PATH", "TMPDIR"] {
-        command.envs(std::env::var_os(name).map(|value| (name, value)));
-    }
-    command
-}

@@ -1,5 +1,6 @@
 //! Runs two name servers as processes, with the adapter that writes the same records to both.
 
+use crate::harness::bare_program;
 use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RecordType};
 use quorate_adapter_contract::{ProviderAdapter as _, ProviderInstance};
@@ -35,10 +36,9 @@ impl Drop for Server {
 
 /// Starts `quorate dns serve` as `docs/guides/load-balancers.md` describes it.
 fn serve(directory: &Path) -> Server {
-    let mut child = crate::bare_program()
+    let mut child = bare_program()
         .args(["dns", "serve", "--listen=127.0.0.1:0", "--json"])
         .arg(format!("--config={}/zones.json", directory.display()))
-        .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();

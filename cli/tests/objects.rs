@@ -1,20 +1,11 @@
 //! Tests `quorate objects`, which prints the Kubernetes objects that are derived from a manifest.
 
+use crate::harness::{assert_contains, assert_exit, err, quorate};
 use serde_json::Value;
-use std::path::Path;
-use std::process::{Output, Stdio};
-
-fn quorate(args: &[&str]) -> Output {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let mut command = crate::bare_program();
-    command.args(args).current_dir(root).stdin(Stdio::null());
-    command.output().unwrap()
-}
 
 fn out(args: &[&str]) -> String {
     let output = quorate(args);
-    let stderr_text = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(0), "{stderr_text}");
+    assert_exit(&output, 0);
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -40,18 +31,15 @@ fn objects_filters_by_kind() {
     let storage = out(&["objects", THREE, "--only", "storage"]);
     let workloads = out(&["objects", THREE, "--only", "workloads"]);
     assert_eq!(all, storage.clone() + &workloads);
-    assert!(storage.contains("kind: StorageClass"), "{storage}");
-    assert!(
-        workloads.contains("kind: PodDisruptionBudget"),
-        "{workloads}"
-    );
+    assert_contains(&storage, "kind: StorageClass");
+    assert_contains(&workloads, "kind: PodDisruptionBudget");
     assert!(!workloads.contains("StorageClass"), "{workloads}");
 }
 
 #[test]
 fn objects_refuses_an_invalid_manifest() {
     let output = quorate(&["objects", "Cargo.toml"]);
-    assert_eq!(output.status.code(), Some(1));
+    assert_exit(&output, 1);
     assert!(output.stdout.is_empty());
-    assert!(String::from_utf8_lossy(&output.stderr).contains("Cargo.toml"));
+    assert!(err(&output).contains("Cargo.toml"));
 }

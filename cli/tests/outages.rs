@@ -1,9 +1,8 @@
 //! `quorate status` while a simulated provider is degraded, and then down.
 
+use crate::harness::{assert_contains, assert_exit, kill, lines_of, text};
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::text;
 use crate::stopped_machines::converged;
-use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -30,7 +29,7 @@ fn status_names_the_cause_and_does_not_wait_for_a_provider_that_hangs() {
     let output = status.env("AWS_ENDPOINT_URL", endpoint).output().unwrap();
     let (took, printed) = (started.elapsed(), text(&output));
     assert!(took < Duration::from_secs(10), "{took:?}: {printed}");
-    assert_eq!(output.status.code(), Some(2), "{printed}");
+    assert_exit(&output, 2);
     assert!(
         printed.starts_with("Provider aws has been unreachable."),
         "{printed}"
@@ -39,7 +38,7 @@ fn status_names_the_cause_and_does_not_wait_for_a_provider_that_hangs() {
         "could not be fully observed: 3 nodes, 1 with a problem",
         "its API did not respond in time",
     ] {
-        assert!(printed.contains(words), "{printed}");
+        assert_contains(&printed, words);
     }
     for words in [
         "credentials",
@@ -60,17 +59,14 @@ fn watch_notices_loss(clouds: &SimulatedClouds) {
         .spawn()
         .unwrap();
     let _watchdog = quorate_testing::Watchdog::start(&watch);
-    let mut lines = BufReader::new(watch.stdout.take().unwrap())
-        .lines()
-        .map(Result::unwrap);
+    let mut lines = lines_of(watch.stdout.take());
     let healthy = lines.next();
     // One of three small pings returns, after 900 ms. No large ping returns.
     set(clouds, "pings", "3 1 0 900 900");
     let lossy = lines
         .take(3)
         .find(|it| it.contains("Node a/1 has lost 67% of its packets"));
-    watch.kill().unwrap();
-    watch.wait().unwrap();
+    kill(&mut watch);
     assert!(healthy.unwrap().contains(r#""incidents":[]"#));
     assert!(!lossy.expect("the watch reports the loss").contains("MTU"));
 }

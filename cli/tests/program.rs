@@ -10,9 +10,11 @@ mod measured_data;
 mod own_objects;
 mod plan;
 
+use crate::harness::{
+    assert_contains, assert_exit, code, command_in, err, out, quorate, root, split,
+};
 use std::io::{Read as _, Write as _};
-use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 const GOOD: &str = "scenarios/manifests/three-clouds.yaml";
 
@@ -39,20 +41,8 @@ spec:
       roles: [control-plane]
 ";
 
-/// Runs the program at the root of the workspace, without a terminal.
-fn quorate(args: &[&str]) -> Output {
-    command(args).output().unwrap()
-}
-
-fn command(args: &[&str]) -> Command {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let mut command = crate::bare_program();
-    command.args(args).current_dir(root).stdin(Stdio::null());
-    command
-}
-
 fn with_input(args: &[&str], input: &[u8]) -> Output {
-    let mut command = command(args);
+    let mut command = command_in(root(), args);
     command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -63,29 +53,17 @@ fn with_input(args: &[&str], input: &[u8]) -> Output {
     child.wait_with_output().unwrap()
 }
 
-fn code(output: &Output) -> i32 {
-    output.status.code().unwrap()
-}
-
-fn out(output: &Output) -> &str {
-    std::str::from_utf8(&output.stdout).unwrap()
-}
-
-fn err(output: &Output) -> &str {
-    std::str::from_utf8(&output.stderr).unwrap()
-}
-
 #[test]
 fn help_lists_commands_and_exit_codes() {
     let help = quorate(&["--help"]);
-    assert_eq!(code(&help), 0);
+    assert_exit(&help, 0);
     insta::assert_snapshot!("help", out(&help));
     for command in [
         "check", "schema", "plan", "apply", "destroy", "status", "state", "adopt", "forget",
         "mesh", "sim", "chaos", "replay",
     ] {
         let help = quorate(&[command, "--help"]);
-        assert_eq!(code(&help), 0);
+        assert_exit(&help, 0);
         insta::assert_snapshot!(format!("help_{command}"), out(&help));
     }
 }
@@ -102,17 +80,16 @@ fn missing_default_manifest_is_named() {
 
 #[test]
 fn wrong_command_line_exits_with_64() {
-    let lines: [&[&str]; 7] = [
-        &[],
-        &["paint"],
-        &["check"],
-        &["chaos", "a.yaml", "--seed", "1", "--seeds", "2"],
-        &["chaos", "a.yaml", "--seeds", "0"],
-        &["chaos", "a.yaml", "--jobs", "0"],
-        &["plan", "a.yaml", "--json", "--dot"],
-    ];
-    for line in lines {
-        let output = quorate(line);
+    for line in [
+        "",
+        "paint",
+        "check",
+        "chaos a.yaml --seed 1 --seeds 2",
+        "chaos a.yaml --seeds 0",
+        "chaos a.yaml --jobs 0",
+        "plan a.yaml --json --dot",
+    ] {
+        let output = quorate(&split(line));
         assert_eq!(code(&output), 64, "{line:?}");
         assert!(
             out(&output).is_empty() && err(&output).contains("--help"),
@@ -125,7 +102,7 @@ fn wrong_command_line_exits_with_64() {
 fn schema_prints_valid_json_schemas() {
     for (of, id) in [("manifest", "cluster.json"), ("scenario", "scenario.json")] {
         let output = quorate(&["schema", of]);
-        assert_eq!(code(&output), 0);
+        assert_exit(&output, 0);
         let schema: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         assert!(schema["$id"].as_str().unwrap().ends_with(id));
         assert!(schema["properties"]["kind"].is_object());
@@ -134,7 +111,7 @@ fn schema_prints_valid_json_schemas() {
 
 #[test]
 fn closed_output_causes_no_panic() {
-    let mut command = command(&["plan", GOOD, "--offline", "--json"]);
+    let mut command = command_in(root(), &["plan", GOOD, "--offline", "--json"]);
     let mut child = command
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -154,10 +131,8 @@ fn etcd_snapshots_lists_each_state() {
     let temp_dir = tempfile::tempdir().unwrap();
     let dir = temp_dir.path().to_str().unwrap();
     let none = quorate(&["etcd", "snapshots", GOOD, "--from", dir]);
-    assert_eq!(
-        (code(&none), out(&none).contains("no snapshots of shop")),
-        (0, true)
-    );
+    assert_exit(&none, 0);
+    assert_contains(out(&none), "no snapshots of shop");
     let file = temp_dir.path().join("shop-20261122T154400123Z-r17.db");
     std::fs::write(&file, [7; 1_056]).unwrap();
     let list = quorate(&["etcd", "snapshots", GOOD, "--from", dir, "--json"]);
@@ -170,18 +145,13 @@ fn etcd_snapshots_lists_each_state() {
     );
     assert_eq!(one["taken"], "2026-11-22T15:44:00.123Z");
     let text = quorate(&["etcd", "snapshots", GOOD, "--from", dir]);
-    assert!(out(&text).contains("revision 17"), "{}", out(&text));
-    assert!(
-        out(&text).contains("DAMAGED: its checksum does not match"),
-        "{}",
-        out(&text)
-    );
+    assert_contains(out(&text), "revision 17");
+    assert_contains(out(&text), "DAMAGED: its checksum does not match");
 }
 
 #[test]
 fn systemd_unit_quotes_its_command_line() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let root = root.canonicalize().unwrap().display().to_string();
+    let root = root().canonicalize().unwrap().display().to_string();
     let paths = [
         "--state=s",
         "--agent=a b",
@@ -226,7 +196,7 @@ fn systemd_unit_quotes_its_command_line() {
             &[]
         };
         let unit = quorate(&[line, file, &["--unit"]].concat());
-        assert_eq!(code(&unit), 0, "{}", err(&unit));
+        assert_exit(&unit, 0);
         let start = out(&unit)
             .lines()
             .find_map(|line| line.strip_prefix("ExecStart="));

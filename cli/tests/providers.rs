@@ -1,20 +1,12 @@
 //! `quorate providers` and `quorate providers test`.
 
-use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
+use crate::harness::{assert_contains, quorate, text};
+use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest};
 use quorate_manifest::manifest::{ProviderKind, schema_of_manifest};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::process::Output;
 
 const PAGE: &str = include_str!("../../docs/reference/providers.md");
-
-fn quorate(args: &[&str]) -> Output {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut command = crate::bare_program();
-    command.args(args).current_dir(root);
-    command.output().expect("the program starts")
-}
 
 fn kind(word: &str) -> Option<ProviderKind> {
     serde_json::from_value(Value::from(word)).ok()
@@ -42,7 +34,7 @@ fn providers_lists_every_type() {
         assert!(PAGE.contains(&format!("`{kind}`")), "{kind}");
     }
     let table = quorate(&["providers"]);
-    assert!(text(&table).contains("HCLOUD_TOKEN"), "{}", text(&table));
+    assert_contains(&text(&table), "HCLOUD_TOKEN");
 }
 
 #[test]

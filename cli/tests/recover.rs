@@ -1,7 +1,8 @@
 //! Tests which backup `quorate recover` selects from a bucket that has backups of several clusters.
 
+use crate::harness::{assert_contains, text};
 use crate::memory_bucket;
-use crate::simulated_cluster::{SimulatedCluster, manifest, text};
+use crate::simulated_cluster::{SimulatedCluster, manifest};
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
@@ -37,7 +38,7 @@ fn recover_asks_which_cluster_is_meant() {
     put(&endpoint, "00000000000000a7/production.db");
     put(&endpoint, "00000000000000a8/rehearsal.db");
     let asked = recover(&[]);
-    assert!(asked.contains("choose one with `--uid UID`"), "{asked}");
+    assert_contains(&asked, "choose one with `--uid UID`");
     assert_selects(&["--uid=00000000000000a7"], "production.db");
     assert_selects(&["--snapshot=old.db"], "old.db");
 }

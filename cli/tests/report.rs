@@ -3,29 +3,17 @@
 #[cfg(feature = "reports")]
 mod columns;
 
+use crate::harness::{assert_contains, assert_exit, err, out, quorate, split};
 use serde_json::Value;
-use std::path::Path;
-use std::process::Output;
 
 const GOOD: &str = "scenarios/manifests/three-clouds.yaml";
 const POOR: &str = "scenarios/manifests/two-providers.yaml";
 
-fn quorate(args: &[&str]) -> Output {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut command = crate::bare_program();
-    command.args(args).current_dir(root);
-    command.output().expect("the program starts")
-}
-
-fn text(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).expect("text")
-}
-
 #[track_caller]
-fn assert_screen(out: &str, verdict: &str) {
-    assert!(out.starts_with(verdict), "{out}");
+fn assert_screen(printed: &str, verdict: &str) {
+    assert!(printed.starts_with(verdict), "{printed}");
     let rows = |line: &str| line.chars().count().div_ceil(100).max(1);
-    assert!(out.lines().map(rows).sum::<usize>() <= 30, "{out}");
+    assert!(printed.lines().map(rows).sum::<usize>() <= 30, "{printed}");
 }
 
 #[test]
@@ -45,18 +33,18 @@ fn every_summary_begins_with_its_verdict_and_fits_a_screen() {
     ];
     for (line, verdict) in cases {
         let short = quorate(line);
-        assert_screen(text(&short.stdout), verdict);
-        let first = text(&short.stdout).lines().next().unwrap_or_default();
+        assert_screen(out(&short), verdict);
+        let first = out(&short).lines().next().unwrap_or_default();
         assert!(
             line.len() != 3 || first.ends_with("It misses 3 of 4 objectives."),
             "{first}"
         );
         if line.len() == 2 {
             let full = quorate(&[line, &["--full"]].concat());
-            let out = text(&full.stdout);
+            let printed = out(&full);
             assert!(
-                out.starts_with(verdict) && out.contains("\nAssumptions\n"),
-                "{out}"
+                printed.starts_with(verdict) && printed.contains("\nAssumptions\n"),
+                "{printed}"
             );
             assert_eq!(full.status, short.status);
         }
@@ -65,18 +53,10 @@ fn every_summary_begins_with_its_verdict_and_fits_a_screen() {
 
 #[test]
 fn comment_without_a_change_is_one_line() {
-    let output = quorate(&[
-        "report",
-        "--change",
-        POOR,
-        POOR,
-        "--seeds",
-        "0",
-        "--comment",
-        "-",
-    ]);
+    let change = ["report", "--change", POOR, POOR, "--seeds", "0"];
+    let output = quorate(&[&change[..], &["--comment", "-"]].concat());
     assert_eq!(
-        text(&output.stdout),
+        out(&output),
         "**The change does not affect the infrastructure. The new design misses 3 of 4 objectives.**\n"
     );
 }
@@ -84,8 +64,8 @@ fn comment_without_a_change_is_one_line() {
 #[test]
 fn report_of_a_good_design_fits_a_screen() {
     let output = quorate(&["report", GOOD]);
-    let out = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{out}");
+    let printed = out(&output);
+    assert_exit(&output, 0);
     for expected in [
         "meets all 4 objectives",
         "DNS provider cf",
@@ -93,12 +73,12 @@ fn report_of_a_good_design_fits_a_screen() {
         "(p99)",
         "(mean)",
     ] {
-        assert!(out.contains(expected), "{expected}: {out}");
+        assert!(printed.contains(expected), "{expected}: {printed}");
     }
-    assert_screen(out, "Cluster shop meets all 4 objectives.\n");
+    assert_screen(printed, "Cluster shop meets all 4 objectives.\n");
     assert_eq!(
-        out,
-        text(&quorate(&["report", GOOD]).stdout),
+        printed,
+        out(&quorate(&["report", GOOD])),
         "two runs print the same"
     );
 }
@@ -106,26 +86,20 @@ fn report_of_a_good_design_fits_a_screen() {
 #[test]
 fn report_exits_with_1_if_objectives_are_missed() {
     let output = quorate(&["report", POOR, "--section", "overview"]);
-    let out = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{out}");
+    let printed = out(&output);
+    assert_exit(&output, 1);
     assert!(
-        out.contains("misses") && out.contains("provider htz"),
-        "{out}"
+        printed.contains("misses") && printed.contains("provider htz"),
+        "{printed}"
     );
 }
 
 #[test]
 fn report_json_matches_its_schema() {
     let schema: Value = serde_json::from_slice(&quorate(&["schema", "report"]).stdout).unwrap();
-    let line = [
-        "report",
-        GOOD,
-        "scenarios/manifests/migrate-to.yaml",
-        "--change",
-        "--seeds",
-        "1",
-    ];
-    let made = quorate(&[&line[..], &["--json", "-"]].concat());
+    let moved = "scenarios/manifests/migrate-to.yaml";
+    let line = format!("report {GOOD} {moved} --change --seeds 1 --json -");
+    let made = quorate(&split(&line));
     let json: Value = serde_json::from_slice(&made.stdout).expect("stdout has only JSON");
     let validator = jsonschema::validator_for(&schema).expect("a schema");
     let wrong: Vec<String> = validator
@@ -151,7 +125,7 @@ fn report_page_is_complete_and_loads_nothing() {
     let path = |name: &str| dir.path().join(name).display().to_string();
     let (html, md, csv) = (path("r.html"), path("r.md"), path("csv"));
     let made = quorate(&["report", GOOD, "--html", &html, "--md", &md, "--csv", &csv]);
-    assert_eq!(made.status.code(), Some(0), "{made:?}");
+    assert_exit(&made, 0);
     let page = std::fs::read_to_string(&html).unwrap();
     assert!(page.starts_with("<!DOCTYPE html>") && page.contains("Content-Security-Policy"));
     for part in [
@@ -162,7 +136,7 @@ fn report_page_is_complete_and_loads_nothing() {
         assert!(page.contains(part), "{part}");
     }
     let first = page.split("<option").nth(1).expect("a failure");
-    assert!(first.contains(">provider "), "{first}");
+    assert_contains(first, ">provider ");
     assert!(!page.contains("src=\"http") && !page.contains("@import"));
     assert!(std::fs::read_to_string(&md).unwrap().contains("| "));
     let tables = std::fs::read_dir(&csv).unwrap().count();
@@ -177,7 +151,7 @@ fn report_csv_has_a_currency_for_each_price() {
     let header = price.lines().next().unwrap();
     assert!(header.starts_with("Item,Part,Provider,Quantity,Normal month,"));
     let added = ",Price of,Quantity: unit,Normal month: unit,Without ";
-    assert!(header.contains(added), "{header}");
+    assert_contains(header, added);
     // Returns an item's quantity unit, and the currency and lower-bound flag of its price in a normal month.
     let notes = |item: &str| {
         let names = [
@@ -199,24 +173,24 @@ fn report_csv_has_a_currency_for_each_price() {
 #[test]
 fn report_refuses_impossible_requests_first() {
     let section = quorate(&["report", GOOD, "--section", "weather"]);
-    assert_eq!(section.status.code(), Some(1));
+    assert_exit(&section, 1);
     assert!(
-        text(&section.stderr).contains("use one of overview, failures"),
+        err(&section).contains("use one of overview, failures"),
         "{section:?}"
     );
     let nowhere = quorate(&["report", GOOD, "--html", "no/such/place/r.html"]);
-    assert_eq!(nowhere.status.code(), Some(3));
+    assert_exit(&nowhere, 3);
     let three = quorate(&["report", "--change", GOOD, GOOD, GOOD]);
-    assert_eq!(three.status.code(), Some(64));
+    assert_exit(&three, 64);
     let alone = quorate(&["report", GOOD, "--change"]);
-    assert_eq!(alone.status.code(), Some(64), "{alone:?}");
+    assert_exit(&alone, 64);
 }
 
 #[test]
 fn report_uses_prices_of_the_users_tables() {
     let temp_dir = tempfile::tempdir().unwrap();
     let shown = quorate(&["data", "show", "machines", "--csv", "--provider", "hetzner"]);
-    let ours = text(&shown.stdout);
+    let ours = out(&shown);
     let header = ours.lines().next().unwrap();
     let row = ours
         .lines()

@@ -1,22 +1,10 @@
 //! Tests the output for pull request reviewers: the Markdown summary, SARIF, and the comment on a change.
 
+use crate::harness::{assert_contains, assert_exit, out, quorate, root};
 use serde_json::Value;
-use std::path::Path;
-use std::process::{Output, Stdio};
 
 const GOOD: &str = "scenarios/manifests/three-clouds.yaml";
 const POOR: &str = "scenarios/manifests/two-providers.yaml";
-
-fn root() -> &'static Path {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent();
-    root.expect("the package is in the workspace")
-}
-
-fn quorate(args: &[&str]) -> Output {
-    let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(root());
-    command.stdin(Stdio::null()).output().unwrap()
-}
 
 /// Returns the only result of a SARIF file, and the line of `text` that the result points to.
 fn only_result(sarif: &[u8], text: &str) -> (Value, String) {
@@ -37,7 +25,7 @@ fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
     let failure = ["chaos", POOR, "--failure", "provider-htz", "--seeds", "1"];
     let reports = ["--md", summary, "--base", GOOD, "--sarif", "-"];
     let output = quorate(&[failure, reports].concat());
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert_exit(&output, 1);
 
     let manifest = std::fs::read_to_string(root().join(POOR)).unwrap();
     let (result, line) = only_result(&output.stdout, &manifest);
@@ -54,9 +42,9 @@ fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
 fn summary_of_an_unchanged_manifest_is_one_line_that_keeps_the_verdict() {
     let failure = ["chaos", POOR, "--failure", "provider-htz", "--seeds", "1"];
     let output = quorate(&[&failure[..], &["--md", "-", "--base", POOR]].concat());
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert_exit(&output, 1);
     assert_eq!(
-        String::from_utf8_lossy(&output.stdout),
+        out(&output),
         "**The cluster does not survive 1 of 1 required failure. The manifest is unchanged. \
          See the job log for the causes.**\n"
     );
@@ -70,10 +58,10 @@ fn files_that_cannot_run_are_reported_to_the_reviewer() {
     let manifest = manifest.replace("provider: htz\n      region: fsn1", "provider: hzt");
     std::fs::write(&broken, &manifest).unwrap();
     let output = quorate(&["chaos", broken.to_str().unwrap(), "--md", "-"]);
-    assert_eq!(output.status.code(), Some(3), "{output:?}");
-    let text = String::from_utf8_lossy(&output.stdout);
+    assert_exit(&output, 3);
+    let text = out(&output);
     assert!(text.starts_with("**Nothing was run: "), "{text}");
-    assert!(text.contains("there is no provider `hzt`"), "{text}");
+    assert_contains(text, "there is no provider `hzt`");
 }
 
 #[test]
@@ -81,8 +69,8 @@ fn comment_on_a_change_is_short() {
     let moved = "scenarios/manifests/migrate-to.yaml";
     let change = ["report", "--change", GOOD, moved, "--seeds", "0"];
     let output = quorate(&[&change[..], &["--comment", "-"]].concat());
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.contains("<details>"), "{text}");
+    let text = out(&output);
+    assert_contains(text, "<details>");
     let parts = text.split("</details>");
     let visible = parts.filter_map(|part| part.split("<details>").next());
     let lines = visible.flat_map(str::lines).filter(|line| !line.is_empty());

@@ -1,9 +1,11 @@
 //! End-to-end tests of searching for failures, shrinking them, and sharding runs across machines.
 
+use crate::harness::{
+    WorkDir, assert_contains, assert_exit, err, out, quorate, quorate_in, root, text,
+};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
-use std::process::{Output, Stdio};
 
 /// Three machines and a mesh: the smallest possible cluster.
 const MACHINES: &str = "\
@@ -36,29 +38,18 @@ expect:
   - { measure: lost-writes, atMost: 0 }
 ";
 
-fn quorate(dir: &Path, args: &[&str]) -> Output {
-    let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(dir);
-    command.stdin(Stdio::null()).output().unwrap()
-}
-
-fn out(output: &Output) -> &str {
-    std::str::from_utf8(&output.stdout).unwrap()
-}
-
-fn project_dir() -> tempfile::TempDir {
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("machines.yaml"), MACHINES).unwrap();
-    fs::write(dir.path().join("crashes.yaml"), SCENARIO).unwrap();
+fn project_dir() -> WorkDir {
+    let dir = WorkDir::new();
+    dir.write("machines.yaml", MACHINES);
+    dir.write("crashes.yaml", SCENARIO);
     dir
 }
 
 #[test]
 fn failing_scenario_is_shrunk_to_one_that_fails_by_itself() {
     let dir = project_dir();
-    let line = ["chaos", "crashes.yaml", "--seeds", "2", "--shrink=found"];
-    let output = quorate(dir.path(), &line);
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let output = dir.output("chaos crashes.yaml --seeds 2 --shrink=found");
+    assert_exit(&output, 1);
     let command = out(&output)
         .lines()
         .find_map(|line| line.trim().strip_prefix("quorate chaos found/"));
@@ -72,19 +63,16 @@ fn failing_scenario_is_shrunk_to_one_that_fails_by_itself() {
         faults.len() == 1 && faults[0].contains("orchestrator.crash"),
         "{text}"
     );
-    let alone = quorate(
-        Path::new("/"),
-        &["chaos", file.to_str().unwrap(), "--seeds", "1"],
-    );
-    assert_eq!(alone.status.code(), Some(1), "{alone:?}");
+    let alone = ["chaos", file.to_str().unwrap(), "--seeds", "1"];
+    assert_exit(&quorate_in(Path::new("/"), &alone), 1);
 }
 
 #[test]
 fn merged_shards_equal_one_machine() {
     let dir = project_dir();
     let run = |args: &[&str]| {
-        let output = quorate(dir.path(), &[&["chaos"], args].concat());
-        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        let output = quorate_in(dir.path(), &[&["chaos"], args].concat());
+        assert_exit(&output, 1);
         output
     };
     let runs = ["crashes.yaml", "--seeds", "5"];
@@ -105,31 +93,25 @@ fn merged_shards_equal_one_machine() {
         assert!(text.starts_with(verdict), "{text}");
         assert_eq!(text.contains("worst seed"), has_table, "{text}");
     }
-    let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
-    assert_eq!(read("merged.json"), read("whole.json"));
-    assert_eq!(read("merged.sarif"), read("whole.sarif"));
-    assert!(read("whole.sarif").contains("expectation-failed"));
-    let half = quorate(dir.path(), &["chaos", "--merge", "1.json"]);
-    assert_eq!(half.status.code(), Some(3));
-    let printed = String::from_utf8_lossy(&half.stderr).into_owned();
-    assert!(
-        printed.contains("these shards are missing: 2/2"),
-        "{printed}"
-    );
+    assert_eq!(dir.read("merged.json"), dir.read("whole.json"));
+    assert_eq!(dir.read("merged.sarif"), dir.read("whole.sarif"));
+    assert!(dir.read("whole.sarif").contains("expectation-failed"));
+    let half = dir.output("chaos --merge 1.json");
+    assert_exit(&half, 3);
+    assert_contains(err(&half), "these shards are missing: 2/2");
 
-    let other = read("machines.yaml").replace("cx33", "cx43");
-    fs::write(dir.path().join("machines.yaml"), other).unwrap();
+    let other = dir.read("machines.yaml").replace("cx33", "cx43");
+    dir.write("machines.yaml", &other);
     let with_sarif = [&["chaos"], &shards[..], &reports].concat();
-    let printed = crate::simulated_cluster::text(&quorate(dir.path(), &with_sarif));
-    assert!(printed.contains("or omit `--sarif`"), "{printed}");
+    let printed = text(&quorate_in(dir.path(), &with_sarif));
+    assert_contains(&printed, "or omit `--sarif`");
     assert_eq!(out(&run(&shards)), out(&whole));
 }
 
 #[test]
 fn run_of_a_search_can_be_replayed() {
     let dir = project_dir();
-    let line = ["chaos", "machines.yaml", "--swarm", "2", "--json", "-"];
-    let output = quorate(dir.path(), &line);
+    let output = dir.output("chaos machines.yaml --swarm 2 --json -");
     let report: Value = serde_json::from_str(out(&output)).unwrap();
     let never = &report["summary"]["scenarios"][0]["never"];
     assert!(never.as_array().unwrap().contains(&"quorum-lost".into()));
@@ -137,16 +119,15 @@ fn run_of_a_search_can_be_replayed() {
     let replay = run["replay"].as_str().unwrap();
     let words: Vec<&str> = replay.split(' ').skip(1).collect();
     assert_eq!(words[..3], ["replay", "machines.yaml", "--swarm-seed"]);
-    let replayed = quorate(dir.path(), &words);
+    let replayed = quorate_in(dir.path(), &words);
     let hash = run["trace_hash"].as_str().unwrap();
     assert!(out(&replayed).contains(hash), "{replayed:?}");
-    let scenario = quorate(dir.path(), &["chaos", "crashes.yaml", "--swarm", "2"]);
-    assert_eq!(scenario.status.code(), Some(3), "{scenario:?}");
+    dir.run("chaos crashes.yaml --swarm 2", 3);
 }
 
 #[test]
 fn runs_with_a_moving_database_that_once_failed_pass() {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/searches/moving-database");
+    let dir = root().join("ci/searches/moving-database");
     for (seed, what) in [
         ("470.7510.7515", "a replica begins to copy during a delay"),
         (
@@ -198,14 +179,13 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
             "a volume is restored while its pod's machine is off",
         ),
     ] {
-        let output = quorate(&dir, &["replay", "cluster.yaml", "--swarm", seed]);
+        let output = quorate_in(&dir, &["replay", "cluster.yaml", "--swarm", seed]);
         assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
     }
 }
 
 #[test]
 fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let (mistakes, one_writer) = (
         "ci/searches/operator-mistakes.yaml",
         "ci/searches/one-writer.yaml",
@@ -242,7 +222,7 @@ fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
             "all load balancers are lost with a zone",
         ),
     ] {
-        let output = quorate(&root, &["replay", manifest, "--swarm", seed]);
+        let output = quorate(&["replay", manifest, "--swarm", seed]);
         assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
     }
 }

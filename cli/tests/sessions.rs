@@ -6,6 +6,7 @@
 
 use crate::killed_applies::clouds::SimulatedClouds;
 use crate::memory_bucket;
+use crate::stopped_machines::with_machines;
 use std::collections::BTreeSet;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
@@ -83,10 +84,8 @@ fn scripts(directory: &str) -> BTreeSet<PathBuf> {
 fn run(script: &Path) {
     let clouds = SimulatedClouds::of(&["aws"], 1, "faults: []");
     let (dir, program) = (clouds.dir(), clouds.command(&[]));
-    let ssh = include_str!("stopped_machines/ssh.sh");
-    quorate_testing::write_program(&dir.join("bin/ssh"), ssh);
+    with_machines(&clouds);
     std::os::unix::fs::symlink(program.get_program(), dir.join("bin/quorate")).unwrap();
-    fs::write(dir.join("clouds"), clouds.addresses().next().unwrap()).unwrap();
     fs::write(dir.join("buckets"), memory_bucket::serve()).unwrap();
     // A pipe would stay open for as long as any process that the script has left behind.
     let log = tempfile::NamedTempFile::new().unwrap();

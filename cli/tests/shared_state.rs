@@ -2,10 +2,10 @@
 //!
 //! `ci/interop/object-store` runs these tests with a real object store.
 
+use crate::harness::{assert_contains, assert_exit, kill, lines_of, text};
 use crate::memory_bucket;
-use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
+use crate::simulated_cluster::{SimulatedCluster, TOKEN};
 use quorate_testing::{Loopback, wait_until};
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -29,8 +29,7 @@ struct SeaweedServer {
 
 impl Drop for SeaweedServer {
     fn drop(&mut self) {
-        self.server.kill().expect("it was started");
-        self.server.wait().expect("it ends");
+        kill(&mut self.server);
     }
 }
 
@@ -116,8 +115,7 @@ impl ObjectServer {
 fn wait_for(child: &mut Child, expected: &str) {
     let mut seen = Vec::new();
     let _watchdog = quorate_testing::Watchdog::start(child);
-    let lines = BufReader::new(child.stderr.as_mut().unwrap()).lines();
-    for line in lines.map_while(Result::ok) {
+    for line in lines_of(child.stderr.as_mut()) {
         let found = line.contains(expected);
         seen.push(line);
         if found {
@@ -146,8 +144,7 @@ fn has_state_file(dir: &Path) -> bool {
 #[ignore = "takes half a minute"]
 fn second_program_continues_after_the_first_is_killed() {
     let server = ObjectServer::start();
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(3, "cx23"));
+    let cluster = SimulatedCluster::with_machines(3);
     let apply = &["apply", "shop.yaml", "--yes", "--state", STATE];
     let start = |user: &str| {
         let mut command = server.command(&cluster, user, apply);
@@ -156,18 +153,13 @@ fn second_program_continues_after_the_first_is_killed() {
     let mut first = start("alice");
     wait_for(&mut first, " s  create shop/w/");
     let refused = server.run(&cluster, "bob", apply);
-    assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
-    let printed = text(&refused);
-    assert!(
-        printed.contains("s3://states/shop is in use by process"),
-        "{printed}"
-    );
+    let printed = assert_exit(&refused, 1);
+    assert_contains(&printed, "s3://states/shop is in use by process");
     // Reading needs no lock.
     let shown = server.run(&cluster, "bob", &["state", "show", "--state", STATE]);
-    assert!(text(&shown).contains("shop/w/"), "{}", text(&shown));
+    assert_contains(&text(&shown), "shop/w/");
 
-    first.kill().unwrap();
-    first.wait().unwrap();
+    kill(&mut first);
     let killed = Instant::now();
     let mut second = start("bob");
     wait_for(&mut second, "shop/w/");
@@ -176,15 +168,14 @@ fn second_program_continues_after_the_first_is_killed() {
     wait_until("the second program makes the others", || {
         machine_count(&cluster) == 3
     });
-    second.kill().unwrap();
-    second.wait().unwrap();
+    kill(&mut second);
 
     let same = server.run(&cluster, "carol", &["replay", "--journal", STATE]);
-    assert_eq!(same.status.code(), Some(0), "{}", text(&same));
+    assert_exit(&same, 0);
     let gone = server.run(&cluster, "carol", &["destroy", "--state", STATE, "--yes"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
+    assert_exit(&gone, 0);
     let counts = "deleted: 1 network, 1 firewall, 3 machines";
-    assert!(text(&gone).contains(counts), "{}", text(&gone));
+    assert_contains(&text(&gone), counts);
     for user in ["alice", "bob", "carol"] {
         assert!(!has_state_file(&cluster.dir.path().join(user)), "{user}");
     }
@@ -196,32 +187,18 @@ fn second_program_continues_after_the_first_is_killed() {
 #[test]
 fn state_moves_into_a_bucket_and_back() {
     let server = ObjectServer::start();
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
+    let cluster = SimulatedCluster::with_machines(1);
     cluster.kill_apply_after(1);
     let exported = cluster.run(&["state", "export", "--state", ".quorate/shop"]);
-    std::fs::write(cluster.dir.path().join("state.json"), &exported.stdout).unwrap();
     let file = cluster.dir.path().join("state.json");
-    let file = file.to_str().unwrap();
-    let moved = server.run(
-        &cluster,
-        "bob",
-        &["state", "import", file, "--state", STATE],
-    );
-    assert_eq!(moved.status.code(), Some(0), "{}", text(&moved));
-    let back = server.run(&cluster, "bob", &["state", "export", "--state", STATE]);
+    std::fs::write(&file, &exported.stdout).unwrap();
+    let run = |args: &[&str]| server.run(&cluster, "bob", args);
+    let import = ["state", "import", file.to_str().unwrap(), "--state", STATE];
+    assert_exit(&run(&import), 0);
+    let back = run(&["state", "export", "--state", STATE]);
     assert_eq!(text(&back), text(&exported));
-    let unlock = ["state", "unlock", "--state", STATE];
-    let free = server.run(&cluster, "bob", &unlock);
-    assert!(
-        text(&free).contains("no process holds the lock"),
-        "{}",
-        text(&free)
-    );
-    let wrong = server.run(
-        &cluster,
-        "bob",
-        &["state", "show", "--state", "s3://none/shop"],
-    );
-    assert!(text(&wrong).contains("NoSuchBucket"), "{}", text(&wrong));
+    let free = run(&["state", "unlock", "--state", STATE]);
+    assert_contains(&text(&free), "no process holds the lock");
+    let wrong = run(&["state", "show", "--state", "s3://none/shop"]);
+    assert_contains(&text(&wrong), "NoSuchBucket");
 }

@@ -1,7 +1,7 @@
 //! A directory with a manifest, and a simulated cloud on loopback.
 
+use crate::harness::{assert_exit, bare_program, command_in, kill, lines_of, split};
 use std::ffi::OsString;
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
@@ -22,15 +22,8 @@ pub(crate) struct SimulatedCluster {
 
 impl Drop for SimulatedCluster {
     fn drop(&mut self) {
-        self.cloud.kill().expect("it was started");
-        self.cloud.wait().expect("it ends");
+        kill(&mut self.cloud);
     }
-}
-
-fn program() -> Command {
-    let mut command = crate::bare_program();
-    command.stdin(Stdio::null());
-    command
 }
 
 pub(crate) fn manifest(count: u32, machine_type: &str) -> String {
@@ -49,20 +42,33 @@ pub(crate) fn search_path(first: &Path) -> OsString {
     std::env::join_paths([first.to_owned()].into_iter().chain(others)).unwrap()
 }
 
+/// Creates the files `key` and `key.pub` in `dir`.
+pub(crate) fn generate_ssh_key(dir: &Path) {
+    let args = ["-q", "-t", "ed25519", "-N", "", "-f", "key"];
+    let key = Command::new("ssh-keygen")
+        .args(args)
+        .current_dir(dir)
+        .status();
+    assert!(key.unwrap().success(), "OpenSSH is installed");
+}
+
 impl SimulatedCluster {
     pub(crate) fn new() -> Self {
         Self::at("hetzner")
     }
 
+    /// Starts a cloud, and writes a manifest with `count` machines.
+    pub(crate) fn with_machines(count: u32) -> Self {
+        let cluster = Self::new();
+        cluster.write(&manifest(count, "cx23"));
+        cluster
+    }
+
     pub(crate) fn at(provider: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let key = Command::new("ssh-keygen")
-            .args(["-q", "-t", "ed25519", "-N", "", "-f", "key"])
-            .current_dir(dir.path())
-            .status();
-        assert!(key.unwrap().success(), "OpenSSH is installed");
+        generate_ssh_key(dir.path());
         quorate_testing::write_program(&dir.path().join("bin/ssh"), REFUSED_SSH);
-        let mut cloud = program()
+        let mut cloud = bare_program()
             .args(["sim", "serve", "--provider", provider, "--speed", "100"])
             .args(["--token", TOKEN])
             .stdout(Stdio::piped())
@@ -70,9 +76,7 @@ impl SimulatedCluster {
             .spawn()
             .unwrap();
         let _watchdog = quorate_testing::Watchdog::start(&cloud);
-        let lines = BufReader::new(cloud.stdout.take().unwrap()).lines();
-        let endpoint = lines
-            .map_while(Result::ok)
+        let endpoint = lines_of(cloud.stdout.take())
             .find_map(|line| {
                 let at = line.find("http://")?;
                 line[at..].split_whitespace().next().map(str::to_owned)
@@ -90,10 +94,8 @@ impl SimulatedCluster {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let mut command = program();
+        let mut command = command_in(self.dir.path(), args);
         command
-            .args(args)
-            .current_dir(self.dir.path())
             .env("PATH", search_path(&self.dir.path().join("bin")))
             .env("QTOKEN", TOKEN)
             .env("HCLOUD_ENDPOINT", &self.endpoint)
@@ -105,6 +107,12 @@ impl SimulatedCluster {
         self.command(args).output().unwrap()
     }
 
+    /// Runs a command line that must exit with `code`, and returns stdout followed by stderr.
+    #[track_caller]
+    pub(crate) fn expect(&self, line: &str, code: i32) -> String {
+        assert_exit(&self.run(&split(line)), code)
+    }
+
     /// Starts an apply, and kills it once it has created `machines` machines. The run could never finish, because
     /// machines of a simulated cloud have no sshd.
     pub(crate) fn kill_apply_after(&self, machines: usize) {
@@ -114,23 +122,11 @@ impl SimulatedCluster {
             .spawn()
             .unwrap();
         let _watchdog = quorate_testing::Watchdog::start(&child);
-        let lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        let created = lines
-            .map_while(Result::ok)
+        let created = lines_of(child.stderr.take())
             .filter(|line| line.contains(" s  create shop/w/") && !line.contains("retried"))
             .take(machines)
             .count();
         assert_eq!(created, machines, "the machines were created");
-        child.kill().unwrap();
-        child.wait().unwrap();
+        kill(&mut child);
     }
-}
-
-pub(crate) fn text(output: &Output) -> String {
-    let (out, err) = (&output.stdout, &output.stderr);
-    format!(
-        "{}{}",
-        String::from_utf8_lossy(out),
-        String::from_utf8_lossy(err)
-    )
 }

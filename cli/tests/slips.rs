@@ -3,23 +3,16 @@
 
 mod service;
 
+use crate::harness::{assert_contains, exits_with, text};
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::{SimulatedCluster, manifest, text};
+use crate::simulated_cluster::{SimulatedCluster, manifest};
 use crate::stopped_machines::{apply, converged};
 use std::fs;
-use std::process::Command;
-
-/// Runs a command that must exit with `code`, and returns its output.
-fn exits_with(code: i32, command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert_eq!(output.status.code(), Some(code), "{}", text(&output));
-    text(&output)
-}
 
 fn edit(clouds: &SimulatedClouds, old: &str, new: &str) {
     let file = clouds.dir().join("shop.yaml");
     let before = fs::read_to_string(&file).unwrap();
-    assert!(before.contains(old), "{before}");
+    assert_contains(&before, old);
     fs::write(file, before.replacen(old, new, 1)).unwrap();
 }
 
@@ -44,8 +37,8 @@ fn token_of_another_project_stops_commands_until_a_flag_says_that_all_is_gone() 
     let destroy = ["destroy", "shop.yaml", "--yes"];
     for args in [&["plan", "shop.yaml"][..], &destroy] {
         let printed = exits_with(1, &mut elsewhere(args));
-        assert!(printed.contains("provider htz lists none"), "{printed}");
-        assert!(printed.contains("`--lost-provider htz`"), "{printed}");
+        assert_contains(&printed, "provider htz lists none");
+        assert_contains(&printed, "`--lost-provider htz`");
     }
     assert_eq!(text(&cluster.run(&show)), before);
     let lost = ["--lost-provider", "htz"];
@@ -60,7 +53,7 @@ fn refused_credentials_are_never_nothing_to_do() {
     clouds.send("gcp", "POST /_quorate/faults", refuse);
     for (command, code) in [("plan", 1), ("status", 2)] {
         let printed = exits_with(code, &mut clouds.command(&[command, "shop.yaml"]));
-        assert!(printed.contains("gcp"), "{printed}");
+        assert_contains(&printed, "gcp");
         assert!(!printed.to_lowercase().contains("nothing to do"));
     }
 }
@@ -69,42 +62,32 @@ fn refused_credentials_are_never_nothing_to_do() {
 fn old_state_stops_commands_and_adopt_is_the_remedy() {
     let clouds = converged();
     let export = ["state", "export", "--state", ".quorate/shop"];
-    let exported = clouds.command(&export).output().unwrap().stdout;
+    let exported = clouds.run(&export).stdout;
     fs::write(clouds.dir().join("old.json"), exported).unwrap();
-    let import = ["state", "import", "old.json", "--state", "old"];
-    exits_with(0, &mut clouds.command(&import));
+    clouds.expect("state import old.json --state old", 0);
     edit(&clouds, "count: 1", "count: 2");
     exits_with(0, &mut apply(&clouds));
 
-    let with_state = |args: &[&str], state: &str| {
-        let mut command = clouds.command(args);
-        command.args(["shop.yaml", "--state", state]);
-        command
-    };
-    let commands = [
-        &["plan"][..],
-        &["status"],
-        &["apply", "--yes"],
-        &["destroy", "--yes"],
-        &["mesh", "rotate"],
-    ];
-    for args in commands {
-        let printed = exits_with(1, &mut with_state(args, "old"));
-        assert!(
-            printed.contains("this state is outdated: it ends with run"),
-            "{printed}"
-        );
+    for command in [
+        "plan",
+        "status",
+        "apply --yes",
+        "destroy --yes",
+        "mesh rotate",
+    ] {
+        let printed = clouds.expect(&format!("{command} shop.yaml --state old"), 1);
+        assert_contains(&printed, "this state is outdated: it ends with run");
     }
     let drill = "apiVersion: quorate.dev/v1\nkind: Scenario\nname: rest\nmanifest: shop.yaml\n\
                  phases: [{ name: rest, for: 1s }]\nexpect: [{ measure: lost-writes, atMost: 0 }]\n";
     fs::write(clouds.dir().join("rest.yaml"), drill).unwrap();
     for args in [["forget", "shop/a/1"], ["drill", "rest.yaml"]] {
         let printed = exits_with(1, clouds.command(&args).args(["--state", "old"]));
-        assert!(printed.contains("this state is outdated"), "{printed}");
+        assert_contains(&printed, "this state is outdated");
     }
     assert_eq!(clouds.machines().len(), 4);
-    exits_with(0, &mut with_state(&["adopt"], "new"));
-    exits_with(0, &mut with_state(&["plan"], "new"));
+    clouds.expect("adopt shop.yaml --state new", 0);
+    clouds.expect("plan shop.yaml --state new", 0);
 }
 
 #[test]
@@ -112,12 +95,12 @@ fn cluster_in_the_place_of_a_destroyed_one_has_another_identity() {
     let clouds = converged();
     let uid = || {
         let show = ["state", "show", "--json", "--state", ".quorate/shop"];
-        let shown = clouds.command(&show).output().unwrap().stdout;
+        let shown = clouds.run(&show).stdout;
         let shown: serde_json::Value = serde_json::from_slice(&shown).unwrap();
         shown["uid"].as_str().unwrap().to_owned()
     };
     let first = uid();
-    exits_with(0, &mut clouds.command(&["destroy", "shop.yaml", "--yes"]));
+    clouds.expect("destroy shop.yaml --yes", 0);
     assert_eq!(uid(), first);
     exits_with(0, &mut apply(&clouds));
     let second = uid();
@@ -138,13 +121,12 @@ fn protected_machines_go_only_with_the_code_of_their_plan() {
     let printed = exits_with(1, &mut apply(&clouds));
     let code = code_after(&printed, "--confirm ");
     let plan = ["plan", "shop.yaml", "--json"];
-    let plan = clouds.command(&plan).output().unwrap();
-    assert!(text(&plan).contains(&code), "{}", text(&plan));
+    let plan = clouds.run(&plan);
+    assert_contains(&text(&plan), &code);
     fs::write(clouds.dir().join("plan.json"), plan.stdout).unwrap();
     exits_with(1, apply(&clouds).args(["--plan", "plan.json"]));
-    let destroy = ["destroy", "shop.yaml", "--yes", "--confirm", &code];
-    exits_with(1, &mut clouds.command(&destroy));
+    clouds.expect(&format!("destroy shop.yaml --yes --confirm {code}"), 1);
     assert_eq!(clouds.machines().len(), 4);
     let printed = exits_with(0, apply(&clouds).args(["--confirm", &code]));
-    assert!(printed.contains(" s  delete shop/a/2"), "{printed}");
+    assert_contains(&printed, " s  delete shop/a/2");
 }

@@ -1,7 +1,9 @@
 //! Tests services and standbys that share a state in a bucket. Everything runs on loopback.
 
+use crate::harness::{assert_contains, exits_with, send_signal, text};
+use crate::killed_applies::clouds::LOCKED_SSH;
 use crate::memory_bucket;
-use crate::simulated_cluster::{SimulatedCluster, manifest, text};
+use crate::simulated_cluster::{SimulatedCluster, manifest};
 use quorate_testing::{wait_until, write_program};
 use serde_json::Value;
 use std::fs::{self, File};
@@ -14,12 +16,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 const RUN: &[&str] = &["run", "shop.yaml", "--listen=127.0.0.1:0", "--agent=key"];
 const STANDBY: &[&str] = &["standby", "--listen=127.0.0.1:0"];
-
-/// A fake `ssh` that refuses every login, so that an observation does not wait for machines.
-const LOCKED_SSH: &str = r#"#!/bin/sh
-while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
-echo 'root@machine: Permission denied (publickey).' >"${log:-/dev/stderr}"
-exit 255"#;
 
 fn command(cluster: &SimulatedCluster, state: &str, args: &[&str]) -> Command {
     let mut command = cluster.command(args);
@@ -62,9 +58,7 @@ impl RunningService {
 
     /// Sends SIGTERM, and returns the command's entire output.
     fn stop(mut self) -> String {
-        let id = self.child.id().to_string();
-        let sent = Command::new("kill").args(["-s", "TERM", &id]).status();
-        assert!(sent.unwrap().success());
+        send_signal(&self.child, "TERM");
         let _watchdog = quorate_testing::Watchdog::start(&self.child);
         self.child.wait().unwrap();
         self.printed()
@@ -87,8 +81,7 @@ fn services_outlive_their_bucket_and_one_continues() {
     let is_down = Arc::new(AtomicBool::new(true));
     let endpoint = memory_bucket::serve_unless(&is_down);
     let state = format!("s3://states/shop?endpoint={endpoint}");
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
+    let cluster = SimulatedCluster::with_machines(1);
     let mut first = RunningService::start(&cluster, &state, RUN, "first.log");
     first.wait_for("and waits");
     is_down.store(false, Ordering::SeqCst);
@@ -115,15 +108,9 @@ fn services_outlive_their_bucket_and_one_continues() {
 #[test]
 fn service_does_not_wait_for_a_bucket_that_does_not_exist() {
     let state = format!("s3://none/shop?endpoint={}", memory_bucket::serve());
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
-    let refused = command(&cluster, &state, RUN).output().unwrap();
-    assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
-    assert!(
-        text(&refused).contains("NoSuchBucket"),
-        "{}",
-        text(&refused)
-    );
+    let cluster = SimulatedCluster::with_machines(1);
+    let printed = exits_with(1, &mut command(&cluster, &state, RUN));
+    assert_contains(&printed, "NoSuchBucket");
 }
 
 fn manifest_with_standbys(count: u32) -> String {
@@ -135,6 +122,7 @@ fn manifest_with_standbys(count: u32) -> String {
 fn stopped_while_building(args: &[&str]) -> (SimulatedCluster, String, String) {
     let state = format!("s3://states/shop?endpoint={}", memory_bucket::serve());
     let cluster = SimulatedCluster::new();
+    // With refused logins, an observation does not wait for machines.
     write_program(&cluster.dir.path().join("bin/ssh"), LOCKED_SSH);
     fs::create_dir(cluster.dir.path().join("home")).unwrap();
     cluster.write(&manifest_with_standbys(2));
@@ -187,11 +175,11 @@ fn standby_ignores_a_manifest_that_was_withdrawn_during_its_removal_delay() {
 fn stopped_apply_pauses_standbys_and_commands_say_so() {
     let apply = ["apply", "shop.yaml", "--yes", "--agent=key"];
     let (cluster, state, printed) = stopped_while_building(&apply);
-    assert!(printed.contains("Standbys wait"), "{printed}");
+    assert_contains(&printed, "Standbys wait");
     let (standby, spec) = working_standby(&cluster, &state);
     assert_eq!(spec["paused"], true, "{spec}");
     assert!(standby.get("/healthz").starts_with("HTTP/1.0 200"));
     let status = ["status", "shop.yaml", "--no-mesh", "--agent=key"];
     let printed = text(&command(&cluster, &state, &status).output().unwrap());
-    assert!(printed.contains("Standbys wait"), "{printed}");
+    assert_contains(&printed, "Standbys wait");
 }

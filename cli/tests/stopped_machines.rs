@@ -2,9 +2,8 @@
 //!
 //! The clouds are simulated, and a script stands in for ssh and the machines.
 
+use crate::harness::{assert_contains, exits_with, kill, lines_of};
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::text;
-use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -12,7 +11,8 @@ const MACHINES: [&str; 3] = ["shop_a_1", "shop_g_1", "shop_z_1"];
 const RUNNING: [&str; 3] = ["running", "RUNNING", "Succeeded"];
 const OFF: [&str; 3] = ["stopped", "TERMINATED", "deallocated"];
 
-pub(crate) const AZURE_MACHINES: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001/providers/\
+pub(crate) const AZURE_VERSION: &str = "api-version=2026-04-01";
+const AZURE_MACHINES: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001/providers/\
     Microsoft.Compute/virtualMachines";
 
 pub(crate) fn apply(clouds: &SimulatedClouds) -> Command {
@@ -25,10 +25,8 @@ pub(crate) fn apply(clouds: &SimulatedClouds) -> Command {
 /// Installs the script that stands in for ssh and the machines.
 pub(crate) fn with_machines(clouds: &SimulatedClouds) {
     let dir = clouds.dir();
-    quorate_testing::write_program(
-        &dir.join("bin/ssh"),
-        include_str!("stopped_machines/ssh.sh"),
-    );
+    let ssh = include_str!("stopped_machines/ssh.sh");
+    quorate_testing::write_program(&dir.join("bin/ssh"), ssh);
     let addresses: Vec<_> = clouds.addresses().collect();
     std::fs::write(dir.join("clouds"), addresses.join("\n")).unwrap();
 }
@@ -37,8 +35,7 @@ pub(crate) fn with_machines(clouds: &SimulatedClouds) {
 pub(crate) fn converged() -> SimulatedClouds {
     let clouds = SimulatedClouds::start(1, "faults: []");
     with_machines(&clouds);
-    let output = apply(&clouds).output().unwrap();
-    assert!(output.status.success(), "{}", text(&output));
+    exits_with(0, &mut apply(&clouds));
     clouds
 }
 
@@ -48,7 +45,7 @@ fn machines(clouds: &SimulatedClouds) -> (Vec<u64>, Vec<String>) {
 }
 
 /// Finds the link to the machine `name` in a vendor's list, and returns the part that starts at `prefix`.
-pub(crate) fn path_in(list: &str, prefix: &str, name: &str) -> String {
+fn path_in(list: &str, prefix: &str, name: &str) -> String {
     let end = format!("/{name}");
     let mut links = list.split('"').filter(|text| text.ends_with(&end));
     let link =
@@ -57,22 +54,28 @@ pub(crate) fn path_in(list: &str, prefix: &str, name: &str) -> String {
     link[link.find(prefix).unwrap()..].to_owned()
 }
 
+/// Returns the API path of the machine `name` at Google Cloud.
+pub(crate) fn google_machine(clouds: &SimulatedClouds, name: &str) -> String {
+    let request = "GET /compute/v1/projects/lab/aggregated/instances";
+    path_in(&clouds.send("gcp", request, ""), "/projects/", name)
+}
+
+/// Returns the API path of the machine `name` at Azure.
+pub(crate) fn azure_machine(clouds: &SimulatedClouds, name: &str) -> String {
+    let request = format!("GET {AZURE_MACHINES}?{AZURE_VERSION}");
+    path_in(&clouds.send("azure", &request, ""), "/subscriptions/", name)
+}
+
 /// Powers off all machines, and returns the path of the request that starts the machine at Google Cloud.
 fn switch_off(clouds: &SimulatedClouds) -> String {
     let instance = machines(clouds).0[0];
     let stop = format!("Action=StopInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
     clouds.send("aws", "POST /", &stop);
-    let list = clouds.send(
-        "gcp",
-        "GET /compute/v1/projects/lab/aggregated/instances",
-        "",
-    );
-    let google = path_in(&list, "/projects/", "shop-g-1");
+    let google = google_machine(clouds, "shop-g-1");
     clouds.send("gcp", &format!("POST /compute/v1{google}/stop"), "");
-    let version = "api-version=2026-04-01";
-    let list = clouds.send("azure", &format!("GET {AZURE_MACHINES}?{version}"), "");
-    let azure = path_in(&list, "/subscriptions/", "shop-z-1");
-    clouds.send("azure", &format!("POST {azure}/deallocate?{version}"), "");
+    let azure = azure_machine(clouds, "shop-z-1");
+    let deallocate = format!("POST {azure}/deallocate?{AZURE_VERSION}");
+    clouds.send("azure", &deallocate, "");
     assert!(reach(clouds, OFF), "{:?}", machines(clouds));
     format!("{google}/start")
 }
@@ -99,9 +102,7 @@ fn apply_starts_all_machines_and_tells_the_mesh_their_new_addresses() {
     let [before, pins, keys] = ["address", "pin", "key"].map(|file| stored(&clouds, file));
     switch_off(&clouds);
 
-    let started = apply(&clouds).output().unwrap();
-    let printed = text(&started);
-    assert!(started.status.success(), "{printed}");
+    let printed = exits_with(0, &mut apply(&clouds));
     assert_eq!(
         machines(&clouds),
         (ids, RUNNING.map(String::from).into()),
@@ -138,23 +139,16 @@ fn without_the_permission_a_machine_stays_off_and_the_others_start() {
 
     let mut refused = apply(&clouds).stderr(Stdio::piped()).spawn().unwrap();
     let watchdog = quorate_testing::Watchdog::start(&refused);
-    let printed = BufReader::new(refused.stderr.take().unwrap()).lines();
-    let mut printed = printed.map_while(Result::ok);
+    let mut printed = lines_of(refused.stderr.take());
     let reason = printed.find(|line| line.contains("shop/g/1 was not changed"));
     drop(watchdog);
     let others_run = reach(&clouds, [RUNNING[0], OFF[1], RUNNING[2]]);
-    refused.kill().unwrap();
-    refused.wait().unwrap();
+    kill(&mut refused);
     let reason = reason.expect("apply says why");
-    assert!(reason.contains("`compute.instances.start`"), "{reason}");
+    assert_contains(&reason, "`compute.instances.start`");
     assert!(others_run, "{:?}", machines(&clouds));
     assert_eq!(machines(&clouds).0, ids);
-    for command in [
-        &["providers", "test", "shop.yaml"][..],
-        &["destroy", "shop.yaml", "--yes"],
-    ] {
-        let output = clouds.command(command).output().unwrap();
-        assert!(output.status.success(), "{}", text(&output));
-    }
+    clouds.expect("providers test shop.yaml", 0);
+    clouds.expect("destroy shop.yaml --yes", 0);
     assert_eq!(clouds.machines(), []);
 }

@@ -1,42 +1,15 @@
 //! End-to-end tests of a manifest's standard suite.
 
+use crate::harness::{assert_contains, assert_exit, err, out, quorate, root, split, text};
 use serde_json::Value;
-use std::path::Path;
-use std::process::{Output, Stdio};
 
 const CLUSTER: &str = "scenarios/manifests/three-clouds.yaml";
 
-fn quorate(args: &[&str]) -> Output {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(root).stdin(Stdio::null());
-    command.output().unwrap()
-}
-
-fn out(output: &Output) -> String {
-    String::from_utf8(output.stdout.clone()).unwrap()
-}
-
-fn err(output: &Output) -> String {
-    String::from_utf8(output.stderr.clone()).unwrap()
-}
-
 #[test]
 fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
-    let output = quorate(&[
-        "chaos",
-        CLUSTER,
-        "--failure",
-        "node-lb-gcp",
-        "--failure",
-        "names-cf",
-        "--seeds",
-        "2",
-        "--full",
-        "--json",
-        "-",
-    ]);
-    assert_eq!(output.status.code(), Some(0), "{}", err(&output));
+    let flags = "--failure node-lb-gcp --failure names-cf --seeds 2 --full --json -";
+    let output = quorate(&split(&format!("chaos {CLUSTER} {flags}")));
+    assert_exit(&output, 0);
     let table = err(&output);
     let row = |title: &str| {
         let row = table.lines().position(|line| line.starts_with(title));
@@ -44,7 +17,7 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
     };
     // No objective covers the loss of all DNS records, but it has the largest impact.
     assert!(row("DNS provider cf down") < row("load balancer lb-gcp lost"));
-    assert!(table.contains("! no, not required"), "{table}");
+    assert_contains(table, "! no, not required");
     assert!(
         table.starts_with("The cluster survives the required failure, but not 1 other failure.\n")
     );
@@ -68,19 +41,15 @@ fn chaos_writes_the_suite_as_scenarios_and_overwrites_nothing() {
     let dir = dir.to_str().unwrap();
     let write = || quorate(&["chaos", CLUSTER, "--write", dir]);
     let written = write();
-    assert_eq!(written.status.code(), Some(0), "{}", err(&written));
-    assert!(
-        out(&written).contains(" scenarios written"),
-        "{}",
-        out(&written)
-    );
+    assert_exit(&written, 0);
+    assert_contains(out(&written), " scenarios written");
     let again = write();
-    assert_eq!(again.status.code(), Some(3));
-    assert!(err(&again).contains("exists already"), "{}", err(&again));
+    assert_exit(&again, 3);
+    assert_contains(err(&again), "exists already");
 
     let own = format!("{dir}/node-lb-gcp.yaml");
     let checked = quorate(&["check", &own]);
-    assert_eq!(checked.status.code(), Some(0), "{}", out(&checked));
+    assert_exit(&checked, 0);
     let hash = |args: &[&str]| {
         let replay = quorate(&[&["replay"], args, &["--seed", "1"]].concat());
         let text = out(&replay);
@@ -112,15 +81,9 @@ spec:
     let chaos = |report: &str, more: &[&str]| {
         let failures = ["--failure", "node-apps", "--failure", "leader-killed"];
         let (manifest, report) = (path("desk.yaml"), path(report));
-        let output = quorate(
-            &[
-                &["chaos", &manifest, "--json", &report],
-                &failures[..],
-                more,
-            ]
-            .concat(),
-        );
-        assert_eq!(output.status.code(), Some(0), "{output:?}");
+        let files = ["chaos", &manifest, "--json", &report];
+        let output = quorate(&[&files[..], &failures, more].concat());
+        assert_exit(&output, 0);
     };
     chaos("whole.json", &["--jobs", "1"]);
     chaos("1.json", &["--jobs", "3", "--shard", "1/2"]);
@@ -137,20 +100,19 @@ spec:
 #[test]
 fn failures_are_chosen_by_name() {
     let misspelt = quorate(&["chaos", CLUSTER, "--failure", "names-cg"]);
-    assert_eq!(misspelt.status.code(), Some(3));
+    assert_exit(&misspelt, 3);
     let stderr = err(&misspelt);
-    assert!(stderr.contains("did you mean `names-cf`?"), "{stderr}");
+    assert_contains(stderr, "did you mean `names-cf`?");
     let which = quorate(&["replay", CLUSTER, "--seed", "1"]);
-    assert_eq!(which.status.code(), Some(3));
-    assert!(err(&which).contains("leader-deaf"), "{}", err(&which));
+    assert_exit(&which, 3);
+    assert_contains(err(&which), "leader-deaf");
     let scenario = ["chaos", "scenarios/upgrade.yaml", "--failure", "upgrade"];
     assert_eq!(quorate(&scenario).status.code(), Some(3));
 }
 
 #[test]
 fn dns_records_at_two_providers_survive_the_loss_of_each() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let text = std::fs::read_to_string(root.join(CLUSTER)).unwrap();
+    let text = std::fs::read_to_string(root().join(CLUSTER)).unwrap();
     let both = "\n  dns:
     - { provider: htz, zone: example.com, hostname: api.shop, loadBalancer: api }
     - { provider: htz, zone: example.com, hostname: shop, loadBalancer: web }\n";
@@ -158,13 +120,8 @@ fn dns_records_at_two_providers_survive_the_loss_of_each() {
     let file = dir.path().join("both.yaml");
     std::fs::write(&file, text.replace("\n  dns:\n", both)).unwrap();
     let losses = ["--failure", "names-cf", "--failure", "names-htz"];
-    let output = quorate(
-        &[
-            &["chaos", file.to_str().unwrap(), "--seeds", "2"],
-            &losses[..],
-        ]
-        .concat(),
-    );
+    let chaos = ["chaos", file.to_str().unwrap(), "--seeds", "2"];
+    let output = quorate(&[chaos, losses].concat());
     assert!(
         out(&output).starts_with("The cluster survives 2 of 2 failures (none is required).\n"),
         "{output:?}"
@@ -183,11 +140,7 @@ fn chaos_refuses_more_load_than_it_can_simulate() {
     // Use `--write`, which finishes even if the manifest is not refused.
     let to = dir.path().join("suite");
     let refused = quorate(&["chaos", file, "--write", to.to_str().unwrap()]);
-    assert!(
-        err(&refused).contains("error[too-large]"),
-        "{}",
-        err(&refused)
-    );
+    assert_contains(err(&refused), "error[too-large]");
 }
 
 #[test]
@@ -197,10 +150,10 @@ fn an_only_member_of_etcd_is_lost_with_its_provider() {
     let file = file.to_str().unwrap();
     let sizes = ["--control-planes", "1", "--workers", "1"];
     let init = quorate(&[&["init", file, "--provider", "hetzner"][..], &sizes].concat());
-    assert_eq!(init.status.code(), Some(0), "{}", err(&init));
+    assert_exit(&init, 0);
     let failure = ["--failure", "provider-hetzner", "--seeds", "1"];
     let output = quorate(&[&["chaos", file][..], &failure].concat());
-    let printed = out(&output) + &err(&output);
-    assert!(printed.contains("etcd has no quorum"), "{printed}");
+    let printed = text(&output);
+    assert_contains(&printed, "etcd has no quorum");
     assert!(!printed.contains("Errors in Quorate"), "{printed}");
 }

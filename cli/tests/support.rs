@@ -1,7 +1,7 @@
 //! `status --nodes`, `ssh`, `inventory` and `bundle`, on machines at simulated clouds.
 
+use crate::harness::{assert_contains, text};
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::text;
 use crate::stopped_machines::converged;
 use std::process::Command;
 
@@ -26,10 +26,10 @@ fn stored(clouds: &SimulatedClouds, file: &str) -> String {
 fn a_person_can_look_into_the_machines() {
     let clouds = converged();
     let status = ["status", "shop.yaml", "--nodes", "--no-mesh"];
-    let status = text(&clouds.command(&status).output().unwrap());
-    assert!(
-        status.contains("Cluster shop is healthy: 3 nodes, none with a problem"),
-        "{status}"
+    let status = text(&clouds.run(&status));
+    assert_contains(
+        &status,
+        "Cluster shop is healthy: 3 nodes, none with a problem",
     );
     ssh_finds_a_machine_by_each_name(&clouds);
     a_missing_key_is_named(&clouds);
@@ -43,14 +43,11 @@ fn ssh_finds_a_machine_by_each_name(clouds: &SimulatedClouds) {
         let args = [&["ssh"], target, &["--", "uptime"]].concat();
         let (code, printed) = without_accounts(clouds, &args);
         assert_eq!(code, Some(7), "{printed}");
-        assert!(printed.contains("shop_g_1: uptime"), "{printed}");
+        assert_contains(&printed, "shop_g_1: uptime");
     }
     let (code, printed) = without_accounts(clouds, &["ssh", "g/2"]);
     assert_eq!(code, Some(255), "{printed}");
-    assert!(
-        printed.contains("one of shop/a/1, shop/g/1, shop/z/1"),
-        "{printed}"
-    );
+    assert_contains(&printed, "one of shop/a/1, shop/g/1, shop/z/1");
 }
 
 fn a_missing_key_is_named(clouds: &SimulatedClouds) {
@@ -58,7 +55,7 @@ fn a_missing_key_is_named(clouds: &SimulatedClouds) {
     let manifest = manifest.replace("{ file: key }", "{ env: SHOP_KEY }");
     std::fs::write(clouds.dir().join("keyless.yaml"), manifest).unwrap();
     let (_, printed) = without_accounts(clouds, &["ssh", "keyless.yaml", "g/1", "--", "uptime"]);
-    assert!(printed.contains("SHOP_KEY"), "{printed}");
+    assert_contains(&printed, "SHOP_KEY");
 }
 
 fn inventory_has_addresses_and_host_keys(clouds: &SimulatedClouds) {
@@ -80,17 +77,12 @@ fn bundle_has_what_can_be_read_and_no_secret(clouds: &SimulatedClouds) {
         let log = clouds.dir().join("machines").join(machine).join("log");
         std::fs::write(log, "kubelet: started with password=hunter2\n").unwrap();
     }
-    let output = clouds.command(&["bundle", "shop.yaml"]).output().unwrap();
-    let printed = text(&output);
-    assert!(output.status.success(), "{printed}");
-    assert!(printed.contains("the logs of 2 of 3 machines"), "{printed}");
+    let printed = clouds.expect("bundle shop.yaml", 0);
+    assert_contains(&printed, "the logs of 2 of 3 machines");
     let file = |name: &str| {
         let mut tar = Command::new("tar");
-        tar.args([
-            "-xzOf",
-            "quorate-bundle.tar.gz",
-            &format!("quorate-bundle/{name}"),
-        ]);
+        let member = format!("quorate-bundle/{name}");
+        tar.args(["-xzOf", "quorate-bundle.tar.gz", &member]);
         String::from_utf8(tar.current_dir(clouds.dir()).output().unwrap().stdout).unwrap()
     };
     assert_eq!(

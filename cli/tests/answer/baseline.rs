@@ -1,11 +1,14 @@
 //! A check with a baseline, from its first run to the removal of its last entry.
 
-use super::{DumpDir, REPORTS, assert_has, cluster, node, pinned, pod, widget};
+use super::{
+    REPORTS, cluster, dir_with_dump, node, pinned, pod, sarif_results, widget, write_dump,
+};
+use crate::harness::{WorkDir, assert_has};
 
 const CHECK: &str = "chaos dump --baseline accepted.yaml";
 
-fn dir_with_baseline() -> DumpDir {
-    let dir = DumpDir::with(&cluster(&[pinned("cart", "a1")]));
+fn dir_with_baseline() -> WorkDir {
+    let dir = dir_with_dump(&cluster(&[pinned("cart", "a1")]));
     assert_has(&dir.run(CHECK, 3), "add `--update-baseline --reason TEXT`");
     dir.run(&format!("{CHECK} --update-baseline --reason SHOP-12"), 0);
     dir
@@ -14,7 +17,7 @@ fn dir_with_baseline() -> DumpDir {
 #[test]
 fn accepted_finding_passes_after_nodes_and_pods_are_renamed() {
     let dir = dir_with_baseline();
-    dir.dump(&[node("a7", 4), node("b7", 4), pinned("cart", "b7")]);
+    write_dump(&dir, &[node("a7", 4), node("b7", 4), pinned("cart", "b7")]);
     dir.run(&format!("{CHECK} {REPORTS}"), 0);
     assert_eq!(
         dir.read("md"),
@@ -25,7 +28,7 @@ fn accepted_finding_passes_after_nodes_and_pods_are_renamed() {
         junit.contains("SHOP-12") && !junit.contains("<failure"),
         "{junit}"
     );
-    assert!(dir.sarif_results().is_empty());
+    assert!(sarif_results(&dir).is_empty());
     let json = dir.json("json");
     assert_eq!(json["check"], "holds");
     assert_eq!(json["cluster"]["verdict"], "does-not-hold");
@@ -34,22 +37,19 @@ fn accepted_finding_passes_after_nodes_and_pods_are_renamed() {
 #[test]
 fn new_finding_behind_an_accepted_one_fails() {
     let dir = dir_with_baseline();
-    dir.dump(&cluster(&[pinned("cart", "a1"), pinned("orders", "a1")]));
-    assert_has(
-        &dir.run(&format!("{CHECK} {REPORTS}"), 1),
-        "New: Deployment shop/orders (node)",
-    );
+    let pods = [pinned("cart", "a1"), pinned("orders", "a1")];
+    write_dump(&dir, &cluster(&pods));
+    let printed = dir.run(&format!("{CHECK} {REPORTS}"), 1);
+    assert_has(&printed, "New: Deployment shop/orders (node)");
     assert_has(
         &dir.read("junit"),
         r#"name="zone a lost"><failure message="Deployment shop/orders"#,
     );
-    assert_eq!(dir.sarif_results().len(), 2);
+    assert_eq!(sarif_results(&dir).len(), 2);
     assert!(!dir.read("sarif").contains("shop/cart"));
 
-    assert_has(
-        &dir.run(&format!("{CHECK} --update-baseline"), 1),
-        "until you write a `reason`",
-    );
+    let printed = dir.run(&format!("{CHECK} --update-baseline"), 1);
+    assert_has(&printed, "until you write a `reason`");
     let text = dir.read("accepted.yaml");
     assert_eq!(text.matches("SHOP-12").count(), 2);
     let edited = text.replace("\"\"", "Moves in May.").replace('\n', "\r\n");
@@ -64,30 +64,26 @@ fn accepted_outage_does_not_cover_a_change_that_cannot_run() {
         "change",
         &super::deployments(&[pinned("cart", "x1")])[0].to_string(),
     );
-    assert_has(
-        &dir.run(&format!("{CHECK} --overlay change"), 1),
-        "New: Deployment shop/cart (none)",
-    );
+    let printed = dir.run(&format!("{CHECK} --overlay change"), 1);
+    assert_has(&printed, "New: Deployment shop/cart (none)");
 }
 
 #[test]
 fn slower_recovery_fails() {
-    let dir = DumpDir::with(&cluster(&[pod("cart", "a1")]));
+    let dir = dir_with_dump(&cluster(&[pod("cart", "a1")]));
     dir.run(
         &format!("{CHECK} --rto 1m --update-baseline --reason known"),
         0,
     );
-    dir.dump(&cluster(&[pinned("cart", "a1")]));
-    assert_has(
-        &dir.run(&format!("{CHECK} --rto 1m"), 1),
-        "shop/cart (zone) from 8m to never",
-    );
+    write_dump(&dir, &cluster(&[pinned("cart", "a1")]));
+    let printed = dir.run(&format!("{CHECK} --rto 1m"), 1);
+    assert_has(&printed, "shop/cart (zone) from 8m to never");
 }
 
 #[test]
 fn stale_entries_are_named_and_only_a_complete_run_removes_them() {
     let dir = dir_with_baseline();
-    dir.dump(&cluster(&[pod("cart", "a1")]));
+    write_dump(&dir, &cluster(&[pod("cart", "a1")]));
     dir.run(&format!("{CHECK} --update-baseline --failure zone-b"), 0);
     let stale = "removes: Deployment shop/cart (node), Deployment shop/cart (zone).";
     assert_has(&dir.run(&format!("{CHECK} --md md"), 0), stale);
@@ -98,7 +94,7 @@ fn stale_entries_are_named_and_only_a_complete_run_removes_them() {
 
 #[test]
 fn unknown_input_fails_on_request_until_it_is_accepted() {
-    let dir = DumpDir::with(&cluster(&[pod("cart", "a1"), widget()]));
+    let dir = dir_with_dump(&cluster(&[pod("cart", "a1"), widget()]));
     dir.run("chaos dump", 0);
     assert!(
         dir.run("chaos dump --fail-on-unknown --junit junit", 3)
@@ -118,11 +114,9 @@ fn unknown_input_fails_on_request_until_it_is_accepted() {
 
 #[test]
 fn update_does_not_overwrite_another_file() {
-    let dir = DumpDir::with(&cluster(&[pod("cart", "a1")]));
-    assert_has(
-        &dir.run("chaos dump --baseline dump --update-baseline", 3),
-        "dump:1: this is not a baseline",
-    );
+    let dir = dir_with_dump(&cluster(&[pod("cart", "a1")]));
+    let printed = dir.run("chaos dump --baseline dump --update-baseline", 3);
+    assert_has(&printed, "dump:1: this is not a baseline");
     dir.run("chaos dump", 0);
 }
 
@@ -134,9 +128,9 @@ fn accepted_pod_passes_under_another_generated_name() {
             "generateName": "shell-", "labels": {"app": "shell"}});
         cluster(&[shell])
     };
-    let dir = DumpDir::with(&shell("x7k2p"));
+    let dir = dir_with_dump(&shell("x7k2p"));
     dir.run(&format!("{CHECK} --update-baseline --reason SHOP-12"), 0);
     assert_has(&dir.read("accepted.yaml"), "Pod shop/shell-*");
-    dir.dump(&shell("b4n9q"));
+    write_dump(&dir, &shell("b4n9q"));
     dir.run(CHECK, 0);
 }

@@ -1,11 +1,12 @@
 //! Tests that every format lists the workloads, their fixes, and the unknown inputs.
 
-use super::{DumpDir, REPORTS, assert_has, cluster, node, pinned, pod, widget};
+use super::{REPORTS, cluster, dir_with_dump, node, pinned, pod, sarif_results, widget};
+use crate::harness::assert_has;
 use serde_json::json;
 
 #[test]
 fn every_format_names_each_workload_its_patch_and_the_unknown() {
-    let dir = DumpDir::with(&cluster(&[
+    let dir = dir_with_dump(&cluster(&[
         pinned("cart", "a1"),
         pinned("orders", "a1"),
         pod("blog", "b1"),
@@ -62,19 +63,17 @@ fn pods_that_are_left_are_shown_and_can_be_required() {
         web["metadata"]["name"] = format!("web-5d9-{number}").into();
         objects.push(web);
     }
-    let dir = DumpDir::with(&objects);
+    let dir = dir_with_dump(&objects);
     assert_has(&dir.run("chaos dump --md md", 0), "yes 1 of 13 stays up");
     assert_has(&dir.read("md"), "1 of 13");
     assert_has(&dir.run("chaos dump --min-available 2", 64), "such as 50%");
-    assert_has(
-        &dir.run("chaos dump --min-available 50%", 1),
-        "no 1 of 13 never",
-    );
+    let printed = dir.run("chaos dump --min-available 50%", 1);
+    assert_has(&printed, "no 1 of 13 never");
 }
 
 #[test]
 fn nodes_with_different_outages_are_not_joined() {
-    let dir = DumpDir::with(&cluster(&[pod("wiki", "a1"), pod("pay", "b1")]));
+    let dir = dir_with_dump(&cluster(&[pod("wiki", "a1"), pod("pay", "b1")]));
     let text = dir.run("chaos dump --survive node --full", 0);
     assert_has(&text, "node a1 lost ✓ yes Deployment shop/wiki");
     assert_has(&text, "node b1 lost ✓ yes Deployment shop/pay");
@@ -87,15 +86,13 @@ fn both_times_are_shown_and_a_flag_chooses_one() {
     for node in &mut objects[..3] {
         node["spec"] = json!({"providerID": "aws:///x/i-1"});
     }
-    let dir = DumpDir::with(&objects);
+    let dir = dir_with_dump(&objects);
     let text = dir.run("chaos dump --junit junit", 0);
     assert_has(&text, "recovery Nodes kept");
     assert_has(&text, "! yes 0 of 1 2m30s never");
     assert_has(&dir.read("junit"), "if the lost Nodes are kept: never");
-    assert_has(
-        &dir.run("chaos dump --lost-nodes kept", 1),
-        "recovery Nodes deleted",
-    );
+    let printed = dir.run("chaos dump --lost-nodes kept", 1);
+    assert_has(&printed, "recovery Nodes deleted");
 }
 
 #[cfg(feature = "reports")]
@@ -107,7 +104,7 @@ fn report_and_chaos_agree_where_the_seed_matters() {
         let (mut first, mut second) = (pod("first", "a1"), pod("second", "a1"));
         first["spec"]["priority"] = 1.into();
         second["spec"]["nodeSelector"] = json!({super::ZONE: zone});
-        let dir = DumpDir::with(&[node("a1", 2), node("b1", 1), node("c1", 1), first, second]);
+        let dir = dir_with_dump(&[node("a1", 2), node("b1", 1), node("c1", 1), first, second]);
         assert_eq!(
             dir.run("chaos dump --json chaos", 1),
             dir.run("report dump --rto 10m --json report", 1)
@@ -135,7 +132,7 @@ fn large_cluster_fits_a_screen_and_a_small_picture() {
             pinned(&format!("kube-prometheus-stack-{at}"), &name),
         ]
     });
-    let dir = DumpDir::with(&objects.collect::<Vec<_>>());
+    let dir = dir_with_dump(&objects.collect::<Vec<_>>());
     let text = dir.run("chaos dump --seeds 1 --html html", 1);
     assert!(text.lines().count() <= 30, "{text}");
     let rest = 40 - text.matches("✗ no").count();
@@ -148,7 +145,7 @@ fn large_cluster_fits_a_screen_and_a_small_picture() {
 
 #[test]
 fn names_stay_text_in_metrics_and_in_the_baseline() {
-    let dir = DumpDir::with(&cluster(&[pinned("a\"} 1\n\\", "a1")]));
+    let dir = dir_with_dump(&cluster(&[pinned("a\"} 1\n\\", "a1")]));
     dir.run(
         "chaos dump --baseline b --update-baseline --reason known",
         0,
@@ -162,7 +159,7 @@ fn names_stay_text_in_metrics_and_in_the_baseline() {
 
 #[test]
 fn finding_of_an_overlay_points_into_its_file() {
-    let dir = DumpDir::with(&cluster(&[pod("web", "a1")]));
+    let dir = dir_with_dump(&cluster(&[pod("web", "a1")]));
     let labels = json!({"app": "new"});
     let change = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "new"},
         "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels},
@@ -171,7 +168,7 @@ fn finding_of_an_overlay_points_into_its_file() {
     let line =
         "chaos dump --overlay change --overlay-namespace shop --sarif sarif --save-dump saved";
     assert_has(&dir.run(line, 1), "Deployment shop/new");
-    let place = &dir.sarif_results()[0]["locations"][0]["physicalLocation"];
+    let place = &sarif_results(&dir)[0]["locations"][0]["physicalLocation"];
     assert_eq!(place["artifactLocation"]["uri"], "change");
     dir.run("chaos saved", 0);
 }

@@ -1,22 +1,18 @@
 //! Tests that every machine type that Quorate itself suggests has a price.
 
-use super::{code, err, quorate};
+use crate::harness::{assert_exit, quorate, root, split};
 use quorate_manifest::manifest::{Manifest, ProviderKind, load};
 use quorate_model::catalog;
 use quorate_planning::data::PlanningData;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 
 /// Returns the machine types of a manifest's cloud pools, each with the provider kind and region of its pool.
 fn machine_types(manifest: &Manifest) -> Vec<(ProviderKind, String, String)> {
     let mut types = Vec::new();
     for pool in &manifest.spec.node_pools {
         let mut providers = manifest.spec.providers.iter();
-        let kind = providers
-            .find(|one| one.name == pool.provider)
-            .unwrap()
-            .kind;
+        let kind = providers.find(|it| it.name == pool.provider).unwrap().kind;
         let region = pool
             .region
             .as_ref()
@@ -49,18 +45,9 @@ fn every_type_of_init_has_a_price_in_every_region() {
     for (kind, regions) in groups {
         for size in ["small", "medium", "large"] {
             let file = dir.path().join(format!("{}-{size}.yaml", regions[0]));
-            let (path, provider) = (file.to_str().unwrap(), kind.to_string());
-            let init = quorate(&[
-                "init",
-                path,
-                "--provider",
-                &provider,
-                "--region",
-                regions[0],
-                "--size",
-                size,
-            ]);
-            assert_eq!(code(&init), 0, "{}", err(&init));
+            let flags = format!("--provider {kind} --region {} --size {size}", regions[0]);
+            let init = quorate(&[vec!["init", file.to_str().unwrap()], split(&flags)].concat());
+            assert_exit(&init, 0);
             let manifest = load(&fs::read(&file).unwrap(), None).manifest.unwrap();
             for (_, _, name) in machine_types(&manifest) {
                 let unpriced = regions
@@ -76,7 +63,7 @@ fn every_type_of_init_has_a_price_in_every_region() {
 #[test]
 fn every_type_of_the_examples_has_a_price() {
     let (data, mut seen) = (PlanningData::built_in(), 0);
-    let scenarios = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
+    let scenarios = root().join("scenarios");
     let dirs = [scenarios.join("manifests"), scenarios].map(|it| fs::read_dir(it).unwrap());
     for path in dirs
         .into_iter()

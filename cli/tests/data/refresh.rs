@@ -1,6 +1,7 @@
 //! Tests `quorate data refresh` against fake vendors on loopback.
 
-use super::{HEADER, code, err, out, quorate};
+use super::HEADER;
+use crate::harness::{assert_contains, assert_exit, assert_has, code, err, out, quorate};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use serde_json::json;
 use std::fs;
@@ -53,31 +54,23 @@ spec:
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let missing = "No price is known for Standard_D9s_v9 in westeurope.";
     let before = report();
-    assert!(
-        words(out(&before)).contains(missing),
-        "{}{}",
-        out(&before),
-        err(&before)
-    );
-    assert!(words(out(&before)).contains("`quorate data refresh` asks the vendors"));
+    assert_has(out(&before), missing);
+    assert_has(out(&before), "`quorate data refresh` asks the vendors");
 
     let unconfirmed = quorate(&["data", "refresh", path, "--data", data]);
-    assert_eq!(code(&unconfirmed), 130, "{}", err(&unconfirmed));
+    assert_exit(&unconfirmed, 130);
     assert_eq!(fs::read_to_string(own.join("machines.csv")).unwrap(), rows);
 
     let refresh = quorate(&["data", "refresh", path, "--data", data, "--yes"]);
     let stderr = err(&refresh);
     assert_eq!(code(&refresh), 1, "one vendor could not be asked: {stderr}");
-    assert!(stderr.contains("NO_SUCH_TOKEN"), "{stderr}");
-    assert!(
-        stderr.contains("az lists no price for Standard_D2s_v5 in westeurope"),
-        "{stderr}"
+    assert_contains(stderr, "NO_SUCH_TOKEN");
+    assert_contains(
+        stderr,
+        "az lists no price for Standard_D2s_v5 in westeurope",
     );
     let written = fs::read_to_string(own.join("machines.csv")).unwrap();
-    assert!(
-        written.contains("azure,westeurope,Standard_D9s_v9,0.2,hour,,USD,"),
-        "{written}"
-    );
+    assert_contains(&written, "azure,westeurope,Standard_D9s_v9,0.2,hour,,USD,");
     assert!(written.ends_with(rack), "{written}");
     let after = words(out(&report()));
     assert!(

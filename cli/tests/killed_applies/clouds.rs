@@ -1,13 +1,14 @@
 //! Three simulated clouds in separate processes, and a directory with a manifest that has machines in all of them. No
 //! command sees the environment variables or files of the user who runs the test.
 
-use crate::simulated_cluster::search_path;
+use crate::harness::{assert_exit, kill, lines_of, split};
+use crate::simulated_cluster::{generate_ssh_key, search_path};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 /// The vendor names that `quorate sim serve` uses.
 const VENDORS: [&str; 3] = ["aws", "gcp", "azure"];
@@ -33,7 +34,7 @@ spec:
 
 /// A fake `ssh` that refuses every login, which fails a step immediately. OpenSSH writes its errors to the file that
 /// follows `-E`.
-const LOCKED_SSH: &str = r#"#!/bin/sh
+pub(crate) const LOCKED_SSH: &str = r#"#!/bin/sh
 while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
 echo 'root@machine: Permission denied (publickey).' >"${log:-/dev/stderr}"
 exit 255"#;
@@ -101,8 +102,7 @@ impl CloudServer {
 
 impl Drop for CloudServer {
     fn drop(&mut self) {
-        self.process.kill().expect("it was started");
-        self.process.wait().expect("it ends");
+        kill(&mut self.process);
     }
 }
 
@@ -130,11 +130,7 @@ impl SimulatedClouds {
         std::fs::write(dir.join("shop.yaml"), MANIFEST).unwrap();
         std::fs::write(dir.join("faults.yaml"), faults).unwrap();
         quorate_testing::write_program(&dir.join("bin/ssh"), LOCKED_SSH);
-        let key = Command::new("ssh-keygen")
-            .args(["-q", "-t", "ed25519", "-N", "", "-f", "key"])
-            .current_dir(dir)
-            .status();
-        assert!(key.unwrap().success(), "OpenSSH is installed");
+        generate_ssh_key(dir);
         for vendor in vendors {
             clouds.serve(vendor, seed, &[]);
         }
@@ -153,8 +149,7 @@ impl SimulatedClouds {
             .spawn()
             .unwrap();
         let _watchdog = quorate_testing::Watchdog::start(&process);
-        let printed = BufReader::new(process.stdout.take().unwrap()).lines();
-        let mut printed = printed.map(Result::unwrap);
+        let mut printed = lines_of(process.stdout.take());
         let mut after = |begin: &str| {
             let line = printed.find_map(|line| Some(line.strip_prefix(begin)?.to_owned()));
             line.expect("the cloud prints its address and variables")
@@ -185,6 +180,16 @@ impl SimulatedClouds {
             .envs(&self.variables)
             .stdin(Stdio::null());
         command
+    }
+
+    pub(crate) fn run(&self, args: &[&str]) -> Output {
+        self.command(args).output().unwrap()
+    }
+
+    /// Runs a command line that must exit with `code`, and returns stdout followed by stderr.
+    #[track_caller]
+    pub(crate) fn expect(&self, line: &str, code: i32) -> String {
+        assert_exit(&self.run(&split(line)), code)
     }
 
     /// The working directory of all commands.

@@ -1,6 +1,7 @@
 //! `quorate forget`.
 
-use crate::simulated_cluster::{SimulatedCluster, manifest, text};
+use crate::harness::{assert_contains, assert_exit, text};
+use crate::simulated_cluster::{SimulatedCluster, manifest};
 use quorate_model::call::{ApiError, ErrorClass, Verb};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -56,35 +57,25 @@ fn forget_refuses_machines_that_still_exist() {
     let own = ResourceId::new("shop/own/1");
     prepare(&state, &own);
 
-    let forget = |args: &[&str]| {
+    let forget = |args: &[&str], code: i32| {
         let common = ["forget", "--state", ".quorate/shop"];
-        let output = cluster.run(&[&common, args].concat());
-        (output.status.code(), text(&output))
+        assert_exit(&cluster.run(&[&common, args].concat()), code)
     };
-    let before = StateStore::open_read_only(&state)
-        .unwrap()
-        .journal()
-        .unwrap();
+    let journal = || {
+        let store = StateStore::open_read_only(&state).unwrap();
+        store.journal().unwrap()
+    };
+    let before = journal();
     for (machine, why) in [
         ("shop/own/9", "shop/own/9 is unknown"),
         ("shop/w/1", "provider htz lists shop/w/1"),
     ] {
-        let (code, printed) = forget(&[machine]);
-        assert_eq!(code, Some(1), "{printed}");
-        assert!(printed.contains(why), "{printed}");
+        assert_contains(&forget(&[machine], 1), why);
     }
-    let (code, printed) = forget(&["shop/w/1", "--host-key"]);
-    assert_eq!(code, Some(0), "{printed}");
-    let journal = || {
-        StateStore::open_read_only(&state)
-            .unwrap()
-            .journal()
-            .unwrap()
-    };
+    forget(&["shop/w/1", "--host-key"], 0);
     assert_eq!(journal(), before, "the journal has not changed");
 
-    let (code, printed) = forget(&["shop/own/1", "--reason", "burnt down"]);
-    assert_eq!(code, Some(0), "{printed}");
+    forget(&["shop/own/1", "--reason", "burnt down"], 0);
     let Some(JournalEntry::Forgotten {
         machine, reason, ..
     }) = journal().pop()
@@ -98,12 +89,10 @@ fn forget_refuses_machines_that_still_exist() {
         line.is_some_and(|line| line.contains("shop/own/1")),
         "{shown}"
     );
-    let same = cluster.run(&["replay", "--journal", ".quorate/shop"]);
-    assert_eq!(same.status.code(), Some(0), "{}", text(&same));
+    cluster.expect("replay --journal .quorate/shop", 0);
 
     // With `--force`, even a machine that exists is removed.
-    let (code, printed) = forget(&["shop/w/1", "--force"]);
-    assert_eq!(code, Some(0), "{printed}");
+    forget(&["shop/w/1", "--force"], 0);
     let journal_state = JournalState::read(&journal()).unwrap();
     assert!(!journal_state.knows(&ResourceId::new("shop/w/1")));
 }

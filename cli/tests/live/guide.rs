@@ -2,8 +2,9 @@
 //!
 //! `QUORATE_BLESS=1` writes the output into the page.
 
+use crate::harness::exits_with;
 use crate::killed_applies::clouds::SimulatedClouds;
-use crate::simulated_cluster::text;
+use crate::stopped_machines::with_machines;
 use std::fs;
 use std::ops::Range;
 
@@ -24,9 +25,7 @@ fn block(page: &str, comment: &str) -> Range<usize> {
 fn set_up(manifest: &str) -> SimulatedClouds {
     let clouds = SimulatedClouds::of(&["aws"], 1, "faults: []");
     let dir = clouds.dir();
-    let ssh = include_str!("../stopped_machines/ssh.sh");
-    quorate_testing::write_program(&dir.join("bin/ssh"), ssh);
-    fs::write(dir.join("clouds"), clouds.addresses().next().unwrap()).unwrap();
+    with_machines(&clouds);
     fs::write(dir.join("shop.yaml"), manifest).unwrap();
     for key in [".ssh/id_ed25519", "machines/shop_rack_1/own"].map(|it| dir.join(it)) {
         fs::create_dir_all(key.parent().unwrap()).unwrap();
@@ -48,9 +47,7 @@ fn provisioning_guide_shows_real_output() {
         let mut command = clouds.command(args);
         // No machine requests the mesh agent, so any file works. Hashing the whole program would be slow.
         command.arg("shop.yaml").env("QUORATE_AGENT", "key.pub");
-        let output = command.env("COLUMNS", "120").output().unwrap();
-        assert_eq!(output.status.code(), Some(code), "{}", text(&output));
-        text(&output)
+        exits_with(code, command.env("COLUMNS", "120"))
     };
     let mut renewed = page.clone();
     let mut show = |name: &str, printed: &str| {

@@ -1,6 +1,7 @@
 //! Tests how commands handle a state that a killed apply or another version has left behind.
 
-use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
+use crate::harness::{assert_contains, text};
+use crate::simulated_cluster::{SimulatedCluster, TOKEN};
 use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
 use std::path::Path;
@@ -19,36 +20,21 @@ fn read_all_files(dir: &Path, all: &mut Vec<u8>) {
 
 #[test]
 fn killed_apply_continues_and_destroy_leaves_nothing() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(2, "cx23"));
+    let cluster = SimulatedCluster::with_machines(2);
     cluster.kill_apply_after(2);
-    let shown = cluster.run(&["state", "show", "--state", ".quorate/shop"]);
-    assert!(text(&shown).contains("shop/w/2"), "{}", text(&shown));
-    let same = cluster.run(&["replay", "--journal", ".quorate/shop"]);
-    assert_eq!(same.status.code(), Some(0), "{}", text(&same));
-    let again = cluster.run(&["plan", "shop.yaml", "--full"]);
-    assert!(
-        !text(&again).contains("create  shop/w/1 "),
-        "{}",
-        text(&again)
-    );
-    let gone = cluster.run(&["destroy", "--state", ".quorate/shop", "--yes"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
-    assert!(
-        text(&gone).contains("deleted: 1 network, 1 firewall, 2 machines"),
-        "{}",
-        text(&gone)
-    );
-    let nothing = cluster.run(&["destroy", "shop.yaml", "--yes"]);
-    assert!(
-        text(&nothing).contains("nothing to do"),
-        "{}",
-        text(&nothing)
-    );
+    let shown = cluster.expect("state show --state .quorate/shop", 0);
+    assert_contains(&shown, "shop/w/2");
+    let same = cluster.expect("replay --journal .quorate/shop", 0);
+    let again = text(&cluster.run(&["plan", "shop.yaml", "--full"]));
+    assert!(!again.contains("create  shop/w/1 "), "{again}");
+    let gone = cluster.expect("destroy --state .quorate/shop --yes", 0);
+    assert_contains(&gone, "deleted: 1 network, 1 firewall, 2 machines");
+    let nothing = text(&cluster.run(&["destroy", "shop.yaml", "--yes"]));
+    assert_contains(&nothing, "nothing to do");
     let mut stored = Vec::new();
     read_all_files(&cluster.dir.path().join(".quorate"), &mut stored);
     for output in [shown, same, again, gone, nothing] {
-        stored.extend(text(&output).into_bytes());
+        stored.extend(output.into_bytes());
     }
     let private = std::fs::read_to_string(cluster.dir.path().join("key")).unwrap();
     let private = private.lines().nth(1).unwrap();
@@ -64,66 +50,39 @@ fn killed_apply_continues_and_destroy_leaves_nothing() {
 
 #[test]
 fn adopt_rebuilds_a_lost_state() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(0, "cx23").replace("count: 0", "count: 1"));
-    let nothing_to_adopt = cluster.run(&["adopt", "shop.yaml"]);
-    assert_eq!(
-        nothing_to_adopt.status.code(),
-        Some(1),
-        "{}",
-        text(&nothing_to_adopt)
-    );
+    let cluster = SimulatedCluster::with_machines(1);
+    cluster.expect("adopt shop.yaml", 1);
     cluster.kill_apply_after(1);
-    std::fs::rename(
-        cluster.dir.path().join(".quorate"),
-        cluster.dir.path().join("lost"),
-    )
-    .unwrap();
+    let dir = cluster.dir.path();
+    std::fs::rename(dir.join(".quorate"), dir.join("lost")).unwrap();
     for command in ["apply", "destroy"] {
-        let refused = cluster.run(&[command, "shop.yaml", "--yes"]);
-        assert_eq!(refused.status.code(), Some(1), "{}", text(&refused));
-        let printed = text(&refused);
-        assert!(
-            printed.contains("provider htz already has a cluster named shop"),
-            "{printed}"
-        );
-        assert!(printed.contains("`quorate adopt MANIFEST`"), "{printed}");
+        let printed = cluster.expect(&format!("{command} shop.yaml --yes"), 1);
+        assert_contains(&printed, "provider htz already has a cluster named shop");
+        assert_contains(&printed, "`quorate adopt MANIFEST`");
     }
     // Machines of a simulated cloud have no sshd.
-    let adopted = cluster.run(&["adopt", "shop.yaml", "--force"]);
-    assert_eq!(adopted.status.code(), Some(0), "{}", text(&adopted));
-    let state = cluster.dir.path().join(".quorate/shop");
+    cluster.expect("adopt shop.yaml --force", 0);
+    let state = dir.join(".quorate/shop");
     let journal = StateStore::open_read_only(&state).unwrap().journal();
     assert!(JournalState::replay(&journal.unwrap()).key_salt.is_some());
     let again = cluster.run(&["adopt", "shop.yaml", "--force"]);
-    assert!(
-        text(&again).contains("nothing to adopt"),
-        "{}",
-        text(&again)
-    );
-    let gone = cluster.run(&["destroy", "shop.yaml", "--yes"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
-    assert!(text(&gone).contains("delete shop/w/1"), "{}", text(&gone));
+    assert_contains(&text(&again), "nothing to adopt");
+    let gone = cluster.expect("destroy shop.yaml --yes", 0);
+    assert_contains(&gone, "delete shop/w/1");
 }
 
 #[test]
 fn destroy_works_after_a_run_of_an_unknown_version() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23"));
+    let cluster = SimulatedCluster::with_machines(1);
     cluster.kill_apply_after(1);
     let state = cluster.dir.path().join(".quorate/shop");
-    let mut document = StateStore::open_read_only(&state)
-        .unwrap()
-        .export()
-        .unwrap();
+    let exported = StateStore::open_read_only(&state).unwrap().export();
+    let mut document = exported.unwrap();
     let task = &mut document.runs[0].task;
     *task = task.replace("\"nodePools\"", "\"pools\"");
     drop(StateStore::import(&state, &document, "quorate test", true).unwrap());
-    let unknown = cluster.run(&["destroy", "--state", ".quorate/shop", "--yes"]);
-    assert_eq!(unknown.status.code(), Some(1), "{}", text(&unknown));
-    let printed = text(&unknown);
-    assert!(printed.contains("give it as a file"), "{printed}");
-    let gone = cluster.run(&["destroy", "shop.yaml", "--yes"]);
-    assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
-    assert!(text(&gone).contains("delete shop/w/1"), "{}", text(&gone));
+    let unknown = cluster.expect("destroy --state .quorate/shop --yes", 1);
+    assert_contains(&unknown, "give it as a file");
+    let gone = cluster.expect("destroy shop.yaml --yes", 0);
+    assert_contains(&gone, "delete shop/w/1");
 }

@@ -1,39 +1,32 @@
 //! `quorate chaos` and `quorate replay`.
 
-use super::{SCENARIO, code, err, out, quorate, with_input};
+use super::{SCENARIO, with_input};
+use crate::harness::{assert_contains, assert_exit, code, err, out, quorate};
 
 #[test]
 fn chaos_exits_with_3_for_an_impossible_scenario() {
     for args in [&["chaos", "-"][..], &["replay", "-", "--seed", "1"]] {
         let output = with_input(args, b"kind: Scenario\n");
         assert_eq!(code(&output), 3, "{args:?}");
-        assert!(err(&output).contains("nothing was run"), "{}", err(&output));
+        assert_contains(err(&output), "nothing was run");
     }
     let missing = quorate(&["chaos", "no/such/scenario.yaml"]);
-    assert_eq!(code(&missing), 3);
+    assert_exit(&missing, 3);
 }
 
 #[test]
 fn chaos_accepts_a_manifest_that_misses_objectives() {
     let trap = "scenarios/manifests/two-providers.yaml";
     let own = quorate(&["check", trap]);
-    assert_eq!(code(&own), 1);
-    assert!(
-        out(&own).contains("error[two-providers-give-one]"),
-        "{}",
-        out(&own)
-    );
+    assert_exit(&own, 1);
+    assert_contains(out(&own), "error[two-providers-give-one]");
     let scenario = format!(
         "apiVersion: quorate.dev/v1\nkind: Scenario\nname: trap\nmanifest: {trap}\n\
          phases:\n- name: p\n  for: 1m\nexpect:\n- measure: elections\n  atMost: 1\n"
     );
     let tried = with_input(&["check", "-"], scenario.as_bytes());
-    assert_eq!(code(&tried), 0, "{}", out(&tried));
-    assert!(
-        out(&tried).contains("warning[two-providers-give-one]"),
-        "{}",
-        out(&tried)
-    );
+    assert_exit(&tried, 0);
+    assert_contains(out(&tried), "warning[two-providers-give-one]");
 }
 
 #[test]
@@ -54,21 +47,17 @@ fn chaos_gives_equal_results_in_two_processes() {
     );
     let runs = report["runs"].as_array().unwrap();
     assert_eq!(runs.len(), 3);
-    assert!(err(&one).contains(" passed (3 runs)."), "{}", err(&one));
+    assert_contains(err(&one), " passed (3 runs).");
     let replay = quorate(&["replay", SCENARIO, "--seed", "2", "--lines", "60"]);
     let hash = runs[1]["trace_hash"].as_str().unwrap();
-    assert!(
-        out(&replay).contains(&format!("trace     {hash}")),
-        "{}",
-        out(&replay)
-    );
+    assert_contains(out(&replay), &format!("trace     {hash}"));
     assert!(out(&replay).lines().count() <= 90, "{}", out(&replay));
 }
 
 #[test]
 fn wire_world_refuses_unsupported_scenarios() {
     let refused = quorate(&["chaos", "scenarios/ingress-loss.yaml", "--rung", "wire"]);
-    assert_eq!(code(&refused), 3, "{refused:?}");
+    assert_exit(&refused, 3);
     let message = err(&refused);
     assert!(
         message.contains("not-on-the-wire") && message.contains("ingress-loss.yaml:19"),
@@ -90,7 +79,7 @@ expect:
 ";
     let chaos = ["chaos", "-", "--rung", "wire", "--seed", "1", "--json", "-"];
     let ran = with_input(&chaos, scenario.as_bytes());
-    assert_eq!(code(&ran), 0, "{ran:?}");
+    assert_exit(&ran, 0);
     let report: serde_json::Value = serde_json::from_slice(&ran.stdout).unwrap();
     let run = &report["runs"][0];
     let again = run["replay"].as_str().unwrap();
@@ -100,15 +89,7 @@ expect:
     assert_eq!(verdicts[1]["verdict"], "skipped", "{report:#}");
     let replay = ["replay", "-", "--rung", "wire", "--seed", "1"];
     let replayed = with_input(&replay, scenario.as_bytes());
-    assert_eq!(code(&replayed), 0, "{replayed:?}");
-    assert!(
-        out(&replayed).contains("lb-gcp/1: power cut"),
-        "{}",
-        out(&replayed)
-    );
-    assert!(
-        out(&replayed).contains(run["trace_hash"].as_str().unwrap()),
-        "{}",
-        out(&replayed)
-    );
+    assert_exit(&replayed, 0);
+    assert_contains(out(&replayed), "lb-gcp/1: power cut");
+    assert_contains(out(&replayed), run["trace_hash"].as_str().unwrap());
 }

@@ -1,22 +1,19 @@
 //! `quorate check`.
 
-use super::{BROKEN, GOOD, SCENARIO, code, err, out, quorate, with_input};
+use super::{BROKEN, GOOD, SCENARIO, with_input};
+use crate::harness::{WorkDir, assert_contains, assert_exit, code, err, out, quorate};
 
 #[test]
 fn check_accepts_a_valid_manifest() {
     let output = quorate(&["check", GOOD]);
-    assert_eq!(code(&output), 0, "{}", out(&output));
-    assert!(
-        out(&output).contains("1 file checked: no errors"),
-        "{}",
-        out(&output)
-    );
+    assert_exit(&output, 0);
+    assert_contains(out(&output), "1 file checked: no errors");
 }
 
 #[test]
 fn check_reports_position_and_fix_of_each_error() {
     let output = with_input(&["check", "-"], BROKEN.as_bytes());
-    assert_eq!(code(&output), 1);
+    assert_exit(&output, 1);
     insta::assert_snapshot!("broken", out(&output));
     assert!(
         !out(&output).contains('\x1b'),
@@ -41,15 +38,15 @@ fn check_accepts_an_empty_pool_beside_the_one_that_replaces_it() {
         let advised = renamed.replace("  nodePools:\n", &with_old_pool);
         let output = with_input(&["check", "-"], advised.as_bytes());
         let stdout = out(&output);
-        assert_eq!(code(&output), 0, "{stdout}");
-        assert!(stdout.contains("warning[pool-empty]"), "{stdout}");
+        assert_exit(&output, 0);
+        assert_contains(stdout, "warning[pool-empty]");
     }
 }
 
 #[test]
 fn check_prints_json() {
     let output = with_input(&["check", "--json", "-"], BROKEN.as_bytes());
-    assert_eq!(code(&output), 1);
+    assert_exit(&output, 1);
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(report["errors"].as_u64().unwrap() >= 1);
     let first = &report["files"][0]["diagnostics"][0];
@@ -60,38 +57,22 @@ fn check_prints_json() {
 #[test]
 fn check_reports_each_unreadable_file() {
     let missing = quorate(&["check", "no/such/file.yaml"]);
-    assert_eq!(code(&missing), 1);
-    assert!(
-        out(&missing).contains("error[file-unreadable]"),
-        "{}",
-        out(&missing)
-    );
+    assert_exit(&missing, 1);
+    assert_contains(out(&missing), "error[file-unreadable]");
     let huge = with_input(&["check", "-"], &vec![b'#'; (4 << 20) + 1]);
-    assert_eq!(code(&huge), 1);
-    assert!(
-        out(&huge).contains("error[file-too-large]"),
-        "{}",
-        out(&huge)
-    );
+    assert_exit(&huge, 1);
+    assert_contains(out(&huge), "error[file-too-large]");
     let binary = with_input(&["check", "-"], &[0xff, 0xfe, 0x00, 0x80]);
-    assert_eq!(code(&binary), 1);
-    assert!(
-        out(&binary).contains("(standard input):1:1"),
-        "{}",
-        out(&binary)
-    );
+    assert_exit(&binary, 1);
+    assert_contains(out(&binary), "(standard input):1:1");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn endless_file_is_refused() {
     let output = quorate(&["check", "/dev/zero"]);
-    assert_eq!(code(&output), 1);
-    assert!(
-        out(&output).contains("error[file-too-large]"),
-        "{}",
-        out(&output)
-    );
+    assert_exit(&output, 1);
+    assert_contains(out(&output), "error[file-too-large]");
 }
 
 #[test]
@@ -100,12 +81,8 @@ fn missing_manifest_of_a_scenario_is_reported_with_its_path() {
         manifest: no/such/manifest.yaml\nphases:\n- name: p\n  for: 1m\n\
         expect:\n- measure: elections\n  atMost: 1\n";
     let output = with_input(&["check", "-"], scenario.as_bytes());
-    assert_eq!(code(&output), 1);
-    assert!(
-        out(&output).contains("4 | manifest: no/such/manifest.yaml"),
-        "{}",
-        out(&output)
-    );
+    assert_exit(&output, 1);
+    assert_contains(out(&output), "4 | manifest: no/such/manifest.yaml");
 }
 
 #[test]
@@ -116,12 +93,8 @@ fn check_validates_the_meaning_of_a_scenario() {
          phases:\n- name: p\n  for: 1m\nexpect: []\n"
     );
     let output = with_input(&["check", "-"], scenario.as_bytes());
-    assert_eq!(code(&output), 1);
-    assert!(
-        out(&output).contains("error[nothing-expected]"),
-        "{}",
-        out(&output)
-    );
+    assert_exit(&output, 1);
+    assert_contains(out(&output), "error[nothing-expected]");
 }
 
 #[test]
@@ -145,8 +118,8 @@ fn check_validates_dns_files() {
         (file.replace("zones:", "zone:"), 1, "`zones`"),
     ] {
         let output = with_input(&["check", "-"], text.as_bytes());
-        assert_eq!(code(&output), exit, "{}", out(&output));
-        assert!(out(&output).contains(expected), "{}", out(&output));
+        assert_exit(&output, exit);
+        assert_contains(out(&output), expected);
     }
 }
 
@@ -219,12 +192,8 @@ fn check_of_a_directory_counts_what_it_skips() {
     let write = |name: &str, text: &str| std::fs::write(temp_dir.path().join(name), text).unwrap();
     let expect = |exit: i32, words: &str| {
         let output = quorate(&["check", dir, "--full"]);
-        assert_eq!(
-            (code(&output), out(&output).contains(words)),
-            (exit, true),
-            "{}",
-            out(&output)
-        );
+        assert_exit(&output, exit);
+        assert_contains(out(&output), words);
     };
     write("values.yaml", "zones: [a, b]");
     expect(1, "contains no manifest");
@@ -246,21 +215,13 @@ fn check_of_a_directory_counts_what_it_skips() {
 
 #[test]
 fn scenario_in_a_directory_hides_no_error_of_its_manifest() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = WorkDir::new();
     let scenario = include_str!("../../../scenarios/two-provider-trap.yaml");
     let manifest = include_str!("../../../scenarios/manifests/two-providers.yaml");
-    std::fs::write(
-        dir.path().join("a.yaml"),
-        scenario.replace("manifests/", ""),
-    )
-    .unwrap();
-    std::fs::write(dir.path().join("two-providers.yaml"), manifest).unwrap();
+    dir.write("a.yaml", &scenario.replace("manifests/", ""));
+    dir.write("two-providers.yaml", manifest);
     let output = quorate(&["check", dir.path().to_str().unwrap()]);
-    assert!(
-        out(&output).contains("2 files checked: 1 error"),
-        "{}",
-        out(&output)
-    );
+    assert_contains(out(&output), "2 files checked: 1 error");
 }
 
 #[test]

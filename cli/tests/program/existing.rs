@@ -1,66 +1,39 @@
 //! `chaos` and `report` with the dump of a cluster.
 
-use super::{GOOD, quorate, with_input};
+use super::{GOOD, with_input};
+use crate::harness::{assert_exit, assert_has, err, quorate, split};
 
 const DUMP: &str = "scenarios/dumps/shop.yaml";
 
+#[track_caller]
 fn expect(args: &[&str], code: i32, part: &str) {
-    let output = quorate(args);
-    let text = [output.stdout, output.stderr].concat();
-    let text = String::from_utf8(text).unwrap();
-    assert_eq!(output.status.code(), Some(code), "{text}");
-    let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
-    assert!(unwrapped.contains(part), "{text}");
+    assert_has(&assert_exit(&quorate(args), code), part);
+}
+
+/// Like [`expect`], for `quorate chaos` with the dump and `flags`.
+#[track_caller]
+fn expect_chaos(flags: &str, code: i32, part: &str) {
+    expect(&split(&format!("chaos {DUMP} {flags}")), code, part);
 }
 
 #[test]
 fn dump_gets_verdicts_and_exit_codes() {
-    expect(&["chaos", DUMP], 1, "pods.example.com");
-    expect(
-        &["chaos", DUMP, "--survive", "node"],
+    expect_chaos("", 1, "pods.example.com");
+    expect_chaos(
+        "--survive node",
         0,
         "Not survived, but not required: zone eu-west-1a lost",
     );
-    expect(
-        &["chaos", DUMP, "--survive", "node", "--full"],
-        0,
-        "no, not required",
-    );
-    expect(
-        &["chaos", DUMP, "--survive", "node", "--rto", "2m"],
-        1,
-        "later than 2m",
-    );
-    expect(
-        &[
-            "chaos",
-            DUMP,
-            "--ignore",
-            "policy",
-            "--ignore",
-            "shop/orders",
-        ],
-        0,
-        "9 survived",
-    );
-    expect(
-        &[
-            "chaos",
-            DUMP,
-            "--survive",
-            "node,region",
-            "--ignore",
-            "policy,shop/orders",
-        ],
+    expect_chaos("--survive node --full", 0, "no, not required");
+    expect_chaos("--survive node --rto 2m", 1, "later than 2m");
+    expect_chaos("--ignore policy --ignore shop/orders", 0, "9 survived");
+    expect_chaos(
+        "--survive node,region --ignore policy,shop/orders",
         3,
         "label for its region",
     );
-    expect(&["chaos", DUMP, "--sarif", "-"], 1, "failure-not-survived");
-    expect(
-        &["chaos", DUMP, "--junit", "-"],
-        1,
-        r#"name="losses" tests="10" failures="2""#,
-    );
+    expect_chaos("--sarif -", 1, "failure-not-survived");
+    expect_chaos("--junit -", 1, r#"name="losses" tests="10" failures="2""#);
     #[cfg(feature = "reports")]
     expect(&["report", DUMP, "--section", "drains"], 0, "shop/mailer");
 }
@@ -78,14 +51,10 @@ fn advice_to_ignore_the_named_workloads_helps() {
 
 #[test]
 fn flags_that_cannot_apply_are_refused() {
-    expect(&["chaos", DUMP, "--swarm", "3"], 64, "`--swarm` needs");
+    expect_chaos("--swarm 3", 64, "`--swarm` needs");
     expect(&["chaos", GOOD, "--rto", "1m"], 64, "spec.resilience");
     expect(&["chaos", DUMP, GOOD], 64, "pass it on its own");
-    expect(
-        &["chaos", DUMP, "--failure", "zone-x"],
-        3,
-        "no failure `zone-x`",
-    );
+    expect_chaos("--failure zone-x", 3, "no failure `zone-x`");
 }
 
 #[test]
@@ -101,8 +70,8 @@ fn unusable_objects_are_refused_without_their_content() {
         ),
     ] {
         let output = with_input(&["chaos", "-"], input.as_bytes());
-        let text = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(3));
+        let text = err(&output);
+        assert_exit(&output, 3);
         assert!(
             text.contains(message) && !text.contains("hunter2"),
             "{text}"

@@ -1,10 +1,10 @@
 //! `quorate explain`.
 
-use super::{code, err, out, quorate};
+use crate::harness::{assert_exit, code, err, out, quorate};
 
 fn run_explain(args: &[&str]) -> String {
     let output = quorate(&[&["explain"], args].concat());
-    assert_eq!(code(&output), 0, "{}", err(&output));
+    assert_exit(&output, 0);
     out(&output).to_owned()
 }
 

@@ -1,5 +1,6 @@
 //! Tests finding a cluster and listing its objects, against a fake API server on loopback.
 
+use crate::harness::{WorkDir, text};
 use quorate_kubernetes::Kind;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -13,16 +14,12 @@ const LISTED: &str = "prod: 1 node, 2 pods";
 /// Nodes are listed.
 fn respond(request: &str) -> (u16, Value) {
     let list = |kind: &str, items, next| {
-        (
-            200,
-            json!({"apiVersion": "v1", "kind": kind, "metadata": {"continue": next}, "items": items}),
-        )
+        let body = json!({"apiVersion": "v1", "kind": kind, "metadata": {"continue": next}, "items": items});
+        (200, body)
     };
     let refuse = |code: u16| {
-        (
-            code,
-            json!({"kind": "Status", "code": code, "message": "no"}),
-        )
+        let body = json!({"kind": "Status", "code": code, "message": "no"});
+        (code, body)
     };
     let owners = json!([{"apiVersion": "example.com/v1", "kind": "Widget", "name": "w", "controller": true}]);
     let pod = |name| json!([{"metadata": {"name": name, "ownerReferences": owners}, "spec": {"nodeName": "a"}}]);
@@ -67,7 +64,7 @@ fn serve(mut stream: &TcpStream, requests: &Sender<String>) {
 
 /// A home directory with a kubeconfig, `config`, that points to the server.
 struct Home {
-    dir: tempfile::TempDir,
+    dir: WorkDir,
     url: String,
     requests: Receiver<String>,
 }
@@ -90,7 +87,7 @@ impl Home {
                 .for_each(|it| serve(&it, &sender))
         });
         let home = Self {
-            dir: tempfile::tempdir().unwrap(),
+            dir: WorkDir::new(),
             url,
             requests,
         };
@@ -98,38 +95,28 @@ impl Home {
         home
     }
 
-    fn write(&self, name: &str, text: &str) {
-        let file = self.dir.path().join(name);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, text).unwrap();
-    }
-
     fn configure(&self, name: &str, user: &Value, proxy: &str) {
         let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "prod",
             "clusters": [{"name": "c", "cluster": {"server": self.url, "proxy-url": proxy}}],
             "users": [{"name": "u", "user": user}],
             "contexts": [{"name": "prod", "context": {"cluster": "c", "user": "u"}}]});
-        self.write(name, &config.to_string());
+        self.dir.write(name, &config.to_string());
     }
 
-    fn chaos(&self, variable: &str, args: &[&str]) -> Run {
-        let mut command = crate::bare_program();
-        command.arg("chaos").args(args).current_dir(&self.dir);
-        let output = command
-            .env("HOME", self.dir.path())
-            .env("KUBECONFIG", variable)
-            .output()
-            .unwrap();
+    fn chaos(&self, variable: &str, flags: &str) -> Run {
+        let mut command = self.dir.command(&format!("chaos {flags}"));
+        command.env("HOME", self.dir.path());
+        let output = command.env("KUBECONFIG", variable).output().unwrap();
         Run {
             code: output.status.code(),
-            text: String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+            text: text(&output),
             requests: self.requests.try_iter().collect(),
         }
     }
 
     fn as_user(&self, user: &Value) -> Run {
         self.configure("config", user, "");
-        self.chaos("config", &["--live"])
+        self.chaos("config", "--live")
     }
 }
 
@@ -152,7 +139,7 @@ impl Run {
 #[test]
 fn kubeconfig_only_lists_and_never_asks_for_secrets() {
     let home = Home::new();
-    let run = home.chaos("", &["--kubeconfig", "config"]);
+    let run = home.chaos("", "--kubeconfig config");
     run.prints(LISTED)
         .prints("warning: poddisruptionbudgets cannot be listed");
     // The two extra requests are for the second page of pods and for the autoscaler's status.
@@ -162,7 +149,7 @@ fn kubeconfig_only_lists_and_never_asks_for_secrets() {
         (run.requests.len(), 0)
     );
 
-    let run = home.chaos("", &["--kubeconfig", "config", "--context", "test"]);
+    let run = home.chaos("", "--kubeconfig config --context test");
     run.prints("it has no context `test`");
     assert_eq!((run.requests.len(), run.code), (0, Some(3)));
 }
@@ -170,12 +157,9 @@ fn kubeconfig_only_lists_and_never_asks_for_secrets() {
 #[test]
 fn denied_list_and_custom_resources_are_in_the_report() {
     let home = Home::new();
-    let run = home.chaos(
-        "config",
-        &["--live", "--ignore", "default", "--json", "report"],
-    );
+    let run = home.chaos("config", "--live --ignore default --json report");
     assert_eq!(run.code, Some(3), "{}", run.text);
-    let report = std::fs::read_to_string(home.dir.path().join("report")).unwrap();
+    let report = home.dir.read("report");
     assert!(
         report.contains("poddisruptionbudgets")
             && report.contains("the ConfigMap cluster-autoscaler-status")
@@ -187,41 +171,36 @@ fn denied_list_and_custom_resources_are_in_the_report() {
 #[test]
 fn cluster_is_found_as_kubectl_finds_it() {
     let home = Home::new();
-    home.write("none", "current-context: ''");
-    home.write("other", "current-context: test");
-    home.chaos("", &["--live"])
+    home.dir.write("none", "current-context: ''");
+    home.dir.write("other", "current-context: test");
+    home.chaos("", "--live")
         .prints(".kube/config: there is no kubeconfig");
-    home.chaos("missing::none:config:other", &["--live"])
+    home.chaos("missing::none:config:other", "--live")
         .prints(LISTED);
-    home.chaos("other:config", &["--live"])
+    home.chaos("other:config", "--live")
         .prints("no context `test`");
-    home.chaos("other:config", &["--context", "prod"])
+    home.chaos("other:config", "--context prod").prints(LISTED);
+    home.chaos("other", "--kubeconfig none:config")
         .prints(LISTED);
-    home.chaos("other", &["--kubeconfig", "none:config"])
-        .prints(LISTED);
-    home.chaos("config", &["--kubeconfig", "missing"])
+    home.chaos("config", "--kubeconfig missing")
         .prints("missing: it cannot be read");
     home.configure(".kube/config", &json!({}), "");
-    home.chaos("", &["--live"]).prints(LISTED);
-    home.chaos("none", &["--live"]).prints("no current context");
-    assert!(
-        home.chaos("config", &[])
-            .prints("no cluster.yaml")
-            .requests
-            .is_empty()
-    );
+    home.chaos("", "--live").prints(LISTED);
+    home.chaos("none", "--live").prints("no current context");
+    let run = home.chaos("config", "");
+    assert!(run.prints("no cluster.yaml").requests.is_empty());
 }
 
 #[test]
 fn namespace_limits_the_lists() {
     let home = Home::new();
-    let run = home.chaos("config", &["-n", "default,default", "--full"]);
+    let run = home.chaos("config", "-n default,default --full");
     run.prints("other namespaces");
     assert_eq!(
         ["/v1/namespaces/default/pods?", "/v1/pods?", "/v1/nodes?"].map(|it| run.sent(it)),
         [2, 0, 1]
     );
-    home.chaos("config", &["-n", "shop/web"])
+    home.chaos("config", "-n shop/web")
         .prints("not a valid namespace");
 }
 
@@ -230,25 +209,21 @@ fn proxy_is_used_and_its_password_is_not_printed() {
     let home = Home::new();
     let proxy = home.url.replace("//", "//me:hunter2@");
     home.configure("config", &json!({"token": "t"}), &proxy);
-    let run = home.chaos("config", &["--live"]);
+    let run = home.chaos("config", "--live");
     run.prints(LISTED);
     assert_eq!(
         ["CONNECT ", "Basic bWU6aHVudGVyMg==", "Bearer t\n"].map(|it| run.sent(it)),
         [run.sent("GET "); 3]
     );
     home.configure("config", &json!({}), &proxy.replace("http", "ftp"));
-    assert!(
-        home.chaos("config", &["--live"])
-            .prints("the proxy must be")
-            .requests
-            .is_empty()
-    );
+    let run = home.chaos("config", "--live");
+    assert!(run.prints("the proxy must be").requests.is_empty());
 }
 
 #[test]
 fn token_file_may_end_with_a_line_end() {
     let home = Home::new();
-    home.write("token", "hunter2\r\n");
+    home.dir.write("token", "hunter2\r\n");
     let run = home.as_user(&json!({"tokenFile": "token"}));
     assert_eq!(
         run.prints(LISTED).sent("Bearer hunter2\n"),
@@ -270,8 +245,8 @@ fn credential_plugin_runs_again_only_when_its_token_expires() {
         ("short", "short", 2, "returned 401"),
     ] {
         let home = Home::new();
-        home.write("now", now);
-        home.write("next", next);
+        home.dir.write("now", now);
+        home.dir.write("next", next);
         let run = home.as_user(&plugin(script));
         assert_eq!(
             run.prints(result).text.matches("logging in").count(),
@@ -298,16 +273,13 @@ fn failure_of_a_credential_plugin_is_explained() {
 fn metrics_are_pushed_although_the_check_does_not_pass() {
     let home = Home::new();
     let url = home.url.replace("//", "//me:hunter2@");
-    let run = home.chaos("config", &["--live", "--push-metrics", &url]);
+    let run = home.chaos("config", &format!("--live --push-metrics {url}"));
     assert_eq!(
         ["PUT /metrics/job/quorate ", "\nquorate_check_passed 0\n"].map(|it| run.sent(it)),
         [1, 1]
     );
-    home.chaos(
-        "config",
-        &["--live", "--push-metrics", &format!("{url}/locked")],
-    )
-    .prints("cannot be pushed: the server returned 403");
+    home.chaos("config", &format!("--live --push-metrics {url}/locked"))
+        .prints("cannot be pushed: the server returned 403");
 }
 
 #[test]
@@ -324,11 +296,8 @@ fn cluster_role_allows_exactly_the_lists_that_are_read() {
     for rule in lists {
         assert_eq!(rule["verbs"], json!(["list"]));
         let names = |key: &str| {
-            rule[key]
-                .as_array()
-                .unwrap()
-                .iter()
-                .filter_map(Value::as_str)
+            let values = rule[key].as_array().unwrap();
+            values.iter().filter_map(Value::as_str)
         };
         for group in names("apiGroups") {
             allowed.extend(names("resources").map(|resource| (group, resource)));

@@ -1,45 +1,38 @@
 //! Tests manifests whose workloads come from the user's own Kubernetes objects.
 
-use super::quorate;
+use crate::harness::{WorkDir, assert_contains, assert_exit, quorate};
 use std::fs;
-use tempfile::TempDir;
 
 const CLUSTER: &str = include_str!("../../../scenarios/objects/cluster.yaml");
 const SHOP: &str = include_str!("../../../scenarios/objects/k8s/shop.yaml");
 
 /// The example project, with its objects replaced.
-struct Project(TempDir);
+struct Project(WorkDir);
 
 impl Project {
     fn with(objects: &str) -> Self {
-        let project = Self(tempfile::tempdir().unwrap());
-        fs::create_dir(project.path("k8s")).unwrap();
-        fs::write(project.path("cluster.yaml"), CLUSTER).unwrap();
-        fs::write(project.path("k8s/shop.yaml"), objects).unwrap();
-        project
+        let dir = WorkDir::new();
+        dir.write("cluster.yaml", CLUSTER);
+        dir.write("k8s/shop.yaml", objects);
+        Self(dir)
     }
 
     fn path(&self, name: &str) -> String {
-        self.0.path().join(name).display().to_string()
+        self.0.join(name).display().to_string()
     }
 
     /// Runs a command on the project's manifest, and returns its stdout and stderr.
     fn run(&self, command: &str, more: &[&str], code: i32) -> String {
         let manifest = self.path("cluster.yaml");
         let output = quorate(&[&[command, &manifest], more].concat());
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert_eq!(output.status.code(), Some(code), "{text}");
+        let text = assert_exit(&output, code);
         assert!(!text.contains("Errors in Quorate"), "{text}");
         text
     }
 
     fn lose_worker(&self, more: &[&str], code: i32) -> String {
-        let args = [
-            &["--failure", "node-workers", "--seeds", "8", "--full"],
-            more,
-        ]
-        .concat();
-        self.run("chaos", &args, code)
+        let failure = ["--failure", "node-workers", "--seeds", "8", "--full"];
+        self.run("chaos", &[&failure, more].concat(), code)
     }
 }
 
@@ -47,12 +40,9 @@ impl Project {
 fn cause_names_the_workload_and_sarif_its_object() {
     let project = Project::with(SHOP);
     let text = project.lose_worker(&["--sarif", "-"], 1);
-    assert!(
-        text.contains("web needs cart; its only pod was on workers/"),
-        "{text}"
-    );
-    assert!(text.contains("k8s/shop.yaml\""), "{text}");
-    assert!(text.contains("\"startLine\": 35"), "{text}");
+    assert_contains(&text, "web needs cart; its only pod was on workers/");
+    assert_contains(&text, "k8s/shop.yaml\"");
+    assert_contains(&text, "\"startLine\": 35");
     assert!(!project.run("objects", &[], 0).contains("name: web"));
 }
 
@@ -67,7 +57,7 @@ fn short_toleration_helps_unless_it_is_a_stateful_set() {
         "StatefulSet\nmetadata: { name: cart",
     );
     let text = Project::with(&set).lose_worker(&[], 1);
-    assert!(text.contains("a StatefulSet replaces no pod"), "{text}");
+    assert_contains(&text, "a StatefulSet replaces no pod");
 }
 
 #[test]
@@ -81,13 +71,13 @@ fn workload_with_an_unknown_rule_is_named_beside_the_verdicts() {
         8,
         "one for each seed: {text}"
     );
-    assert!(
-        text.contains("the verdict for `train` is unknown: it uses the scheduler volcano"),
-        "{text}"
+    assert_contains(
+        &text,
+        "the verdict for `train` is unknown: it uses the scheduler volcano",
     );
-    assert!(
-        text.contains("survives the required failure. The result is unknown for 1 workload."),
-        "{text}"
+    assert_contains(
+        &text,
+        "survives the required failure. The result is unknown for 1 workload.",
     );
 }
 
@@ -99,10 +89,7 @@ fn advice_is_a_change_of_the_object_and_keeps_its_comments() {
         &["--advice", "--write-advice", &project.path("new.yaml")],
         1,
     );
-    assert!(
-        text.contains("+  replicas: 2 # it has little to do"),
-        "{text}"
-    );
+    assert_contains(&text, "+  replicas: 2 # it has little to do");
     let copy = fs::read_to_string(project.path("new.k8s-shop.yaml")).unwrap();
     assert_eq!(copy, SHOP.replace("replicas: 1", "replicas: 2"));
     Project::with(&copy).lose_worker(&[], 0);
@@ -117,10 +104,7 @@ fn several_single_pods_get_their_second_ones_in_one_change() {
         .unwrap();
     let project = Project::with(&format!("{SHOP}---\n{}", cart.replace("cart", "mail")));
     let text = project.lose_worker(&["--advice"], 1);
-    assert!(
-        text.contains("2 workloads with a single pod get a second one"),
-        "{text}"
-    );
+    assert_contains(&text, "2 workloads with a single pod get a second one");
     assert_eq!(text.matches("+  replicas: 2").count(), 2, "{text}");
 }
 
@@ -131,11 +115,7 @@ fn files_that_are_not_the_final_objects_are_refused_but_stop_no_plan() {
     assert!(project.run("check", &[], 1).contains("helm template"));
     project.run("plan", &["--offline"], 2);
     fs::write(project.path("k8s/kustomization.yaml"), "").unwrap();
-    assert!(
-        project
-            .run("check", &[], 1)
-            .contains("kubectl kustomize k8s")
-    );
+    assert_contains(&project.run("check", &[], 1), "kubectl kustomize k8s");
     fs::remove_dir_all(project.path("k8s")).unwrap();
     assert!(project.run("check", &[], 1).contains("cannot be read"));
 }

@@ -1,6 +1,7 @@
 //! Comparisons of designs and dumps, the price of a dump, and exit plans.
 
-use super::{assert_screen, text};
+use super::assert_screen;
+use crate::harness::{WorkDir, assert_contains, assert_exit, err};
 use serde_json::{Value, json};
 
 const DESIGN: &str = "
@@ -56,11 +57,11 @@ fn dump(node_prefix: &str, machine_type: &str) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()
 }
 
-struct InputDir(tempfile::TempDir);
+struct InputDir(WorkDir);
 
 impl InputDir {
     fn new() -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = WorkDir::new();
         let shifting = DESIGN.replace("30080", "30080, oldCluster: { addresses: [203.0.113.7] }");
         for (name, content) in [
             ("good.yaml", DESIGN.to_owned()),
@@ -70,7 +71,7 @@ impl InputDir {
             ("eks.json", dump("a", "m6i.large")),
             ("odd.json", dump("b", "z9.huge").replace("450G", "0")),
         ] {
-            std::fs::write(dir.path().join(name), content).unwrap();
+            dir.write(name, &content);
         }
         Self(dir)
     }
@@ -78,30 +79,16 @@ impl InputDir {
     /// Runs `quorate report`, and returns its messages and its JSON.
     #[track_caller]
     fn report(&self, line: &str, code: i32) -> (String, Value) {
-        let mut command = crate::bare_program();
-        command
-            .args(["report", "--json", "-"])
-            .args(line.split(' '));
-        let output = command.current_dir(&self.0).output().unwrap();
-        let messages = text(&output.stderr).to_owned();
-        assert_eq!(output.status.code(), Some(code), "{messages}");
-        (
-            messages,
-            serde_json::from_slice(&output.stdout).unwrap_or_default(),
-        )
-    }
-
-    fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.0.path().join(name)).unwrap()
+        let output = self.0.output(&format!("report --json - {line}"));
+        assert_exit(&output, code);
+        let json = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        (err(&output).to_owned(), json)
     }
 }
 
 fn each(list: &Value, key: &str) -> Value {
-    list.as_array()
-        .unwrap()
-        .iter()
-        .map(|it| it[key].clone())
-        .collect()
+    let items = list.as_array().unwrap();
+    items.iter().map(|it| it[key].clone()).collect()
 }
 
 #[track_caller]
@@ -122,7 +109,7 @@ fn designs_and_dumps_get_a_column_each() {
         json!([false, true, false])
     );
     assert!(json["comparison"][1]["downtime_minutes_per_year"].is_null());
-    assert!(dir.read("page").contains("data-title=\"eks.json\""));
+    assert!(dir.0.read("page").contains("data-title=\"eks.json\""));
 }
 
 #[test]
@@ -158,7 +145,7 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
         json!(["shop/files", "blog/cache", "shop/cache"])
     );
     assert_eq!(plan["unmatched"], json!(["cache"]));
-    assert!(dir.read("page").contains("and does not run your commands."));
+    assert_contains(&dir.0.read("page"), "and does not run your commands.");
     let actions = each(&plan["steps"], "action").to_string();
     let order = [
         "Resolve",
@@ -173,7 +160,7 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
         order.map(|it| actions.find(it).unwrap()).is_sorted(),
         "{actions}"
     );
-    let page = dir.read("page");
+    let page = dir.0.read("page");
     for part in [
         "Both clusters run",
         "way back",
@@ -195,7 +182,7 @@ fn exit_plan_with_a_placeholder_says_so_first() {
         "The move is not ready, because commands of orders are placeholders.",
     );
     assert_eq!(json["exit_plan"]["placeholders"], json!(["orders"]));
-    assert!(!dir.read("page").contains("no lost write"));
+    assert!(!dir.0.read("page").contains("no lost write"));
     dir.report("--move good.yaml move.yaml --fail-on-unknown", 0);
     dir.report("--move good.yaml todo.yaml --fail-on-unknown", 3);
 }
@@ -204,7 +191,7 @@ fn exit_plan_with_a_placeholder_says_so_first() {
 fn exit_plan_fails_without_a_rehearsal() {
     let (out, json) = InputDir::new().report("--move odd.json good.yaml", 1);
     assert_screen(&out, "The move was not rehearsed.");
-    assert!(out.contains("no volume sizes"), "{out}");
+    assert_contains(&out, "no volume sizes");
     assert!(json["exit_plan"]["estimate"]["egress_cost"].is_null());
 }
 
@@ -229,6 +216,6 @@ fn files_that_do_not_fit_the_flags_are_refused() {
         ("good.yaml poor.yaml --rto 1m", "only to a kubectl dump"),
     ] {
         let (out, _) = dir.report(line, 64);
-        assert!(out.contains(cause), "{out}");
+        assert_contains(&out, cause);
     }
 }

@@ -1,11 +1,12 @@
 //! Tests `quorate run` while its manifest changes.
 
 use super::{code_after, edit};
+use crate::harness::{assert_contains, kill, lines_of, send_signal};
 use crate::killed_applies::clouds::SimulatedClouds;
 use crate::stopped_machines::converged;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
@@ -23,13 +24,9 @@ impl RunningService {
         let mut command = clouds.command(&["run", "shop.yaml", "--agent", "clouds"]);
         command.args(["--interval=1", "--notice=3600", "--listen=127.0.0.1:0"]);
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(process.stderr.take().unwrap()).lines();
+        let mut lines = lines_of(process.stderr.take());
         let (sender, log) = channel();
-        std::thread::spawn(move || {
-            lines
-                .map_while(Result::ok)
-                .try_for_each(|it| sender.send(it))
-        });
+        std::thread::spawn(move || lines.try_for_each(|it| sender.send(it)));
         let mut service = Self {
             process,
             log,
@@ -54,9 +51,7 @@ impl RunningService {
 
     /// Sends SIGHUP, which tells the service that the manifest file is complete.
     fn reload(&self) {
-        let mut kill = Command::new("sh");
-        kill.args(["-c", &format!("kill -HUP {}", self.process.id())]);
-        assert!(kill.status().unwrap().success());
+        send_signal(&self.process, "HUP");
     }
 
     fn is_waiting_for(&self, cause: &str) -> bool {
@@ -70,8 +65,7 @@ impl RunningService {
 
 impl Drop for RunningService {
     fn drop(&mut self) {
-        self.process.kill().expect("it was started");
-        self.process.wait().expect("it ends");
+        kill(&mut self.process);
     }
 }
 
@@ -119,7 +113,7 @@ fn service_keeps_its_manifest_while_a_changed_one_cannot_be_built() {
     edit(&clouds, "ubuntu-2404-lts-amd64", "no-such-image");
     service.reload();
     let printed = service.wait_for("the service continues with the last one");
-    assert!(printed.contains("no-such-image"), "{printed}");
+    assert_contains(&printed, "no-such-image");
     edit(&clouds, "no-such-image", "ubuntu-2404-lts-amd64");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
@@ -148,7 +142,7 @@ fn service_keeps_its_manifest_while_a_removal_is_unconfirmed() {
     service.wait_for("the cluster matches the manifest");
     assert!(service.is_waiting_for("confirmation"));
 
-    assert!(printed.contains("revert the change"), "{printed}");
+    assert_contains(&printed, "revert the change");
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
