@@ -24,9 +24,14 @@ fn run_init(flags: &str, answers: &[&str]) -> (Result<StarterCluster, String>, V
     (cluster.map_err(|error| error.to_string()), asked)
 }
 
+/// Returns the cluster for flags that need no answers.
+fn starter(flags: &str) -> StarterCluster {
+    run_init(flags, &[]).0.unwrap()
+}
+
 /// Returns the manifest and the codes of its warnings. Asserts that it has no errors.
 fn checked(flags: &str) -> (Manifest, Vec<&'static str>) {
-    let text = run_init(flags, &[]).0.unwrap().text();
+    let text = starter(flags).text();
     let loaded = manifest::load(text.as_bytes(), None);
     assert_eq!(loaded.diagnostics, [], "{text}");
     let manifest = loaded.manifest.unwrap();
@@ -42,7 +47,7 @@ fn checked(flags: &str) -> (Manifest, Vec<&'static str>) {
 
 #[test]
 fn cluster_with_more_than_100_workers_has_enough_pod_networks() {
-    let mut cluster = run_init("--provider hetzner,aws,gcp", &[]).0.unwrap();
+    let mut cluster = starter("--provider hetzner,aws,gcp");
     cluster.workers = 101;
     let loaded = manifest::load(cluster.text().as_bytes(), None);
     let mut errors = quorate_validate::validate(&loaded.manifest.unwrap());
@@ -75,29 +80,19 @@ fn answers_fill_in_what_flags_leave_out() {
 
 #[test]
 fn each_question_is_asked_again_after_a_wrong_answer() {
-    let wrong = [
-        "linode",
-        "fra1",
-        "192.0.2.300",
-        "cheap",
-        "9",
-        "many",
-        "huge",
-        "https://a.org",
-        "bind",
+    let pairs = [
+        ("linode", "hetzner static"),
+        ("fra1", "nbg1"),
+        ("192.0.2.300", "192.0.2.1"),
+        ("cheap", "45 EUR"),
+        ("9", "5"),
+        ("many", "3"),
+        ("huge", "large"),
+        ("https://a.org", "a.org"),
+        ("bind", "aws"),
     ];
-    let right = [
-        "hetzner static",
-        "nbg1",
-        "192.0.2.1",
-        "45 EUR",
-        "5",
-        "3",
-        "large",
-        "a.org",
-        "aws",
-    ];
-    let both: Vec<&str> = wrong.iter().zip(right).flat_map(|(a, b)| [*a, b]).collect();
+    let (wrong, right) = (pairs.map(|it| it.0), pairs.map(|it| it.1));
+    let both: Vec<&str> = pairs.iter().flat_map(|it| [it.0, it.1]).collect();
     let (cluster, questions) = run_init("", &both);
     assert_eq!(cluster.unwrap(), run_init("", &right).0.unwrap());
     for (pair, wrong) in questions.chunks(2).zip(wrong) {
@@ -259,7 +254,7 @@ fn starter_promises_the_largest_loss_that_it_survives() {
         (&hosts(5), Some("node")),
     ] {
         checked(flags);
-        let cluster = run_init(flags, &[]).0.unwrap();
+        let cluster = starter(flags);
         assert_eq!(cluster.survives(), survives, "{flags}");
         assert_eq!(
             cluster.text().contains("does not survive"),
@@ -276,7 +271,7 @@ fn bare_metal_counts_as_the_third_provider() {
                 "--provider bare-metal,hetzner,aws --host {hosts} --control-planes {members} --zone a.org"
             );
             checked(&flags);
-            let text = run_init(&flags, &[]).0.unwrap().text();
+            let text = starter(&flags).text();
             assert!(text.contains("survive: provider"), "{text}");
             assert!(text.contains("50 EUR   # an assumption"), "{text}");
         }
@@ -286,7 +281,7 @@ fn bare_metal_counts_as_the_third_provider() {
 #[test]
 fn starter_has_the_release_that_the_lab_upgrades_to() {
     let record = include_str!("../../../ci/results/records/cluster.upgrade.json");
-    let version = run_init("--provider aws", &[]).0.unwrap().kubernetes;
+    let version = starter("--provider aws").kubernetes;
     assert!(record.contains(&format!(" to {version}\",")), "{record}");
 }
 
@@ -314,7 +309,7 @@ fn starter_at_three_providers_fits_new_accounts() {
     for providers in ["hetzner,aws,gcp", "aws,azure,digitalocean"] {
         for workers in [2, 3] {
             let flags = format!("--provider {providers} --workers {workers} --zone a.org");
-            let cluster = run_init(&flags, &[]).0.unwrap();
+            let cluster = starter(&flags);
             assert_eq!(cluster.exceeded_quotas(), [""; 0], "{flags}");
             assert_eq!(cluster.survives(), Some("provider"));
             let text = cluster.text();
@@ -339,10 +334,7 @@ fn starter_names_each_quota_that_it_exceeds() {
         ("hetzner", &[]),
         ("hetzner --region fsn1,nbg1 --zone a.org", &["7 machines"]),
     ] {
-        let found = run_init(&format!("--provider {flags}"), &[])
-            .0
-            .unwrap()
-            .exceeded_quotas();
+        let found = starter(&format!("--provider {flags}")).exceeded_quotas();
         assert_eq!(found.len(), expected.len(), "{found:?}");
         assert!(expected.iter().all(|it| found[0].contains(it)), "{found:?}");
     }
@@ -350,10 +342,7 @@ fn starter_names_each_quota_that_it_exceeds() {
 
 #[test]
 fn proposed_maintenance_window_is_valid() {
-    let text = run_init("--provider hetzner --zone a.org", &[])
-        .0
-        .unwrap()
-        .text();
+    let text = starter("--provider hetzner --zone a.org").text();
     let text = text.replace("# maintenance:", "maintenance:");
     let manifest = manifest::load(text.as_bytes(), None).manifest.unwrap();
     assert!(manifest.spec.maintenance.is_some());

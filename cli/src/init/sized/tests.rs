@@ -12,11 +12,8 @@ use serde_json::{Value, json};
 
 /// Returns the files and the worker pools.
 fn design(dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
-    design_at(
-        "hetzner,aws,gcp",
-        dump,
-        &format!("--zone example.com {flags}"),
-    )
+    let flags = format!("--zone example.com {flags}");
+    design_at("hetzner,aws,gcp", dump, &flags)
 }
 
 fn design_at(providers: &str, dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
@@ -113,13 +110,8 @@ fn gpus_architectures_labels_and_taints_get_their_own_pools() {
     let taint = json!({"key": "team", "value": "ml", "effect": "NoSchedule"});
     let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a", "labels": {"team": "ml"}}, "spec": {"taints": [taint]}});
     let rules = json!({"nodeName": "a", "nodeSelector": {"team": "ml"}, "tolerations": [taint]});
-    let model = controller(
-        "ReplicaSet",
-        "model",
-        1,
-        json!({"nvidia.com/gpu": "1"}),
-        rules,
-    );
+    let gpu = json!({"nvidia.com/gpu": "1"});
+    let model = controller("ReplicaSet", "model", 1, gpu, rules);
     let owner =
         json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "model", "controller": true});
     let metadata = json!({"name": "model-1", "ownerReferences": [owner]});

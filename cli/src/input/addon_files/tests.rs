@@ -21,26 +21,16 @@ fn an_edit_of_the_file_of_a_builtin_addon_is_a_change() {
     let dir = tempfile::tempdir().unwrap();
     let [file, release] = ["shop.yaml", "release.yaml"].map(|it| dir.path().join(it));
     let field = format!("1.34.3, localStorage: {{manifest: {}}}", json!(release));
-    let spec = BASE
-        .split_once("  addons")
-        .unwrap()
-        .0
-        .replace("1.34.3", &field);
+    let (without_addons, _) = BASE.split_once("  addons").unwrap();
+    let spec = without_addons.replace("1.34.3", &field);
     std::fs::write(&file, HEAD.replace("extends: base/all.yaml", &spec)).unwrap();
     let read = || {
         let data = MeasuredData::default();
         let found = input::manifest(&file, None, &data, ManifestPurpose::Build);
         found.ok().map(|it| it.manifest).unwrap()
     };
-    assert!(
-        read()
-            .spec
-            .kubernetes
-            .unwrap()
-            .local_storage
-            .unwrap()
-            .unreadable
-    );
+    let kubernetes = read().spec.kubernetes.unwrap();
+    assert!(kubernetes.local_storage.unwrap().unreadable);
     let [before, after] = ["a", "b"].map(|text| {
         std::fs::write(&release, text).unwrap();
         (

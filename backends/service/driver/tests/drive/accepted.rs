@@ -1,12 +1,14 @@
 //! Tests which run has the last accepted manifest, that is, the last one whose plan was allowed to start.
 
-use super::world::{CallBehavior, SharedProviders, manifest, run, run_task, task, tempdir, world};
+use super::world::{
+    SharedProviders, healthy_world, manifest, read_state, run, run_task, task, tempdir,
+};
 use quorate_driver::{RunEvent, StopRequest};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::{Mode, Safeguards, Task};
 use quorate_reconcile::seam::{EngineExit, Notice};
-use quorate_state::{LockHolder, StateStore};
+use quorate_state::LockHolder;
 use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::mpsc::unbounded_channel;
@@ -64,14 +66,14 @@ fn when_planned(event: RunEvent<'_>) -> bool {
 }
 
 fn accepted(dir: &Path) -> Arc<Manifest> {
-    let store = StateStore::open_read_only(dir).unwrap();
+    let store = read_state(dir);
     let run = store.last_accepted_run().unwrap().unwrap();
     run.read_task().unwrap().manifest
 }
 
 #[test]
 fn manifest_of_a_service_is_accepted_only_when_its_notice_has_ended() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     let (dir, smaller) = (dir.path(), without_a_pool());
     run(dir, &world, Mode::Apply).unwrap();
     serve(dir, &world, SERVICE, &smaller, when_awaiting_approval);
@@ -88,7 +90,7 @@ fn manifest_of_a_service_is_accepted_only_when_its_notice_has_ended() {
 
 #[test]
 fn manifest_with_an_empty_plan_stays_accepted_when_idle_runs_are_replaced() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     let dir = dir.path();
     let paused = changed(|manifest| manifest.spec.paused = true);
     run(dir, &world, Mode::Apply).unwrap();
@@ -106,7 +108,7 @@ fn manifest_with_an_empty_plan_stays_accepted_when_idle_runs_are_replaced() {
 
 #[test]
 fn manifest_of_a_stale_plan_is_not_accepted() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     let dir = dir.path();
     run(dir, &world, Mode::Apply).unwrap();
     let stale = Task {

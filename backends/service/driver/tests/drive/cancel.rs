@@ -1,14 +1,14 @@
 //! Signals: the first cancels a run, and the second stops it immediately.
 
 use super::world::{
-    CallBehavior, SharedProviders, assert_complete, run, run_driver, tempdir, world,
+    CallBehavior, SharedProviders, assert_apply_completes, healthy_world, read_state, run_driver,
+    tempdir, world,
 };
 use quorate_driver::{DriveError, RunEvent, StopRequest, process_signals};
 use quorate_model::call::Verb;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_reconcile::seam::EngineExit;
-use quorate_state::StateStore;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -38,8 +38,8 @@ fn apply_and_stop(
 
 #[test]
 fn first_signal_finishes_running_calls() {
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     assert_eq!(
         apply_and_stop(dir.path(), &world, &[StopRequest::Interrupt]).unwrap(),
         EngineExit::Cancelled
@@ -53,25 +53,18 @@ fn first_signal_finishes_running_calls() {
         );
         assert_eq!(world.dropped, 0, "the driver waits for every answer");
     }
-    let journal = StateStore::open_read_only(dir.path())
-        .unwrap()
-        .journal()
-        .unwrap();
+    let journal = read_state(dir.path()).journal().unwrap();
     assert!(matches!(journal.last(), Some(JournalEntry::RunEnded { skipped, .. }) if *skipped > 0));
     assert!(
         JournalState::replay(&journal).in_flight.is_empty(),
         "every answer is recorded"
     );
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
 }
 
 #[test]
 fn second_signal_stops_at_once_and_the_next_run_adopts() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(|call, nth| match (call.verb, nth) {
         (Verb::Create, 1) if call.target.as_str() == "shop/left/1" => CallBehavior::DoneAndLost,
         _ => CallBehavior::Fine,
@@ -88,26 +81,19 @@ fn second_signal_stops_at_once_and_the_next_run_adopts() {
         error.to_string().contains("run the command again"),
         "{error}"
     );
-    let journal = StateStore::open_read_only(dir.path())
-        .unwrap()
-        .journal()
-        .unwrap();
+    let journal = read_state(dir.path()).journal().unwrap();
     assert!(
         !JournalState::replay(&journal).in_flight.is_empty(),
         "the call has no recorded answer"
     );
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
 }
 
 #[test]
 fn hangup_never_counts_as_a_second_signal() {
     use StopRequest::{Hangup, Interrupt, Terminate};
     for requests in [[Interrupt, Hangup], [Hangup, Terminate]] {
-        let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+        let (dir, world) = (tempdir(), healthy_world());
         let ending = apply_and_stop(dir.path(), &world, &requests).unwrap();
         assert_eq!(ending, EngineExit::Cancelled);
         assert_eq!(world.lock().unwrap().dropped, 0);

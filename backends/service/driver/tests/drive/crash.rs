@@ -1,12 +1,14 @@
 //! The driver is killed at every important point, and continues from its state alone.
 
-use super::world::{CallBehavior, SharedProviders, assert_complete, run_driver, tempdir, world};
+use super::world::{
+    CallBehavior, SharedProviders, assert_complete, healthy_world, read_state, run_driver, tempdir,
+    world,
+};
 use quorate_driver::{ReplayVerdict, RunEvent, replay};
 use quorate_model::call::{Call, ErrorClass, Verb};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalState;
 use quorate_reconcile::seam::EngineExit;
-use quorate_state::StateStore;
 use std::path::Path;
 
 /// Where the driver is killed.
@@ -66,13 +68,12 @@ fn run_until_end(
 fn assert_nothing_left(dir: &Path, world: &SharedProviders) {
     let left = world.lock().unwrap().creation_counts();
     assert!(left.is_empty(), "orphans: {left:?}");
-    let journal =
-        JournalState::replay(&StateStore::open_read_only(dir).unwrap().journal().unwrap());
+    let journal = JournalState::replay(&read_state(dir).journal().unwrap());
     assert!(journal.in_flight.is_empty() && journal.created.is_empty());
 }
 
 fn assert_replays(dir: &Path) {
-    let replayed = replay(&StateStore::open_read_only(dir).unwrap()).unwrap();
+    let replayed = replay(&read_state(dir)).unwrap();
     assert_eq!(replayed.verdict, ReplayVerdict::Same);
     assert!(replayed.runs > 1);
 }
@@ -86,8 +87,8 @@ fn crash_at_any_point_creates_and_deletes_everything_once() {
         (DriverCrashPoint::Responded, [1, 2, 5]),
     ] {
         for every in steps {
-            let dir = tempdir().unwrap();
-            let world = world(|_, _| CallBehavior::Fine);
+            let dir = tempdir();
+            let world = healthy_world();
             deaths += run_until_end(dir.path(), &world, Mode::Apply, point, every);
             assert_complete(&world);
             deaths += run_until_end(dir.path(), &world, Mode::Destroy, point, every);
@@ -117,7 +118,7 @@ fn crash_with_failing_calls_creates_and_deletes_everything_once() {
         (DriverCrashPoint::Called, 6),
         (DriverCrashPoint::Responded, 2),
     ] {
-        let dir = tempdir().unwrap();
+        let dir = tempdir();
         let world = world(outcomes);
         let mut deaths = run_until_end(dir.path(), &world, Mode::Apply, point, every);
         assert_complete(&world);

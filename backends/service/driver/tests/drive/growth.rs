@@ -1,11 +1,11 @@
 //! The size of a state while the cluster is idle, and with the traces of an earlier release.
 
-use super::world::{CallBehavior, SharedProviders, run, run_driver, tempdir, world};
+use super::world::{SharedProviders, healthy_world, read_state, run, run_driver, tempdir};
 use quorate_driver::{ReplayVerdict, RunEvent, StopRequest, replay};
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::Notice;
-use quorate_state::{StateDocument, StateStore};
+use quorate_state::StateDocument;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;
@@ -34,7 +34,7 @@ fn size(dir: &Path) -> u64 {
 
 #[test]
 fn state_does_not_grow_at_rest() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     run(dir.path(), &world, Mode::Apply).unwrap();
     serve(dir.path(), &world, 1, drop);
     serve(dir.path(), &world, 1, drop);
@@ -43,14 +43,14 @@ fn state_does_not_grow_at_rest() {
         serve(dir.path(), &world, 100, drop);
     }
     assert_eq!(size(dir.path()), before);
-    let runs = StateStore::open_read_only(dir.path()).unwrap().runs();
+    let runs = read_state(dir.path()).runs();
     let ids: Vec<_> = runs.unwrap().iter().map(|run| run.id).collect();
     assert_eq!(ids, [1, 8]);
 }
 
 #[test]
 fn repair_after_an_idle_period_is_replayed() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     run(dir.path(), &world, Mode::Apply).unwrap();
     serve(dir.path(), &world, 102, |round| {
         if round == 100 {
@@ -58,7 +58,7 @@ fn repair_after_an_idle_period_is_replayed() {
         }
     });
     serve(dir.path(), &world, 1, drop);
-    let replayed = replay(&StateStore::open_read_only(dir.path()).unwrap()).unwrap();
+    let replayed = replay(&read_state(dir.path())).unwrap();
     assert_eq!((replayed.verdict, replayed.runs), (ReplayVerdict::Same, 2));
     assert!(replayed.incomplete.is_empty());
     let of_service = replayed
@@ -71,7 +71,7 @@ fn repair_after_an_idle_period_is_replayed() {
 
 #[test]
 fn long_traces_of_an_earlier_release_are_dropped() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+    let (dir, world) = (tempdir(), healthy_world());
     for _ in 0..2 {
         run(dir.path(), &world, Mode::Apply).unwrap();
     }
@@ -79,7 +79,7 @@ fn long_traces_of_an_earlier_release_are_dropped() {
     let file = Connection::open(dir.path().join("state.db")).unwrap();
     assert_eq!(file.execute(aged, []), Ok(1));
     drop(file);
-    let store = StateStore::open_read_only(dir.path()).unwrap();
+    let store = read_state(dir.path());
     let exported = store.export().unwrap().to_text();
     assert!(exported.len() < 1 << 20 && exported.contains("\"run\": 2,\n      \"seq\""));
     let line = format!(

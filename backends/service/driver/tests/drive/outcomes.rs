@@ -1,32 +1,26 @@
 //! Calls that fail or never respond, and how the driver exits.
 
 use super::world::{
-    CallBehavior, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
+    CallBehavior, adapters, assert_apply_completes, assert_complete, healthy_world, observe_world,
+    read_state, run, run_driver, task, tempdir, world,
 };
 use quorate_driver::{DriveError, NoopObserver, RunEvent, drive};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
+use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::EngineExit;
 use quorate_state::{PinSource, StateStore};
 use std::time::Duration;
 
 #[test]
 fn apply_creates_once_and_destroy_leaves_nothing() {
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     world.lock().unwrap().announced = Some(dir.path().join("state.db"));
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
     let calls = world.lock().unwrap().calls.len();
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
     let again: Vec<_> = world.lock().unwrap().calls.split_off(calls);
     assert!(!again.is_empty(), "it observes");
     assert!(
@@ -34,7 +28,7 @@ fn apply_creates_once_and_destroy_leaves_nothing() {
         "the second run only observes"
     );
     {
-        let store = StateStore::open_read_only(dir.path()).unwrap();
+        let store = read_state(dir.path());
         let inventory = store.inventory().unwrap();
         assert_eq!(inventory.len(), 4);
         for (id, machine) in &inventory {
@@ -50,15 +44,13 @@ fn apply_creates_once_and_destroy_leaves_nothing() {
         let ended: Vec<_> = runs.iter().map(|run| run.ending.as_deref()).collect();
         assert_eq!(ended, [Some("\"Converged\""); 2]);
     }
-    assert_eq!(
-        run(dir.path(), &world, Mode::Destroy).unwrap(),
-        EngineExit::Converged
-    );
+    let destroyed = run(dir.path(), &world, Mode::Destroy);
+    assert_eq!(destroyed.unwrap(), EngineExit::Converged);
     assert!(
         world.lock().unwrap().creation_counts().is_empty(),
         "all resources are deleted"
     );
-    let store = StateStore::open_read_only(dir.path()).unwrap();
+    let store = read_state(dir.path());
     assert!(
         store.inventory().unwrap().is_empty(),
         "the inventory is empty"
@@ -78,7 +70,7 @@ fn apply_converges_despite_failing_calls() {
         (_, Verb::List, 1) => CallBehavior::Fault(ErrorClass::Retryable),
         _ => CallBehavior::Fine,
     };
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(outcomes);
     let (mut unknown, mut dropped) = (0, 0);
     let watched = std::sync::Arc::clone(&world);
@@ -86,9 +78,8 @@ fn apply_converges_despite_failing_calls() {
     let observe = |_, event: RunEvent<'_>| match event {
         RunEvent::Responded(running, Err(error)) if error.class == ErrorClass::Unknown => {
             assert_eq!(error.detail, "the call timed out");
-            oldest = oldest.max(Duration::from_nanos(
-                running.deadline.since(running.since).0,
-            ));
+            let waited = running.deadline.since(running.since);
+            oldest = oldest.max(Duration::from_nanos(waited.0));
             unknown += 1;
         }
         // Counted while the driver runs, because all futures are dropped when it exits.
@@ -112,7 +103,7 @@ fn apply_converges_despite_failing_calls() {
 
 #[test]
 fn apply_reports_a_failed_branch_and_finishes_the_others() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(|call, _| match (call.target.as_str(), call.verb) {
         ("shop/right/2", Verb::Create) => CallBehavior::Fault(ErrorClass::Quota),
         _ => CallBehavior::Fine,
@@ -129,7 +120,7 @@ fn apply_reports_a_failed_branch_and_finishes_the_others() {
 
 #[test]
 fn panicking_adapter_stops_the_run_and_the_next_continues() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(|call, nth| match (call.target.as_str(), call.verb, nth) {
         ("shop/left/2/host", Verb::Create, 1) => CallBehavior::Panics,
         _ => CallBehavior::Fine,
@@ -138,23 +129,19 @@ fn panicking_adapter_stops_the_run_and_the_next_continues() {
     let text = panic.downcast_ref::<String>().expect("a text");
     assert_eq!(text, "a bug over create shop/left/2/host");
     {
-        let store = StateStore::open_read_only(dir.path()).unwrap();
+        let store = read_state(dir.path());
         let ending = store.runs().unwrap()[0].ending.clone().unwrap();
         assert_eq!(
             ending,
             "bug in Quorate: the adapter panicked during `create shop/left/2/host`"
         );
     }
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
 }
 
 #[tokio::test(start_paused = true)]
 async fn missing_adapter_is_reported_before_any_call() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(|_, _| panic!("there is no call"));
     let mut store = StateStore::open(dir.path(), "shop", "quorate test").unwrap();
     let serial = store.serial();
@@ -171,8 +158,8 @@ async fn missing_adapter_is_reported_before_any_call() {
 
 #[test]
 fn unwritable_state_stops_the_run_before_the_call() {
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     let mut announced = 0;
     // `unlock --force` takes the lock during the run.
     let observe = |_, event: RunEvent<'_>| {
@@ -187,17 +174,9 @@ fn unwritable_state_stops_the_run_before_the_call() {
     let error = ended.unwrap_err();
     assert!(matches!(error, DriveError::Store(_)), "{error}");
     assert!(error.to_string().contains("took over"), "{error}");
-    let journal = StateStore::open_read_only(dir.path())
-        .unwrap()
-        .journal()
-        .unwrap();
-    let started = |entry: &&quorate_reconcile::journal::JournalEntry| {
-        matches!(
-            entry,
-            quorate_reconcile::journal::JournalEntry::Started { .. }
-        )
-    };
-    let announced = journal.iter().filter(started).count();
+    let journal = read_state(dir.path()).journal().unwrap();
+    let is_start = |entry: &&JournalEntry| matches!(entry, JournalEntry::Started { .. });
+    let announced = journal.iter().filter(is_start).count();
     let calls = &world.lock().unwrap().calls;
     let made = calls.iter().filter(|(_, call)| call.verb.mutates()).count();
     assert!(made <= announced, "{made} calls, {announced} announced");
@@ -205,8 +184,8 @@ fn unwritable_state_stops_the_run_before_the_call() {
 
 #[test]
 fn advice_after_a_lost_lock_helps() {
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     let open = || StateStore::open(dir.path(), "shop", "quorate apply");
     let (mut recorded, mut other) = (0, None);
     let observe = |_, event: RunEvent<'_>| {
@@ -225,27 +204,20 @@ fn advice_after_a_lost_lock_helps() {
     let error = open().unwrap_err().to_string();
     assert!(error.contains("wait until it ends"), "{error}");
     drop(other);
-    assert_eq!(
-        run(dir.path(), &world, Mode::Apply).unwrap(),
-        EngineExit::Converged
-    );
-    assert_complete(&world);
+    assert_apply_completes(dir.path(), &world);
 }
 
 #[test]
 fn observe_reads_and_writes_nothing() {
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     run(dir.path(), &world, Mode::Apply).unwrap();
     world.lock().unwrap().lose("shop/right/1");
     let file = dir.path().join("state.db");
     let before = std::fs::read(&file).unwrap();
     // Another process has the lock.
     let _other = StateStore::open(dir.path(), "shop", "quorate apply").unwrap();
-    let journal = StateStore::open_read_only(dir.path())
-        .unwrap()
-        .journal()
-        .unwrap();
+    let journal = read_state(dir.path()).journal().unwrap();
     let ended = observe_world(&world, &journal);
     assert_eq!(ended.exit, EngineExit::Converged);
     let preview = ended.engine.preview(Mode::Apply).unwrap();
@@ -260,19 +232,11 @@ fn observe_reads_and_writes_nothing() {
 #[test]
 fn drive_future_is_send() {
     fn moves<T: Send>(_: T) {}
-    let dir = tempdir().unwrap();
-    let world = world(|_, _| CallBehavior::Fine);
+    let dir = tempdir();
+    let world = healthy_world();
     let mut store = StateStore::open(dir.path(), "shop", "quorate test").unwrap();
     let mut signals = tokio::sync::mpsc::unbounded_channel().1;
-    let (adapters, task) = (
-        adapters(&world),
-        task(super::world::manifest(), Mode::Apply),
-    );
-    moves(drive(
-        task,
-        &mut store,
-        &adapters,
-        &mut NoopObserver,
-        &mut signals,
-    ));
+    let (adapters, mut quiet) = (adapters(&world), NoopObserver);
+    let task = task(super::world::manifest(), Mode::Apply);
+    moves(drive(task, &mut store, &adapters, &mut quiet, &mut signals));
 }

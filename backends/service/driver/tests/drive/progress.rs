@@ -19,7 +19,7 @@ fn stages<'a>(snapshots: &'a [Vec<ProgressRow>], title: &str) -> Vec<&'a StepPro
 
 #[test]
 fn plan_progress_shows_running_and_waiting_steps() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let world = world(|call, nth| match (call.target.as_str(), call.verb, nth) {
         ("shop/left/1/host", Verb::Create, 1) => CallBehavior::Fault(ErrorClass::Busy),
         ("shop/right/2", Verb::Create, _) => CallBehavior::Fault(ErrorClass::Quota),

@@ -1,17 +1,16 @@
 //! Replays of real runs: the same effects in the same order, or the first difference.
 
-use super::world::{CallBehavior, run, run_driver, tempdir, world};
+use super::world::{CallBehavior, read_state, run, run_driver, tempdir, world};
 use quorate_driver::{ReplayResult, ReplayVerdict, StopRequest, replay};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
-use quorate_state::StateStore;
 use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;
 
 fn replayed(dir: &Path) -> ReplayResult {
-    replay(&StateStore::open_read_only(dir).unwrap()).unwrap()
+    replay(&read_state(dir)).unwrap()
 }
 
 /// Creates a state with failed calls, a cancelled run, a lost machine and a destroyed cluster.
@@ -35,7 +34,7 @@ fn eventful(dir: &Path) {
 
 #[test]
 fn replay_repeats_every_decision() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     eventful(dir.path());
     let replayed = replayed(dir.path());
     assert_eq!(replayed.verdict, ReplayVerdict::Same);
@@ -71,17 +70,19 @@ fn tampered(dir: &Path, sql: &str) -> quorate_driver::ReplayDifference {
 
 #[test]
 fn replay_reports_a_changed_trace() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     eventful(dir.path());
     let first = |like: &str| {
-        format!("rowid_of = (SELECT run * 1000000 + min(seq) FROM trace WHERE run = 2 AND {like})")
-            .replace("rowid_of", "run * 1000000 + seq")
+        format!(
+            "run * 1000000 + seq = (SELECT run * 1000000 + min(seq) FROM trace WHERE run = 2 AND {like})"
+        )
     };
     let host = first("event LIKE '%busy%'");
-    let another = tampered(
-        dir.path(),
-        &format!("UPDATE trace SET event = replace(event, 'busy', 'quota') WHERE {host}"),
-    );
+    let updated = |change: &str, row: &str| {
+        let sql = format!("UPDATE trace SET {change} WHERE {row}");
+        tampered(dir.path(), &sql)
+    };
+    let another = updated("event = replace(event, 'busy', 'quota')", &host);
     assert!(
         another.recorded != another.replayed && another.run == 2,
         "{another}"
@@ -93,36 +94,25 @@ fn replay_reports_a_changed_trace() {
     );
 
     // A change that affects no decision.
-    let words = tampered(
-        dir.path(),
-        &format!("UPDATE trace SET event = replace(event, 'says so', 'says no') WHERE {host}"),
-    );
+    let words = updated("event = replace(event, 'says so', 'says no')", &host);
     assert!(words.recorded != words.replayed, "{words}");
 
     let response = first("event LIKE '%\"Seen\"%'");
     let list = "json_set(event, '$.answer.outcome', json('{\"Ok\":{\"List\":[]}}'))";
-    let wrong = tampered(
-        dir.path(),
-        &format!("UPDATE trace SET event = {list} WHERE {response}"),
-    );
+    let wrong = updated(&format!("event = {list}"), &response);
     assert!(
         wrong.replayed.contains("panic") && wrong.replayed.contains("List"),
         "an assertion of the engine: {wrong}"
     );
 
     let effect = first("effects LIKE '%call 1 %'");
-    let call = tampered(
-        dir.path(),
-        &format!(
-            "UPDATE trace SET effects = replace(effects, 'call 1 ', 'call 9 ') WHERE {effect}"
-        ),
-    );
+    let call = updated("effects = replace(effects, 'call 1 ', 'call 9 ')", &effect);
     assert!(call.recorded.starts_with("call 9 "), "{call}");
     assert!(call.replayed.starts_with("call 1 "), "{call}");
 
     let missing = tampered(dir.path(), &format!("DELETE FROM trace WHERE {host}"));
     assert!(missing.recorded.starts_with("event "), "{missing}");
-    let early = tampered(dir.path(), &format!("UPDATE trace SET at = 1 WHERE {host}"));
+    let early = updated("at = 1", &host);
     assert!(early.replayed.contains("never goes back"), "{early}");
     let task = "UPDATE runs SET task = replace(task, '\"seed\":11', '\"seed\":12') WHERE id = 2";
     let seed = tampered(dir.path(), task);
@@ -136,7 +126,7 @@ fn replay_reports_a_changed_trace() {
 
 #[test]
 fn run_of_another_release_is_no_difference() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     eventful(dir.path());
     let file = Connection::open(dir.path().join("state.db")).unwrap();
     let earlier = "UPDATE runs SET program = '0.1.0' WHERE id <= 2;
@@ -151,7 +141,7 @@ fn run_of_another_release_is_no_difference() {
 
 #[test]
 fn replay_names_a_trace_that_ends_early() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     eventful(dir.path());
     assert!(replayed(dir.path()).incomplete.is_empty());
     let file = Connection::open(dir.path().join("state.db")).unwrap();
@@ -166,7 +156,7 @@ fn state_of_release_0_1_replays() {
     let sql = include_str!("../../../state/tests/store/version-2.sql");
     let file = rusqlite::Connection::open(dir.path().join("state.db"));
     file.unwrap().execute_batch(sql).unwrap();
-    let replayed = replay(&StateStore::open_read_only(dir.path()).unwrap()).unwrap();
+    let replayed = replayed(dir.path());
     assert_eq!(replayed.verdict, ReplayVerdict::Same);
     assert_eq!((replayed.runs, replayed.events), (4, 46));
 }

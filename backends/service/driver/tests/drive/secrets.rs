@@ -1,8 +1,7 @@
 //! The state has no secrets, neither from the environment nor from the manifest.
 
-use super::world::{CallBehavior, run, tempdir, world};
+use super::world::{CallBehavior, read_state, run, tempdir, world};
 use quorate_reconcile::engine::Mode;
-use quorate_state::StateStore;
 use std::path::Path;
 use std::process::Command;
 
@@ -47,30 +46,21 @@ fn run_with_a_secret() {
             _ => CallBehavior::Fine,
         }
     });
-    run(Path::new(&dir), &world, Mode::Apply).unwrap();
-    run(Path::new(&dir), &world, Mode::Apply).unwrap();
-    let export = StateStore::open_read_only(Path::new(&dir))
-        .unwrap()
-        .export()
-        .unwrap();
-    std::fs::write(Path::new(&dir).join("export.json"), export.to_text()).unwrap();
-    run(Path::new(&dir), &world, Mode::Destroy).unwrap();
-    println!(
-        "{:?} {world:?}",
-        StateStore::open_read_only(Path::new(&dir)).unwrap()
-    );
+    let dir = Path::new(&dir);
+    run(dir, &world, Mode::Apply).unwrap();
+    run(dir, &world, Mode::Apply).unwrap();
+    let export = read_state(dir).export().unwrap();
+    std::fs::write(dir.join("export.json"), export.to_text()).unwrap();
+    run(dir, &world, Mode::Destroy).unwrap();
+    println!("{:?} {world:?}", read_state(dir));
 }
 
 #[test]
 fn secret_is_in_no_file_and_no_output() {
-    let dir = tempdir().unwrap();
+    let dir = tempdir();
     let child = Command::new(std::env::current_exe().unwrap())
-        .args([
-            "secrets::run_with_a_secret",
-            "--exact",
-            "--ignored",
-            "--nocapture",
-        ])
+        .arg("secrets::run_with_a_secret")
+        .args(["--exact", "--ignored", "--nocapture"])
         .env("QLIVE_DIR", dir.path())
         .env("QLIVE_TOKEN", SECRET)
         .output()

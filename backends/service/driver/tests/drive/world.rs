@@ -100,6 +100,11 @@ pub(crate) fn world(
     }))
 }
 
+/// Creates providers that execute every call and respond to it.
+pub(crate) fn healthy_world() -> SharedProviders {
+    world(|_, _| CallBehavior::Fine)
+}
+
 impl fmt::Debug for TestProviders {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("World")
@@ -323,11 +328,14 @@ async fn request(world: SharedProviders, call: Arc<Call>) -> CallResult {
 
 /// Creates a directory in memory if possible: these tests do not depend on a disk, and thousands of synced writes are
 /// slow.
-pub(crate) fn tempdir() -> std::io::Result<tempfile::TempDir> {
-    match tempfile::tempdir_in("/dev/shm") {
-        Ok(dir) => Ok(dir),
-        Err(_) => tempfile::tempdir(),
-    }
+pub(crate) fn tempdir() -> tempfile::TempDir {
+    let in_memory = tempfile::tempdir_in("/dev/shm");
+    in_memory.or_else(|_| tempfile::tempdir()).unwrap()
+}
+
+/// Opens the state in `dir` without its lock.
+pub(crate) fn read_state(dir: &Path) -> StateStore {
+    StateStore::open_read_only(dir).unwrap()
 }
 
 /// Asserts, through a second connection to the state file, that the journal recorded the call before it was made.
@@ -405,6 +413,11 @@ pub(crate) fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     }
 }
 
+fn paused_runtime() -> tokio::runtime::Runtime {
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    builder.enable_time().start_paused(true).build().unwrap()
+}
+
 /// The panic that killed the driver.
 pub(crate) type DriverPanic = Box<dyn std::any::Any + Send>;
 
@@ -431,12 +444,7 @@ pub(crate) fn run_task(
     signals: Option<StopRequests>,
 ) -> Result<Result<EngineExit, DriveError>, DriverPanic> {
     let attempt = || {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .build()
-            .expect("a runtime");
-        runtime.block_on(async {
+        paused_runtime().block_on(async {
             world.lock().unwrap().start_run();
             let mut store = StateStore::open(dir, "shop", command).expect("a state");
             let mut signals = signals.unwrap_or_else(|| tokio::sync::mpsc::unbounded_channel().1);
@@ -456,12 +464,7 @@ pub(crate) fn run_task(
 
 /// Observes the world without a state.
 pub(crate) fn observe_world(world: &SharedProviders, journal: &[JournalEntry]) -> RunResult {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_time()
-        .start_paused(true)
-        .build()
-        .expect("a runtime");
-    runtime.block_on(async {
+    paused_runtime().block_on(async {
         world.lock().unwrap().start_run();
         let task = task(manifest(), Mode::Apply);
         let adapters = adapters(world);
@@ -479,6 +482,13 @@ pub(crate) fn run(
 ) -> Result<EngineExit, DriveError> {
     run_driver(dir, world, mode, |_, _| {}, None)
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+/// Asserts that an apply converges, and that everything in the manifest then exists exactly once.
+#[track_caller]
+pub(crate) fn assert_apply_completes(dir: &Path, world: &SharedProviders) {
+    assert_eq!(run(dir, world, Mode::Apply).unwrap(), EngineExit::Converged);
+    assert_complete(world);
 }
 
 /// Checks that everything in the manifest exists exactly once.

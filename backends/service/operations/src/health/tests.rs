@@ -37,22 +37,17 @@ fn network(workers: u8) -> NetworkView {
         ids.zip((1..).map(|it| Ipv4Addr::new(10, 0, 0, it))),
     );
     for from in network.machines.keys() {
-        let links = network
-            .machines
-            .keys()
-            .filter(|to| *to != from)
-            .map(|to| LinkHealth {
-                pings_sent: 20,
-                min_rtt: Some(Duration::from_millis(20)),
-                ..LinkHealth::unmeasured(to.clone())
-            });
-        network.reports.insert(
-            from.clone(),
-            Ok(NetworkReport {
-                links: links.collect(),
-                ..NetworkReport::default()
-            }),
-        );
+        let peers = network.machines.keys().filter(|to| *to != from);
+        let links = peers.map(|to| LinkHealth {
+            pings_sent: 20,
+            min_rtt: Some(Duration::from_millis(20)),
+            ..LinkHealth::unmeasured(to.clone())
+        });
+        let report = NetworkReport {
+            links: links.collect(),
+            ..NetworkReport::default()
+        };
+        network.reports.insert(from.clone(), Ok(report));
     }
     network
 }
@@ -86,23 +81,16 @@ fn lossy(link: &mut LinkHealth) {
 }
 
 fn report<'a>(network: &'a mut NetworkView, pool: &str) -> &'a mut NetworkReport {
-    network
-        .reports
-        .get_mut(&ResourceId::new(format!("shop/{pool}/1")))
-        .unwrap()
-        .as_mut()
-        .unwrap()
+    let machine = ResourceId::new(format!("shop/{pool}/1"));
+    network.reports.get_mut(&machine).unwrap().as_mut().unwrap()
 }
 
 #[track_caller]
 fn assert_explains(network: &NetworkView, expected: &[&str]) {
     let summary = |it: &Incident| it.summary(it.age_s.map(|age| format!("-{age}")).as_deref());
     let found: Vec<_> = diagnose(&manifest(), network).iter().map(summary).collect();
-    let matches = found.len() == expected.len()
-        && found
-            .iter()
-            .zip(expected)
-            .all(|(it, prefix)| it.starts_with(prefix));
+    let mut pairs = found.iter().zip(expected);
+    let matches = found.len() == expected.len() && pairs.all(|(it, prefix)| it.starts_with(prefix));
     assert!(matches, "{found:#?} are not {expected:#?}");
 }
 
@@ -267,18 +255,12 @@ async fn outage_after(mut network: NetworkView, at_a: u64, others: u64) -> (Outa
     let responses = reports
         .filter(|it| sample.contains(&it.0))
         .map(|it| async move {
-            sleep(Duration::from_secs(if it.0.pool().starts_with('a') {
-                at_a
-            } else {
-                others
-            }))
-            .await;
+            let is_at_a = it.0.pool().starts_with('a');
+            sleep(Duration::from_secs(if is_at_a { at_a } else { others })).await;
             it
         });
-    (
-        collect_responses(&mut network, &sample, responses.collect()).await,
-        started.elapsed().as_secs(),
-    )
+    let outage = collect_responses(&mut network, &sample, responses.collect()).await;
+    (outage, started.elapsed().as_secs())
 }
 
 #[tokio::test(start_paused = true)]
@@ -327,10 +309,7 @@ async fn request_through_a_degraded_control_plane_node_starts_again() {
         }
         Ok::<_, ApiError>(hangs)
     };
-    assert_eq!(
-        OutageWatch(watch)
-            .read(&AdapterId::Cluster, None, request)
-            .await,
-        Ok(false)
-    );
+    let watch = OutageWatch(watch);
+    let result = watch.read(&AdapterId::Cluster, None, request).await;
+    assert_eq!(result, Ok(false));
 }

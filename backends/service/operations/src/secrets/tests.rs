@@ -114,12 +114,8 @@ fn adapters_get_every_value_of_their_secret() {
         }
         let provider: Provider =
             serde_json::from_value(json!({"name": "a", "type": kind})).unwrap();
-        let text = login(
-            provider.kind,
-            &values(&format!("stringData: {fields}")),
-            &user,
-        )
-        .unwrap();
+        let secret = values(&format!("stringData: {fields}"));
+        let text = login(provider.kind, &secret, &user).unwrap();
         let read = quorate_providers::credentials(&provider, Some(text), &user)
             .unwrap()
             .unwrap();

@@ -1,7 +1,7 @@
 //! Writes are durable, for one user and one process at a time.
 
 use super::damage::sql;
-use super::{create_filled_state, initialised, mode, open};
+use super::{create_filled_state, initialised, mode, open, read_only};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, CertificateHash, ClusterCa, ErrorClass, Verb};
 use quorate_model::mesh::{MeshKey, MeshPeer};
@@ -55,7 +55,7 @@ fn open_refuses_a_directory_writable_by_others() {
     assert!(!ignored.exists(), "it may be a repository of the user's");
 
     // Reading is refused too, because anybody could have written the addresses and host keys.
-    StateStore::open_read_only(dir.path()).unwrap();
+    read_only(dir.path());
     fs::set_permissions(dir.path(), Permissions::from_mode(0o777)).unwrap();
     let error = StateStore::open_read_only(dir.path()).unwrap_err();
     assert!(matches!(error, StoreError::TooOpen { .. }), "{error}");
@@ -69,10 +69,8 @@ fn open_refuses_the_state_of_another_cluster() {
     let error = StateStore::open(dir.path(), "farm", "quorate test").unwrap_err();
     assert!(matches!(&error, StoreError::OtherCluster { found, .. } if found == "shop"));
     assert_eq!(fs::read(&file).unwrap(), before);
-    assert!(matches!(
-        StateStore::open_read_only(&dir.path().join("nowhere")).unwrap_err(),
-        StoreError::Absent { .. }
-    ));
+    let error = StateStore::open_read_only(&dir.path().join("nowhere")).unwrap_err();
+    assert!(matches!(error, StoreError::Absent { .. }));
 }
 
 #[test]
@@ -80,17 +78,13 @@ fn append_fails_after_another_writer() {
     let dir = tempfile::tempdir().unwrap();
     create_filled_state(dir.path());
     let mut first = open(dir.path()).unwrap();
-    assert!(matches!(
-        open(dir.path()).unwrap_err(),
-        StoreError::Lock(LockError::Held { .. })
-    ));
-    let reader = StateStore::open_read_only(dir.path()).unwrap();
+    let error = open(dir.path()).unwrap_err();
+    assert!(matches!(error, StoreError::Lock(LockError::Held { .. })));
+    let reader = read_only(dir.path());
     assert_eq!(reader.journal().unwrap().len(), 3, "reading needs no lock");
     unlock(dir.path(), true).unwrap();
-    assert!(matches!(
-        first.append(&[JournalEntry::Destroyed]).unwrap_err(),
-        StoreError::Overtaken { .. }
-    ));
+    let error = first.append(&[JournalEntry::Destroyed]).unwrap_err();
+    assert!(matches!(error, StoreError::Overtaken { .. }));
     let mut second = open(dir.path()).unwrap();
     second.append(&[JournalEntry::Destroyed]).unwrap();
     assert_eq!(second.journal().unwrap().len(), 4);
@@ -99,10 +93,8 @@ fn append_fails_after_another_writer() {
         second.path(),
         "UPDATE meta SET value = '99' WHERE key = 'serial'",
     );
-    assert!(matches!(
-        second.append(&[JournalEntry::Destroyed]).unwrap_err(),
-        StoreError::Overtaken { .. }
-    ));
+    let error = second.append(&[JournalEntry::Destroyed]).unwrap_err();
+    assert!(matches!(error, StoreError::Overtaken { .. }));
 }
 
 #[test]
@@ -121,10 +113,7 @@ fn pinned_host_key_persists_until_unpin() {
     store.pins().trust(&machine, "ssh-ed25519 B").unwrap();
     store.append(&[]).unwrap();
     drop(store);
-    let pin = StateStore::open_read_only(dir.path())
-        .unwrap()
-        .pins()
-        .get(&machine);
+    let pin = read_only(dir.path()).pins().get(&machine);
     assert_eq!(pin.unwrap().key, "ssh-ed25519 B");
 }
 
@@ -158,7 +147,7 @@ fn forget_removes_inventory_and_pins() {
     let serial = store.serial();
     store.forget(&entry).unwrap();
     assert_eq!(store.serial(), serial + 1, "in one transaction");
-    for store in [store, StateStore::open_read_only(dir.path()).unwrap()] {
+    for store in [store, read_only(dir.path())] {
         assert_eq!(store.journal().unwrap().last(), Some(&entry));
         assert!(store.inventory().unwrap().keys().eq([&other]));
         assert!(store.pins().get(&machine).is_none());
@@ -231,11 +220,5 @@ fn journal_entries_round_trip() {
     ]);
     store.append(&entries).unwrap();
     drop(store);
-    assert_eq!(
-        StateStore::open_read_only(dir.path())
-            .unwrap()
-            .journal()
-            .unwrap(),
-        entries
-    );
+    assert_eq!(read_only(dir.path()).journal().unwrap(), entries);
 }

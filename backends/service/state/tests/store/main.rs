@@ -17,6 +17,10 @@ pub(crate) fn open(dir: &Path) -> Result<StateStore, StoreError> {
     StateStore::open(dir, "shop", "quorate test")
 }
 
+pub(crate) fn read_only(dir: &Path) -> StateStore {
+    StateStore::open_read_only(dir).unwrap()
+}
+
 pub(crate) fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().permissions().mode() & 0o777
 }

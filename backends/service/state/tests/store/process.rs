@@ -32,12 +32,8 @@ fn child_process_appends() {
 
 fn child(dir: &Path) -> Child {
     Command::new(std::env::current_exe().unwrap())
-        .args([
-            "process::child_process_appends",
-            "--exact",
-            "--ignored",
-            "--nocapture",
-        ])
+        .arg("process::child_process_appends")
+        .args(["--exact", "--ignored", "--nocapture"])
         .env("QLIVE_APPENDS", dir)
         .stdout(Stdio::piped())
         .spawn()

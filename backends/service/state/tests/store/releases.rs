@@ -1,6 +1,6 @@
 //! States of earlier schema versions and releases, with fixtures that those releases wrote.
 
-use super::{initialised, open};
+use super::{initialised, open, read_only};
 use quorate_model::random::hash_name;
 use quorate_model::resource::ResourceId;
 use quorate_state::{PinSource, StateDocument, StateStore};
@@ -20,7 +20,7 @@ fn open_migrates_version_1() {
         let dir = tempfile::tempdir().unwrap();
         let file = state(dir.path(), include_str!("version-1.sql"));
         if by_a_reader {
-            let store = StateStore::open_read_only(dir.path()).unwrap();
+            let store = read_only(dir.path());
             assert_eq!(store.journal().unwrap().len(), 3);
         }
         let mut store = open(dir.path()).unwrap();
@@ -54,13 +54,9 @@ fn open_migrates_version_1() {
 fn state_of_release_0_1_opens_and_exports() {
     let dir = tempfile::tempdir().unwrap();
     state(dir.path(), include_str!("version-2.sql"));
-    let store = StateStore::open_read_only(dir.path()).unwrap();
-    let endings: Vec<_> = store
-        .runs()
-        .unwrap()
-        .into_iter()
-        .map(|run| run.ending)
-        .collect();
+    let store = read_only(dir.path());
+    let runs = store.runs().unwrap();
+    let endings: Vec<_> = runs.into_iter().map(|run| run.ending).collect();
     let ending = |text: &str| Some(format!("\"{text}\""));
     let expected = [
         None,

@@ -8,32 +8,15 @@ fn labels_of_the_old_platform_get_no_pools() {
     let terms = json!({"nodeSelectorTerms": [{"matchExpressions": [rule]}]});
     let affinity =
         json!({"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}});
+    let selecting = |label: &str, value: &str| json!({"nodeSelector": {label: value}});
     for (pod, is_change) in [
-        (
-            json!({"nodeSelector": {"beta.kubernetes.io/os": "linux"}}),
-            false,
-        ),
+        (selecting("beta.kubernetes.io/os", "linux"), false),
         (json!({"affinity": affinity}), false),
-        (
-            json!({"nodeSelector": {"node-role.kubernetes.io/worker": ""}}),
-            false,
-        ),
-        (
-            json!({"nodeSelector": {"node-role.kubernetes.io/worker": "true"}}),
-            true,
-        ),
-        (
-            json!({"nodeSelector": {"node-role.kubernetes.io/master": ""}}),
-            true,
-        ),
-        (
-            json!({"nodeSelector": {"node-role.kubernetes.io/control-plane": ""}}),
-            true,
-        ),
-        (
-            json!({"nodeSelector": {"kubernetes.io/role": "node"}}),
-            true,
-        ),
+        (selecting("node-role.kubernetes.io/worker", ""), false),
+        (selecting("node-role.kubernetes.io/worker", "true"), true),
+        (selecting("node-role.kubernetes.io/master", ""), true),
+        (selecting("node-role.kubernetes.io/control-plane", ""), true),
+        (selecting("kubernetes.io/role", "node"), true),
     ] {
         let (files, pools) = design(&list(&[web(2, pod.clone())]), "");
         says(&files, "2 worker nodes can run the 2 pods, also after");

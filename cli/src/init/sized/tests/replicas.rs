@@ -5,13 +5,8 @@ use super::*;
 const LARGE: &str = "500Gi";
 
 fn stateful_set(name: &str, replicas: u32) -> Value {
-    controller(
-        "StatefulSet",
-        name,
-        replicas,
-        json!({"cpu": "100m", "memory": "1Gi"}),
-        json!({}),
-    )
+    let requests = json!({"cpu": "100m", "memory": "1Gi"});
+    controller("StatefulSet", name, replicas, requests, json!({}))
 }
 
 /// Three CloudNativePG instances in different zones, and a PodDisruptionBudget for the primary.
@@ -45,13 +40,9 @@ fn postgres(size: &str) -> Vec<Value> {
 }
 
 fn with_operator(mut items: Vec<Value>) -> Vec<Value> {
-    items.push(controller(
-        "Deployment",
-        "cloudnative-pg",
-        1,
-        json!({"cpu": "100m"}),
-        json!({}),
-    ));
+    let requests = json!({"cpu": "100m"});
+    let operator = controller("Deployment", "cloudnative-pg", 1, requests, json!({}));
+    items.push(operator);
     items
 }
 
@@ -87,22 +78,14 @@ fn single_pod_that_a_cloud_replaces_is_replaced_in_the_design() {
         (alerts.replicas, alerts.spread.unwrap().across),
         (2, Domain::Provider)
     );
-    assert!(
-        files
-            .workloads
-            .unwrap()
-            .1
-            .contains("#   default/controller\n")
-    );
+    let (_, objects) = files.workloads.unwrap();
+    assert!(objects.contains("#   default/controller\n"));
 }
 
 #[test]
 fn single_pod_with_data_in_memory_stays_a_stateful_set() {
-    let files = design(
-        &list(&[node("a", "aws:///a/i-1"), stateful_set("redis", 1)]),
-        "",
-    )
-    .0;
+    let items = [node("a", "aws:///a/i-1"), stateful_set("redis", 1)];
+    let files = design(&list(&items), "").0;
     says(&files, "but 1 workload may lack pods");
     says(
         &files,

@@ -88,11 +88,8 @@ fn restore_asks_to_name_unreachable_machines() {
             lost_nodes: &gone,
             ..RestoreRequest::default()
         };
-        assert!(
-            try_choose(&lost, None, &request)
-                .unwrap_err()
-                .contains(name)
-        );
+        let why = try_choose(&lost, None, &request).unwrap_err();
+        assert!(why.contains(name), "{why}");
     }
 }
 
@@ -132,13 +129,8 @@ fn restore_takes_the_most_recent_data_by_default() {
         (first.source, first.revision),
         (EtcdRestoreSource::Disk, Some(40))
     );
-    assert!(
-        first
-            .loss
-            .contains("2 revisions that are on the disk of shop/cp/2"),
-        "{}",
-        first.loss
-    );
+    let loss = "2 revisions that are on the disk of shop/cp/2";
+    assert!(first.loss.contains(loss), "{}", first.loss);
 }
 
 #[test]
@@ -164,11 +156,8 @@ fn restore_refuses_without_any_data() {
         onto: Some("shop/cp/1"),
         ..RestoreRequest::default()
     };
-    assert!(
-        try_choose(&empty, None, &request)
-            .unwrap_err()
-            .contains("--snapshot")
-    );
+    let why = try_choose(&empty, None, &request).unwrap_err();
+    assert!(why.contains("--snapshot"), "{why}");
     let unknown = RestoreRequest {
         onto: Some("shop/cp/9"),
         ..RestoreRequest::default()

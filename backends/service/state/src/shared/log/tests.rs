@@ -41,6 +41,22 @@ fn holder(name: &str) -> LockHolder {
     }
 }
 
+/// Starts a command, which acquires the lock and keeps its lease alive.
+async fn start(
+    world: &SharedWorld,
+    name: &str,
+    if_held: IfHeld,
+) -> Result<(SharedLog, Arc<Lease>), LogError> {
+    let mut log = new_log(world);
+    let lease = Arc::new(take(&mut log, name, if_held).await?);
+    tokio::spawn(log.keep_alive(Arc::clone(&lease)));
+    Ok((log, lease))
+}
+
+async fn take(log: &mut SharedLog, name: &str, if_held: IfHeld) -> Result<Lease, LogError> {
+    log.take(name, &holder(name), if_held).await
+}
+
 /// Does a job in a cloud. The request was allowed, but takes effect a little later.
 async fn act(world: &SharedWorld, term: u64, job: usize) {
     let (response, responded) = oneshot::channel();
@@ -207,31 +223,22 @@ fn take_replaces_a_dead_holder_within_15_s() {
         let world = SharedWorld::new(seed, false);
         simulate(seed, async {
             let mut first = new_log(&world);
-            let lease = first
-                .take("first", &holder("first"), IfHeld::Refuse)
-                .await
-                .unwrap();
+            let lease = take(&mut first, "first", IfHeld::Refuse).await.unwrap();
             let lease = Arc::new(lease);
             let mut second = new_log(&world);
             let life = Duration::from_secs(12) + world.pick(5_000);
             let refused = async {
-                let held = second
-                    .take("second", &holder("second"), IfHeld::Refuse)
-                    .await;
+                let held = take(&mut second, "second", IfHeld::Refuse).await;
                 assert!(matches!(held, Err(LogError::Held(_))), "it is alive");
                 sleep(Duration::from_secs(3_600)).await;
             };
             let both = async { tokio::join!(first.keep_alive(lease), refused) };
             let _killed = timeout(life, both).await;
             let died = Instant::now();
-            let mut lease = second
-                .take("second", &holder("second"), IfHeld::Refuse)
-                .await;
+            let mut lease = take(&mut second, "second", IfHeld::Refuse).await;
             while let Err(LogError::Held(_)) = lease {
                 // The second process has seen the last heartbeat arrive.
-                lease = second
-                    .take("second", &holder("second"), IfHeld::Refuse)
-                    .await;
+                lease = take(&mut second, "second", IfHeld::Refuse).await;
             }
             assert!(lease.unwrap().is_valid());
             let took = died.elapsed();
@@ -283,10 +290,7 @@ fn standby_yields_to_a_command_but_not_to_another_standby() {
 fn catch_up_reads_every_append() {
     let world = SharedWorld::new(1, false);
     simulate(1, async {
-        let mut log = new_log(&world);
-        let lease = log.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
-        let lease = Arc::new(lease);
-        tokio::spawn(log.keep_alive(Arc::clone(&lease)));
+        let (mut log, lease) = start(&world, "a", IfHeld::Refuse).await.unwrap();
         sleep(TAKEOVER_DELAY + HEARTBEAT_INTERVAL).await;
         let (mut file, mut waiting) = (vec![0; 20_000], new_log(&world));
         waiting.catch_up().await.unwrap();
@@ -315,11 +319,11 @@ fn append_after_a_forced_takeover_fails_although_its_record_was_deleted() {
     let world = SharedWorld::new(1, false);
     simulate(1, async {
         let (mut first, mut second) = (new_log(&world), new_log(&world));
-        let old = first.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
+        let old = take(&mut first, "a", IfHeld::Refuse).await.unwrap();
         let old = Arc::new(old);
         tokio::spawn(first.keep_alive(Arc::clone(&old)));
         first.append(vec![1], &old).await.unwrap();
-        let new = second.take("b", &holder("b"), IfHeld::Force).await.unwrap();
+        let new = take(&mut second, "b", IfHeld::Force).await.unwrap();
         assert_eq!(second.previous_holder(), Some(&holder("a")));
         let new = Arc::new(new);
         tokio::spawn(second.keep_alive(Arc::clone(&new)));

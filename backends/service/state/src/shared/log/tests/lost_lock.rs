@@ -4,18 +4,6 @@ use super::*;
 use crate::StoreError;
 use std::path::Path;
 
-/// Starts a command, which acquires the lock.
-async fn start(
-    world: &SharedWorld,
-    name: &str,
-    if_held: IfHeld,
-) -> Result<(SharedLog, Arc<Lease>), LogError> {
-    let mut log = new_log(world);
-    let lease = Arc::new(log.take(name, &holder(name), if_held).await?);
-    tokio::spawn(log.keep_alive(Arc::clone(&lease)));
-    Ok((log, lease))
-}
-
 fn assert_advises<T>(result: Result<T, LogError>, advice: &str) {
     let error = result.map(drop).unwrap_err();
     let message = StoreError::from_log_error(Path::new("s3://states/shop"), error).to_string();
