@@ -95,7 +95,7 @@ pub fn availability(
     let can_fail = |domain: usize| classes.by_domain[domain].is_some();
     let model = DesignFormulas::new(design, can_fail, &options.workload_losses);
     let queries = subjects::subjects(&model, &options.workloads, &options.volumes);
-    let formulas: Vec<&FailureFormula> = queries.iter().map(|queries| &queries.down).collect();
+    let formulas: Vec<&FailureFormula> = queries.iter().map(|query| &query.down).collect();
     let study = AvailabilityStudy {
         design,
         assumed,
@@ -113,10 +113,10 @@ pub fn availability(
     };
     let window_years = incidents::window_years(data);
     let unseen = claim::unseen_share(window_years, study.assumed.value("unseen.outage"));
-    let subjects = queries.into_iter().enumerate().map(|(at, queries)| {
+    let subjects = queries.into_iter().enumerate().map(|(at, query)| {
         let range = ranges[at].take();
         let sensitivity = std::mem::take(&mut effects[at]);
-        let mut subject = study.subject(at, queries, range, unseen);
+        let mut subject = study.subject(at, query, range, unseen);
         subject.sensitivity = sensitivity;
         subject
     });

@@ -90,11 +90,8 @@ pub fn simulate_loss(
     }
     comparison.compare(row, is_uncertain(manifest, domain, &row.impact));
     let cost = run.series.costs.first();
-    let api_clients = cost.and_then(|cost| {
-        cost.clients
-            .iter()
-            .find(|api_clients| api_clients.population == API_WRITERS)
-    });
+    let api_clients =
+        cost.and_then(|cost| cost.clients.iter().find(|it| it.population == API_WRITERS));
     let seconds = |span: quorate_manifest::time::Span| span.0 as f64 / 1e9;
     SimulatedLoss {
         leader_s: cost.and_then(|cost| cost.election).map(seconds),

@@ -2,7 +2,7 @@
 
 use super::moves::{possible_changes, second_dns_provider};
 use super::patch::without_superseded;
-use super::search::{CandidateDesign, DesignSearch, rank};
+use super::search::{CandidateDesign, DesignSearch, by_rank};
 use super::{DesignFigures, PatchOperation, SearchLimits, apply};
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
@@ -84,7 +84,7 @@ pub fn longer_changes(
     search.explore(&start, SearchLimits::for_design(&design), &mut |_, _, _| ());
     let is_nearer = |it: &&CandidateDesign| it.moves.len() > 1 && it.shortfall < start.shortfall;
     let mut nearer: Vec<&CandidateDesign> = search.candidates.iter().filter(is_nearer).collect();
-    nearer.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
+    nearer.sort_by(|a, b| by_rank(a, b));
     let change = |tried: &CandidateDesign| {
         let patch = without_superseded(tried.moves.iter().flat_map(|step| &step.patch));
         Some(CandidateChange {

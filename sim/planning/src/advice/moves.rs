@@ -23,7 +23,7 @@ use crate::data::PlanningData;
 use control_planes::control_planes;
 use new_dns_records::new_dns_records;
 use node_counts::{load_balancers, workers};
-use quorate_manifest::manifest::Manifest;
+use quorate_manifest::manifest::{Dns, Manifest};
 use regions::candidate_regions;
 use serde_json::Value;
 use settings::{dns_names, storage, workloads};
@@ -54,14 +54,9 @@ pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<
     workers(manifest, data, &regions, &mut moves);
     dns_names(manifest, &mut moves);
     // No objective covers the loss of a provider that hosts only DNS records.
-    let mut pools = manifest.spec.node_pools.iter();
-    if pools.any(|pool| {
-        manifest
-            .spec
-            .dns
-            .iter()
-            .any(|dns| dns.provider == pool.provider)
-    }) {
+    let (pools, records) = (&manifest.spec.node_pools, &manifest.spec.dns);
+    let has_machines = |dns: &Dns| pools.iter().any(|pool| pool.provider == dns.provider);
+    if records.iter().any(has_machines) {
         moves.extend(second_dns_provider(manifest, data));
     }
     storage(manifest, &mut moves);

@@ -16,11 +16,12 @@ use crate::progress::ReportProgress;
 use crate::recovery::Elections;
 use crate::simulated_losses::{IntactCluster, SimulatedLoss, simulate_loss};
 use quorate_manifest::diagnostic::Severity;
-use quorate_manifest::manifest::{Domain, Manifest};
+use quorate_manifest::manifest::{Domain, Manifest, Resilience};
 use quorate_manifest::text::count_text;
 use quorate_model::domains::DomainKind;
 use quorate_model::random::{Seed, hash_name};
 use quorate_validate::validate;
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -55,6 +56,10 @@ pub(super) fn rank(candidate: &CandidateDesign) -> (usize, f64, f64, f64) {
         figures.extra_cost.unwrap_or(f64::INFINITY),
         figures.minutes_per_year,
     )
+}
+
+pub(super) fn by_rank(a: &CandidateDesign, b: &CandidateDesign) -> Ordering {
+    rank(a).partial_cmp(&rank(b)).expect("finite figures")
 }
 
 pub(super) struct DesignSearch<'a> {
@@ -96,27 +101,16 @@ impl<'a> DesignSearch<'a> {
             beam = self.successors(&beam, limits.designs, progress);
             beam.truncate(limits.width);
         }
-        let by_rank = |a: &&CandidateDesign, b: &&CandidateDesign| {
-            rank(a).partial_cmp(&rank(b)).expect("finite figures")
-        };
-        let mut best = self
-            .candidates
-            .iter()
-            .min_by(by_rank)
-            .unwrap_or(start)
-            .clone();
+        let best = self.candidates.iter().min_by(|a, b| by_rank(a, b));
+        let mut best = best.unwrap_or(start).clone();
         for _ in 0..MAX_GREEDY_STEPS {
             if best.figures.missed == 0 {
                 return self.try_without_each_step(start, &best);
             }
             let next = self.successors(std::slice::from_ref(&best), limits.designs * 2, progress);
-            match next
-                .into_iter()
-                .next()
-                .filter(|next| is_better(next, &best))
-            {
-                Some(next) => best = next,
-                None => return,
+            match next.into_iter().next() {
+                Some(next) if is_better(&next, &best) => best = next,
+                _ => return,
             }
         }
     }
@@ -151,7 +145,7 @@ impl<'a> DesignSearch<'a> {
             }
         }
         let mut next = self.candidates[first_new..].to_vec();
-        next.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
+        next.sort_by(by_rank);
         next
     }
 
@@ -230,7 +224,7 @@ impl<'a> DesignSearch<'a> {
             .filter(|t| is_better(t, start))
             .cloned()
             .collect();
-        better.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
+        better.sort_by(by_rank);
         let seeds: Vec<u64> = (0..TRIAL_SEEDS)
             .map(|it| self.seed.wrapping_add(it))
             .collect();
@@ -334,15 +328,11 @@ impl<'a> DesignSearch<'a> {
 }
 
 fn is_valid(manifest: &Manifest) -> bool {
-    let found = validate(&without_objectives(manifest));
+    // The search has to consider designs that miss their objectives.
+    let mut without_objectives = manifest.clone();
+    without_objectives.spec.resilience = Resilience::default();
+    let found = validate(&without_objectives);
     found.iter().all(|it| it.severity != Severity::Error)
-}
-
-/// The same manifest without objectives: the search has to consider designs that miss them.
-fn without_objectives(manifest: &Manifest) -> Manifest {
-    let mut bare = manifest.clone();
-    bare.spec.resilience = quorate_manifest::manifest::Resilience::default();
-    bare
 }
 
 /// Whether `tried` is closer to the objectives than `start` or, if both meet them, cheaper or more available.

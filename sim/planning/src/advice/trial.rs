@@ -32,8 +32,8 @@ impl SuiteTrial {
         let manifests = BTreeMap::from([(String::new(), Manifest::clone(manifest))]);
         let failures = failures.into_iter().map(|failure| {
             let seed_limit =
-                Some(failure.scenario.seeds).filter(|seed_limit| Some(*seed_limit) < default_seeds);
-            let count = seed_limit.map_or(seeds.len(), |seed_limit| seed_limit as usize);
+                Some(failure.scenario.seeds).filter(|limit| Some(*limit) < default_seeds);
+            let count = seed_limit.map_or(seeds.len(), |limit| limit as usize);
             let name = failure.scenario.name.clone();
             let tried = TriedFailure {
                 scenario: PreparedScenario::new(failure.scenario, &manifests),

@@ -39,23 +39,15 @@ pub(super) fn count_incidents(
         DomainKind::Provider | DomainKind::Dns => (None, "published.provider"),
         DomainKind::Group | DomainKind::Spot | DomainKind::Node => return None,
     };
-    let is_of_vendor = |incident: &&Incident| incident.provider == vendor;
-    let is_listed = data
-        .incidents
-        .iter()
-        .any(|incident| is_of_vendor(&incident));
+    let is_listed = data.incidents.iter().any(|it| it.provider == vendor);
     let has_domain_count = domains_key.as_ref().is_none_or(|key| assumed.has(key));
     let years = window_years(data);
     if !has_domain_count || years <= 0.0 || !(is_listed || domains_key.is_some()) {
         return None;
     }
     let mut by_impact = BTreeMap::new();
-    for incident in data
-        .incidents
-        .iter()
-        .filter(is_of_vendor)
-        .filter(|i| is_counted(i, data))
-    {
+    let of_vendor = data.incidents.iter().filter(|it| it.provider == vendor);
+    for incident in of_vendor.filter(|it| is_counted(it, data)) {
         let is_dns = incident.scope.contains("DNS");
         let times = match (scope, scope_of(incident)) {
             (DomainKind::Dns, Some(_)) if is_dns => 1,
@@ -119,12 +111,9 @@ impl IncidentCount {
             .map(|(impact, _)| *impact)
             .filter(is_uncertain);
         keys.extend(impacts.map(str::to_owned));
-        keys.extend(
-            self.by_impact
-                .keys()
-                .any(|seen| seen.1)
-                .then(|| "dns.share".to_owned()),
-        );
+        if self.by_impact.keys().any(|(_, is_partial)| *is_partial) {
+            keys.push("dns.share".to_owned());
+        }
         keys.dedup();
         keys
     }

@@ -73,10 +73,9 @@ impl FailureClasses {
         for domain in &design.domains {
             let found = class(design, domain, &assumed);
             by_domain.push(found.map(|(kind, key, vendor)| {
-                let name = if vendor.is_some() && key == kind.key() {
-                    format!("{key} {}", vendor.as_deref().unwrap_or_default())
-                } else {
-                    key.clone()
+                let name = match &vendor {
+                    Some(vendor) if key == kind.key() => format!("{key} {vendor}"),
+                    _ => key.clone(),
                 };
                 *index_of.entry(name.clone()).or_insert_with(|| {
                     all.push(FailureClass::new(
@@ -296,12 +295,12 @@ pub(super) fn events(
             per_year: 0.0,
             mean_minutes: 0.0,
         };
-        let (repair_rate, lengths) = class.map_or((never, OutageLengths::Exponential), |at| {
+        let (rate, lengths) = class.map_or((never, OutageLengths::Exponential), |at| {
             by_class[at].clone()
         });
         FailureEvent {
             name,
-            rate: repair_rate,
+            rate,
             lengths,
             assumptions: class.map_or_else(Vec::new, |at| classes.all[at].keys()),
         }

@@ -53,11 +53,9 @@ impl AvailabilityStudy<'_> {
             let drawn = self.assumed.drawn(seed, sample);
             let classes = self.classes.all.iter();
             let rates: Vec<f64> = classes.map(|c| c.draw(&drawn, seed, sample)).collect();
-            for (downtimes, result) in downtimes
-                .iter_mut()
-                .zip(self.unavailabilities(&drawn, &rates))
-            {
-                downtimes.extend(result.ok().map(|share| share * YEAR_MINUTES));
+            let results = self.unavailabilities(&drawn, &rates);
+            for (minutes, result) in downtimes.iter_mut().zip(results) {
+                minutes.extend(result.ok().map(|share| share * YEAR_MINUTES));
             }
         }
         let ranges = downtimes.into_iter().map(|mut minutes: Vec<f64>| {

@@ -164,7 +164,7 @@ impl MonthlyBill<'_> {
             self.unknown
                 .insert(UnknownPrice::machines(&pool.name, &what, machine_type, fix));
         }
-        let has_role = |has_role| pool.roles.contains(&has_role);
+        let has_role = |role| pool.roles.contains(&role);
         let group = if has_role(Role::ControlPlane) {
             PriceGroup::ControlPlane
         } else if has_role(Role::Worker) {

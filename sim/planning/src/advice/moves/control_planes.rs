@@ -21,10 +21,7 @@ pub(super) fn control_planes(
         *count_by_provider.entry(&pool.provider).or_default() +=
             pool.count.unwrap_or(pool.hosts.len() as u32);
     }
-    let Some(template) = pools_with_role(manifest, Role::ControlPlane)
-        .map(|(_, pool)| pool)
-        .next()
-    else {
+    let Some((_, template)) = pools_with_role(manifest, Role::ControlPlane).next() else {
         return;
     };
     let members: u32 = count_by_provider.values().sum();
@@ -45,14 +42,12 @@ pub(super) fn control_planes(
             && count_by_provider[pool.provider.as_str()] > count_in(region) + 1
             && let Some((mut patch, _)) = add_node(manifest, region)
         {
-            patch.push(replace(
-                format!("/spec/nodePools/{index}/count"),
-                json!(count - 1),
-            ));
-            if count == 1 {
-                patch.pop();
-                patch.push(remove(format!("/spec/nodePools/{index}")));
-            }
+            let path = format!("/spec/nodePools/{index}");
+            patch.push(if count == 1 {
+                remove(path)
+            } else {
+                replace(format!("{path}/count"), json!(count - 1))
+            });
             let part = ChangedPart::Moved {
                 from: pool.provider.clone(),
                 to: region.provider.clone(),

@@ -129,11 +129,9 @@ fn larger_disk(
     let machine = cheapest_machine(&region, capacity(manifest, pool), Some(size), data)?;
     let mut patch = vec![add(format!("{path}/machineType"), json!(machine))];
     // The fallback types were chosen for the smaller disk.
-    patch.extend(
-        pool.machine_types
-            .first()
-            .map(|_| remove(format!("{path}/machineTypes"))),
-    );
+    if !pool.machine_types.is_empty() {
+        patch.push(remove(format!("{path}/machineTypes")));
+    }
     Some((
         format!("the machine type {machine}, for its larger disk"),
         patch,
