@@ -5,6 +5,7 @@
 //! the engine decides what an error means.
 
 pub mod labels;
+pub mod observed;
 mod secret;
 mod ssh_address;
 
@@ -111,6 +112,15 @@ impl PreflightProblem {
     /// The fix if a policy of the account denies a request.
     pub const POLICY_FIX: &'static str = "set the manifest field that the message names, or ask the \
          account's administrators for an exemption";
+
+    /// Creates a problem from its description and its fix.
+    #[must_use]
+    pub fn new(what: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self {
+            what: what.into(),
+            fix: fix.into(),
+        }
+    }
 }
 
 /// The result of the checks that run before anything is created.

@@ -5,7 +5,8 @@ use crate::name_error::NameError;
 use hickory_proto::rr::Name;
 use quorate_adapter_contract::Owner;
 use quorate_adapter_contract::labels::OwnershipLabels;
-use quorate_model::call::{ApiError, Call, ErrorClass, MachineState, ProviderResource, Verb};
+use quorate_adapter_contract::observed::running;
+use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource, Verb};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
@@ -196,21 +197,14 @@ impl OwnedRecordSet {
         let is_unchanged =
             recorded.is_some_and(|recorded| *recorded == join_addresses(&self.addresses));
         ProviderResource {
-            id: self.labels.id.clone(),
-            kind: Kind::RecordSet,
-            provider_id: without_last_dot(&self.name),
             // If the addresses were changed, report 0, which matches no spec, so that the next plan repairs them.
             fingerprint: if is_unchanged {
                 self.labels.fingerprint
             } else {
                 0
             },
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: None,
             fields,
+            ..running(&self.labels, Kind::RecordSet, without_last_dot(&self.name))
         }
     }
 }

@@ -37,7 +37,6 @@ use quorate_vendor_http::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
     QueryPairs, token_client,
 };
-use reqwest::Method;
 use responses::Application;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -312,11 +311,8 @@ fn cluster_selector(owner: &Owner) -> String {
 }
 
 fn action(collection: &ApiCollection, object: &CloudObject, name: &str, body: Value) -> ApiChange {
-    ApiChange {
-        method: Method::POST,
-        path: format!("{}/{}/actions/{name}", collection.path, object.id),
-        body,
-    }
+    let path = format!("{}/{}/actions/{name}", collection.path, object.id);
+    ApiChange::post(path, body)
 }
 
 fn label_change(
@@ -329,9 +325,6 @@ fn label_change(
 
 /// Returns the request that replaces all labels of an object.
 fn put_labels(collection: &ApiCollection, object: &CloudObject, label_map: &LabelMap) -> ApiChange {
-    ApiChange {
-        method: Method::PUT,
-        path: format!("{}/{}", collection.path, object.id),
-        body: json!({"labels": label_map}),
-    }
+    let path = format!("{}/{}", collection.path, object.id);
+    ApiChange::put(path, json!({"labels": label_map}))
 }

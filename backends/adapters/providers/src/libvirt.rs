@@ -63,7 +63,7 @@ use rpc::RpcError;
 use session::HypervisorSession;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 use uri::{HypervisorDriver, LibvirtUri};
 
 const DEFAULT_ENDPOINT: &str = "qemu:///system";
@@ -90,6 +90,14 @@ fn error_while(what: &str) -> impl Fn(RpcError) -> ApiError + '_ {
 fn name_taken(name: &str, kind: &str) -> ApiError {
     let message = format!("there is a {kind} called {name} that this cluster did not create");
     ApiError::new(ErrorClass::Exists, message)
+}
+
+/// Treats another owner's object with the same name as absent, for reads, updates and deletions.
+fn ignore_foreign<T>(found: Result<Option<T>, ApiError>) -> Result<Option<T>, ApiError> {
+    match found {
+        Err(error) if error.class == ErrorClass::Exists => Ok(None),
+        found => found,
+    }
 }
 
 impl LibvirtAdapter {
@@ -133,19 +141,14 @@ impl LibvirtAdapter {
         Ok(session)
     }
 
-    fn lock_for(&self, id: &ResourceId) -> Arc<Mutex<()>> {
-        // The map is valid after any panic.
-        let mut locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(locks.entry(id.clone()).or_default())
-    }
-
-    /// Treats another owner's object with the same name as absent, for reads, updates and deletions.
-    #[expect(clippy::unused_self, reason = "a method reads better at the call")]
-    fn ignore_foreign<T>(&self, found: Result<Option<T>, ApiError>) -> Result<Option<T>, ApiError> {
-        match found {
-            Err(error) if error.class == ErrorClass::Exists => Ok(None),
-            found => found,
-        }
+    /// Waits until no other call changes the resource.
+    async fn lock(&self, id: &ResourceId) -> OwnedMutexGuard<()> {
+        let lock = {
+            // The map is valid after any panic.
+            let mut locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
+            Arc::clone(locks.entry(id.clone()).or_default())
+        };
+        lock.lock_owned().await
     }
 
     async fn execute(&self, call: &Call) -> CallResult {

@@ -139,12 +139,7 @@ mod tests {
             ("CLOUDFLARE_API_TOKEN", "third"),
             ("HCLOUD_ENDPOINT", "http://127.0.0.1:1"),
         ];
-        let user = UserEnvironment {
-            variables: set
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .into(),
-            home: None,
-        };
+        let user = UserEnvironment::from_variables(&set);
         let lookup = |kind: &str, configured: Option<&str>| {
             let provider = instance(kind, None, None).provider;
             credentials(&provider, configured.map(str::to_owned), &user).unwrap()
@@ -164,10 +159,7 @@ mod tests {
     #[test]
     fn credentials_of_a_provider_with_a_profile_are_not_those_of_the_environment() {
         let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
-        let user = UserEnvironment {
-            variables: keys.map(|name| (name.to_owned(), "t".to_owned())).into(),
-            home: None,
-        };
+        let user = UserEnvironment::from_variables(&keys.map(|name| (name, "t")));
         let mut provider = instance("aws", None, None).provider;
         assert!(credentials(&provider, None, &user).unwrap().is_some());
         provider.profile = Some("dns".to_owned());

@@ -269,11 +269,9 @@ impl VendorApi for OpenStackApi {
         change: &TagChange,
     ) -> Result<(), ApiError> {
         let metadata = ownership::metadata(&change.applied_to(&server.all_labels));
-        let request = ApiChange {
-            method: Method::PUT,
-            path: format!("/servers/{}/metadata", server.id),
-            body: json!({ "metadata": metadata }),
-        };
+        let path = format!("/servers/{}/metadata", server.id);
+        let body = json!({ "metadata": metadata });
+        let request = ApiChange::put(path, body);
         cloud.send_change(&request).await
     }
 
@@ -351,11 +349,8 @@ impl VendorApi for OpenStackApi {
         _: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
         let body = networks::description_update(network, desired)?;
-        let change = body.map(|body| ApiChange {
-            method: Method::PUT,
-            path: format!("{}/{}", Self::NETWORKS.path, network.id),
-            body,
-        });
+        let path = format!("{}/{}", Self::NETWORKS.path, network.id);
+        let change = body.map(|body| ApiChange::put(path, body));
         Ok(change.into_iter().collect())
     }
 
@@ -385,11 +380,9 @@ impl VendorApi for OpenStackApi {
         } else {
             "removeSecurityGroup"
         };
-        Ok(Some(ApiChange {
-            method: Method::POST,
-            path: format!("/servers/{}/action", server.id),
-            body: json!({action: {"name": name}}),
-        }))
+        let path = format!("/servers/{}/action", server.id);
+        let body = json!({action: {"name": name}});
+        Ok(Some(ApiChange::post(path, body)))
     }
 
     /// Neutron refuses to delete an object that has ports, but by then the region's other objects would be deleted.

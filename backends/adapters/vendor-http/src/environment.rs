@@ -27,6 +27,16 @@ impl UserEnvironment {
         }
     }
 
+    /// Returns an environment with these variables and no home directory.
+    #[must_use]
+    pub fn from_variables(variables: &[(&str, &str)]) -> Self {
+        let owned = |&(name, value): &(&str, &str)| (name.to_owned(), value.to_owned());
+        Self {
+            variables: variables.iter().map(owned).collect(),
+            home: None,
+        }
+    }
+
     /// Returns the first of these variables that is set. An empty variable counts as unset, because CI systems set a
     /// missing secret to an empty string.
     #[must_use]
@@ -43,12 +53,7 @@ mod tests {
     #[test]
     fn first_var_skips_empty_variables() {
         let set = [("A", ""), ("B", " \n"), ("C", "c"), ("D", "d")];
-        let user = UserEnvironment {
-            variables: set
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .into(),
-            home: None,
-        };
+        let user = UserEnvironment::from_variables(&set);
         assert_eq!(
             user.first_var(&["missing", "A", "B", "C", "D"]).as_deref(),
             Some("c")

@@ -29,11 +29,8 @@ use std::time::Duration;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            Route53::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = Route53::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["AWS_ENDPOINT_URL_ROUTE_53", "AWS_ENDPOINT_URL"],
 };

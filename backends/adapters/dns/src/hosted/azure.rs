@@ -17,11 +17,8 @@ use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            AzureDns::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = AzureDns::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
 };

@@ -24,11 +24,8 @@ const AUTOMATIC_TTL: (u32, u32) = (1, 300);
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            CloudflareDns::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = CloudflareDns::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["CLOUDFLARE_BASE_URL"],
 };
@@ -116,13 +113,8 @@ impl CloudflareDns {
         instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(
-            instance,
-            endpoint,
-            ENDPOINT,
-            DIALECT,
-            ApiTimeouts::default(),
-        )?;
+        let timeouts = ApiTimeouts::default();
+        let api = token_client(instance, endpoint, ENDPOINT, DIALECT, timeouts)?;
         Ok(Self { api })
     }
 

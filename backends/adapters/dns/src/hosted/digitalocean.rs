@@ -19,11 +19,8 @@ const DEFAULT_TTL_S: u32 = 1_800;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            DigitalOceanDns::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = DigitalOceanDns::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["DIGITALOCEAN_API_URL"],
 };
@@ -54,13 +51,8 @@ impl DigitalOceanDns {
         instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(
-            instance,
-            endpoint,
-            ENDPOINT,
-            DIALECT,
-            ApiTimeouts::default(),
-        )?;
+        let timeouts = ApiTimeouts::default();
+        let api = token_client(instance, endpoint, ENDPOINT, DIALECT, timeouts)?;
         Ok(Self { api })
     }
 

@@ -13,11 +13,8 @@ use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, url, zones| {
-        Ok(hosted_adapter(
-            ExoscaleDns::new(instance, url)?,
-            instance,
-            zones,
-        ))
+        let api = ExoscaleDns::new(instance, url)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["EXOSCALE_API_ENDPOINT"],
 };

@@ -14,11 +14,8 @@ use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            CloudDns::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = CloudDns::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_DNS"],
 };

@@ -20,11 +20,8 @@ const ZONE_TTL_S: u32 = 3_600;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|instance, endpoint, zones| {
-        Ok(hosted_adapter(
-            HetznerDns::new(instance, endpoint)?,
-            instance,
-            zones,
-        ))
+        let api = HetznerDns::new(instance, endpoint)?;
+        Ok(hosted_adapter(api, instance, zones))
     }),
     endpoint_vars: &["HCLOUD_ENDPOINT"],
 };
@@ -58,13 +55,8 @@ impl HetznerDns {
         instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(
-            instance,
-            endpoint,
-            ENDPOINT,
-            DIALECT,
-            ApiTimeouts::default(),
-        )?;
+        let timeouts = ApiTimeouts::default();
+        let api = token_client(instance, endpoint, ENDPOINT, DIALECT, timeouts)?;
         Ok(Self { api })
     }
 

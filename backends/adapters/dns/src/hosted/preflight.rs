@@ -71,8 +71,5 @@ fn with_fix(error: ApiError) -> PreflightProblem {
         ErrorClass::Retryable => PreflightProblem::NO_RESPONSE_FIX,
         _ => "check that the account is reachable and has permission to change the zone",
     };
-    PreflightProblem {
-        what: error.detail,
-        fix: fix.to_owned(),
-    }
+    PreflightProblem::new(error.detail, fix)
 }

@@ -123,19 +123,14 @@ fn replace_and_delete_require_the_owner_record_unchanged() {
 #[test]
 fn new_reports_errors_without_the_secret() {
     let zones = ["example.test".to_owned()];
+    let with_key = |key: &str| instance(Some("ns1"), Some(key));
     let cases = [
         (instance(None, None), "has no name server"),
-        (instance(Some("ns1"), Some("hunter2")), "not of the form"),
+        (with_key("hunter2"), "not of the form"),
+        (with_key("hmac-md5:k:aHVudGVyMg=="), "algorithm"),
+        (with_key("hmac-sha256:k:hunter2!"), "not base64"),
         (
-            instance(Some("ns1"), Some("hmac-md5:k:aHVudGVyMg==")),
-            "algorithm",
-        ),
-        (
-            instance(Some("ns1"), Some("hmac-sha256:k:hunter2!")),
-            "not base64",
-        ),
-        (
-            instance(Some("ns1"), Some("hmac-sha256:a..b:aHVudGVyMg==")),
+            with_key("hmac-sha256:a..b:aHVudGVyMg=="),
             "not a domain name",
         ),
     ];
@@ -144,10 +139,7 @@ fn new_reports_errors_without_the_secret() {
         assert!(problem.what.contains(expected), "{problem:?}");
         assert!(!format!("{problem:?}").contains("hunter2"), "{problem:?}");
     }
-    let good = Rfc2136::new(
-        instance(Some("ns1"), Some("hmac-sha512:k:aHVudGVyMg==")),
-        &zones,
-    );
+    let good = Rfc2136::new(with_key("hmac-sha512:k:aHVudGVyMg=="), &zones);
     let shown = format!("{:?}", good.unwrap());
     assert!(
         !shown.contains("aHVudGVyMg") && !shown.contains("hunter2"),

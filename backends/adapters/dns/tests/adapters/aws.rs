@@ -4,8 +4,7 @@ mod health_checks;
 mod simulated;
 
 use super::credentials::Logins;
-use super::{owner, record, sample, site};
-use quorate_adapter_contract::ProviderAdapter;
+use super::{owner, record, sample, send_call, site};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, Route53};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_testing::conformance::conform;
@@ -17,16 +16,16 @@ use std::process::Command;
 const ZONE: &str = "example.test";
 const KEY: &str = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY";
 
-fn adapter(endpoint: &str, uid: u64) -> HostedAdapter<Route53> {
+fn api(endpoint: &str, uid: u64) -> Route53 {
     let secret = format!(r#"{{"AccessKeyId": "AKIDEXAMPLE", "SecretAccessKey": "{KEY}"}}"#);
     let site = site("aws", uid, endpoint, Some(&secret));
-    let api = Route53::new(&site, Some(endpoint.to_owned())).unwrap();
+    Route53::new(&site, Some(endpoint.to_owned())).unwrap()
+}
+
+fn adapter(endpoint: &str, uid: u64) -> HostedAdapter<Route53> {
     let zones = ClusterZones::new(&[ZONE.to_owned()], &[]).unwrap();
-    HostedAdapter::new(
-        api,
-        owner(uid),
-        zones.with_checks(health_checks::requests()),
-    )
+    let zones = zones.with_checks(health_checks::requests());
+    HostedAdapter::new(api(endpoint, uid), owner(uid), zones)
 }
 
 #[tokio::test]
@@ -87,7 +86,7 @@ async fn route53_keeps_records_that_somebody_has_changed() {
     let at = record_key("www.example.test", "MX", "");
     zone.sets.lock().unwrap().insert(at, mail);
     let www = record("www.example.test", ZONE, 30, &[1]);
-    let refused = ours.call(&super::call(Verb::Create, &www, true)).await;
+    let refused = send_call(&ours, Verb::Create, &www).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Exists);
     assert_eq!(zone.sets.lock().unwrap().len(), 1);
 }
@@ -109,11 +108,10 @@ fn violations(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
     let members = shape["members"].as_object().unwrap_or(&none);
     for child in &found.children {
         match members.get(&child.name) {
-            Some(member) => all.extend(violations(
-                model,
-                member["shape"].as_str().unwrap_or_default(),
-                child,
-            )),
+            Some(member) => {
+                let shape = member["shape"].as_str().unwrap_or_default();
+                all.extend(violations(model, shape, child));
+            }
             None => all.push(format!("{} in {}", child.name, found.name)),
         }
     }
@@ -175,11 +173,9 @@ async fn public_zone_is_found_after_a_page_of_private_zones_with_its_name() {
             "<R><HostedZones><HostedZone><Id>/hostedzone/{id}</Id><Name>{ZONE}.</Name><Config>\
              <PrivateZone>{is_first}</PrivateZone></Config></HostedZone></HostedZones>{next}</R>"
         );
-        FakeReaction::Respond(200, Vec::new(), page)
+        FakeReaction::text(200, page)
     })
     .await;
-    let secret = format!(r#"{{"AccessKeyId": "AKIDEXAMPLE", "SecretAccessKey": "{KEY}"}}"#);
-    let site = site("aws", 1, &server.url(), Some(&secret));
-    let api = Route53::new(&site, Some(server.url())).unwrap();
+    let api = api(&server.url(), 1);
     assert_eq!(api.zone(ZONE).await.unwrap().unwrap().id, "Z2");
 }

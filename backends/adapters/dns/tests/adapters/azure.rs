@@ -1,9 +1,9 @@
 //! Tests Azure DNS with one simulated zone, which handles preconditions, pages and tokens like the real API.
 
-use super::{assert_creates, call, owner, record, sample, site};
+use super::{assert_creates, call, create, owner, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_dns::hosted::{AzureDns, ClusterZones, HostedAdapter, HostedZoneApi};
-use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_testing::conformance::conform;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::{Value, json};
@@ -163,8 +163,7 @@ async fn a_record_set_that_has_changed_is_not_overwritten() {
     let api = fake.api(SECRET);
     let adapter = fake.adapter(1);
     let resource = record("www.example.test", ZONE, 30, &[1, 2]);
-    let made = adapter.call(&call(Verb::Create, &resource, true)).await;
-    assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
+    create(&adapter, &resource).await;
     let zone = api.zone(ZONE).await.unwrap().unwrap();
     let sets = api.record_sets(&zone, None).await.unwrap();
     let old = sets.iter().find(|set| set.kind == "A").unwrap();

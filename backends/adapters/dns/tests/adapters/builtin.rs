@@ -1,8 +1,12 @@
 //! Tests the `builtin` provider with one directory.
 
-use super::{TAKEN_FIX, assert_advice, assert_creates, call, record, sample, site};
+use super::vendor::ZONE;
+use super::{
+    TAKEN_FIX, assert_advice, assert_creates, call, create, record, sample, send_call, site,
+};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::builtin::{Builtin, health_checks};
+use quorate_manifest::manifest::{Manifest, load};
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_name_server::check::{CheckProtocol, HealthCheck};
 use quorate_name_server::config;
@@ -35,9 +39,8 @@ async fn records_of_others_are_kept_and_the_file_is_valid() {
         {"name": "mine", "type": "A", "values": ["198.51.100.1"]}]}], "peers": ["192.0.2.9:80"]}"#;
     std::fs::write(&path, text).unwrap();
     let provider = provider(dir.path(), 1);
-    let resource = record("www.example.test", "example.test", 30, &[1, 2]);
-    let made = provider.call(&call(Verb::Create, &resource, true)).await;
-    assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
+    let resource = record("www.example.test", ZONE, 30, &[1, 2]);
+    create(&provider, &resource).await;
     let (before, after) = (text.as_bytes(), std::fs::read(&path).unwrap());
     let (before, _) = config::load(before).unwrap();
     let (mut after, zones) = config::load(&after).unwrap();
@@ -48,9 +51,8 @@ async fn records_of_others_are_kept_and_the_file_is_valid() {
         ("www.example.test.", 2)
     );
     assert_eq!(after, before);
-    let taken = record("mine.example.test", "example.test", 30, &[1]);
-    let refused = provider
-        .call(&call(Verb::Create, &taken, true))
+    let taken = record("mine.example.test", ZONE, 30, &[1]);
+    let refused = send_call(&provider, Verb::Create, &taken)
         .await
         .unwrap_err();
     assert_eq!(refused.class, ErrorClass::Exists, "{refused}");
@@ -72,9 +74,8 @@ async fn zones_file_is_readable_by_other_users() {
     let temp_path = dir.path().join(".zones.json.new");
     std::fs::write(&temp_path, "").unwrap();
     std::fs::set_permissions(&temp_path, Permissions::from_mode(0o600)).unwrap();
-    let resource = record("www.example.test", "example.test", 30, &[1]);
-    let (provider, call) = (provider(dir.path(), 1), call(Verb::Create, &resource, true));
-    assert!(matches!(provider.call(&call).await, Ok(Reply::Exists(_))));
+    let resource = record("www.example.test", ZONE, 30, &[1]);
+    create(&provider(dir.path(), 1), &resource).await;
     let file = std::fs::metadata(dir.path().join("zones.json")).unwrap();
     assert_eq!(file.permissions().mode() & 0o777, 0o644);
 }
@@ -86,7 +87,7 @@ async fn concurrent_writes_of_clusters_lose_nothing() {
     for n in 0..20 {
         let provider = provider(dir.path(), n + 1);
         let resource = record(&format!("n{n}.example.test"), "example.test", 30, &[1]);
-        tasks.spawn(async move { provider.call(&call(Verb::Create, &resource, true)).await });
+        tasks.spawn(async move { send_call(&provider, Verb::Create, &resource).await });
     }
     while let Some(made) = tasks.join_next().await {
         assert!(matches!(made.unwrap(), Ok(Reply::Exists(_))));
@@ -101,9 +102,8 @@ async fn broken_file_is_not_overwritten() {
     let path = dir.path().join("zones.json");
     std::fs::write(&path, "zones: nonsense").unwrap();
     let provider = provider(dir.path(), 1);
-    let resource = record("www.example.test", "example.test", 30, &[1]);
-    let error = provider
-        .call(&call(Verb::Create, &resource, true))
+    let resource = record("www.example.test", ZONE, 30, &[1]);
+    let error = send_call(&provider, Verb::Create, &resource)
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Invalid, "{error}");
@@ -122,7 +122,7 @@ async fn advice_leads_to_a_directory() {
     let dir = tempfile::tempdir().unwrap();
     let directory = dir.path().join("missing");
     let provider = provider(&directory, 1);
-    let resource = record("www.example.test", "example.test", 30, &[1]);
+    let resource = record("www.example.test", ZONE, 30, &[1]);
     let problems = provider.preflight(&[Arc::clone(&resource)]).await.problems;
     assert!(problems[0].what.contains("/missing"), "{problems:?}");
     assert_advice(&provider, &resource, "that the directory exists").await;
@@ -130,13 +130,14 @@ async fn advice_leads_to_a_directory() {
     assert_creates(&provider, &resource).await;
 }
 
+fn three_clouds() -> Manifest {
+    let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
+    load(text, None).manifest.unwrap()
+}
+
 #[test]
 fn health_checks_match_the_listener() {
-    let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
-    let manifest = quorate_manifest::manifest::load(text, None)
-        .manifest
-        .unwrap();
-    let probes = health_checks(&manifest);
+    let probes = health_checks(&three_clouds());
     let request_of = |name: &str| (probes[name].protocol, probes[name].path.as_deref());
     assert_eq!(
         request_of("api.shop.example.com"),
@@ -154,10 +155,7 @@ fn health_checks_match_the_listener() {
 
 #[test]
 fn health_checks_prefer_a_listener_with_an_old_cluster_to_the_api() {
-    let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
-    let mut manifest = quorate_manifest::manifest::load(text, None)
-        .manifest
-        .unwrap();
+    let mut manifest = three_clouds();
     let api = manifest.spec.load_balancers[0].listeners[0].clone();
     manifest.spec.load_balancers[1].listeners.push(api);
     assert_eq!(health_checks(&manifest)["shop.example.com"].port, 6443);
@@ -177,20 +175,16 @@ async fn advice_on_unusable_names_helps() {
 #[tokio::test]
 async fn an_existing_record_gets_the_rank_port_as_a_label() {
     let dir = tempfile::tempdir().unwrap();
-    let resource = record("www.example.test", "example.test", 30, &[1, 2]);
-    let create = call(Verb::Create, &resource, true);
-    provider(dir.path(), 1).call(&create).await.unwrap();
+    let resource = record("www.example.test", ZONE, 30, &[1, 2]);
+    create(&provider(dir.path(), 1), &resource).await;
     let mut check = HealthCheck::new(CheckProtocol::Tcp, 443);
     check.rank_port = Some(7_447);
     let site = site("builtin", 1, dir.path().to_str().unwrap(), None);
     let upgraded = Builtin::new(site, [("www.example.test".to_owned(), check)].into()).unwrap();
     for is_outdated in [true, false] {
-        let seen = upgraded.call(&call(Verb::Await, &resource, true)).await;
+        let seen = send_call(&upgraded, Verb::Await, &resource).await;
         assert!(matches!(seen, Ok(Reply::Exists(it)) if (it.fingerprint == 0) == is_outdated));
-        upgraded
-            .call(&call(Verb::Update, &resource, true))
-            .await
-            .unwrap();
+        send_call(&upgraded, Verb::Update, &resource).await.unwrap();
     }
     let text = std::fs::read_to_string(dir.path().join("zones.json")).unwrap();
     assert!(text.contains("quorate.dev/rank-port"), "{text}");

@@ -3,7 +3,7 @@
 
 use super::credentials::Logins;
 use super::vendor::{TOKEN, Vendor, VendorModel, ZONE, page};
-use super::{assert_creates, call, record};
+use super::{assert_creates, call, record, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::hosted::{CloudflareDns, HostedZone, HostedZoneApi as _};
 use quorate_model::call::{ErrorClass, Verb};
@@ -72,6 +72,13 @@ impl CloudflareModel {
 }
 
 impl VendorModel for CloudflareModel {
+    fn without_zone() -> Self {
+        Self {
+            without_zone: true,
+            ..Self::default()
+        }
+    }
+
     fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         let name = request.query.get("name");
         let named = |it: &&Value| name.is_none_or(|name| it["name"] == *name);
@@ -118,16 +125,9 @@ async fn cloudflare_passes_provider_conformance() {
     vendor.run_conformance(CloudflareDns::new).await;
 }
 
-fn without_zone() -> CloudflareModel {
-    CloudflareModel {
-        without_zone: true,
-        ..CloudflareModel::default()
-    }
-}
-
 #[tokio::test]
 async fn cloudflare_gets_a_zone_where_the_manifest_asks_for_it() {
-    let vendor = Vendor::start(without_zone()).await;
+    let vendor = Vendor::start(CloudflareModel::without_zone()).await;
     vendor.assert_creates_zone(CloudflareDns::new).await;
 }
 
@@ -135,18 +135,9 @@ async fn cloudflare_gets_a_zone_where_the_manifest_asks_for_it() {
 async fn addresses_are_exchanged_without_a_gap() {
     let vendor = Vendor::start(CloudflareModel::default()).await;
     let adapter = vendor.adapter(1, CloudflareDns::new);
-    let create = call(
-        Verb::Create,
-        &record("www.example.test", ZONE, 60, &[1]),
-        true,
-    );
-    adapter.call(&create).await.unwrap();
-    let update = call(
-        Verb::Update,
-        &record("www.example.test", ZONE, 60, &[2]),
-        true,
-    );
-    adapter.call(&update).await.unwrap();
+    let www = |machines: &[u8]| record("www.example.test", ZONE, 60, machines);
+    send_call(&adapter, Verb::Create, &www(&[1])).await.unwrap();
+    send_call(&adapter, Verb::Update, &www(&[2])).await.unwrap();
     let requests = vendor.server.requests();
     let of_address = |it: &&ReceivedRequest| it.body["patches"][0]["type"] == "A";
     let exchange = requests.iter().find(of_address).unwrap();
@@ -182,7 +173,7 @@ async fn advice_on_the_account_helps() {
     let model = CloudflareModel {
         has_second_account: true,
         is_read_only: true,
-        ..without_zone()
+        ..CloudflareModel::without_zone()
     };
     let vendor = Vendor::start(model).await;
     let adapter = vendor.adapter_with(1, CloudflareDns::new, &[ZONE.to_owned()]);
@@ -240,12 +231,7 @@ async fn cloudflare_requests_match_the_openapi_document() {
         return;
     };
     let document = read(&dir.join("dns-trimmed.json"));
-    let vendor = Vendor::start(CloudflareModel::default()).await;
-    vendor.run_conformance(CloudflareDns::new).await;
-    let other = Vendor::start(without_zone()).await;
-    other.assert_creates_zone(CloudflareDns::new).await;
-    let mut requests = vendor.server.requests();
-    requests.extend(other.server.requests());
+    let requests = Vendor::<CloudflareModel>::all_requests(CloudflareDns::new).await;
     let changes: Vec<_> = requests.iter().flat_map(single_changes).collect();
     assert!(changes.len() > requests.len());
     for request in &changes {

@@ -22,13 +22,7 @@ pub(crate) struct Logins<'a> {
 impl Logins<'_> {
     pub(crate) async fn follow_advice<A: HostedZoneApi>(&self, open: OpenApi<A>) {
         let adapter = |field: Option<&str>, variables: &[(&str, &str)]| {
-            let variables = variables
-                .iter()
-                .map(|&(name, value)| (name.to_owned(), value.to_owned()));
-            let user = UserEnvironment {
-                variables: variables.collect(),
-                home: None,
-            };
+            let user = UserEnvironment::from_variables(variables);
             let mut site = site(self.kind, 1, self.endpoint, None);
             let named = field.map(str::to_owned);
             let secret = match self.kind {

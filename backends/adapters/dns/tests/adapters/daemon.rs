@@ -70,16 +70,8 @@ fn start_daemon(
 fn responds(address: SocketAddr) -> bool {
     let (host, port) = (format!("@{}", address.ip()), address.port().to_string());
     let output = Command::new("dig")
-        .args([
-            &host,
-            "-p",
-            &port,
-            "+short",
-            "+norecurse",
-            "+tries=1",
-            "+time=1",
-        ])
-        .arg("ns1.example.test")
+        .args([&host, "-p", &port, "+short", "+norecurse"])
+        .args(["+tries=1", "+time=1", "ns1.example.test"])
         .output()
         .expect("dig is there: apt-get install bind9-dnsutils");
     output.stdout.starts_with(b"127.0.0.1")
@@ -97,13 +89,7 @@ pub(crate) fn bind() -> Option<Daemon> {
     let (dir, host) = (tempfile::tempdir().unwrap(), Loopback::reserve());
     fs::write(dir.path().join("zone"), ZONE).unwrap();
     // BIND listens only on addresses of an interface, so derive a port from the reserved address instead.
-    let [.., high, low] = host
-        .port(PORT)
-        .ip()
-        .to_string()
-        .parse::<std::net::Ipv4Addr>()
-        .unwrap()
-        .octets();
+    let [.., high, low] = host.ip().octets();
     let port = 20_000 + u16::from_be_bytes([high, low]) % 10_000;
     let address = SocketAddr::from(([127, 0, 0, 1], port));
     let text = format!(
@@ -115,13 +101,8 @@ pub(crate) fn bind() -> Option<Daemon> {
          update-policy {{ grant upd zonesub ANY; }}; }};\n"
     );
     fs::write(dir.path().join("named.conf"), text).unwrap();
-    Some(start_daemon(
-        &program,
-        &["-c", "named.conf", "-g"],
-        dir,
-        address,
-        host,
-    ))
+    let arguments = ["-c", "named.conf", "-g"];
+    Some(start_daemon(&program, &arguments, dir, address, host))
 }
 
 /// Knot, if it is installed.
@@ -141,11 +122,6 @@ pub(crate) fn knot() -> Option<Daemon> {
     );
     fs::write(dir.path().join("knot.conf"), text).unwrap();
     let address = host.port(PORT);
-    Some(start_daemon(
-        &program,
-        &["-c", "knot.conf"],
-        dir,
-        address,
-        host,
-    ))
+    let arguments = ["-c", "knot.conf"];
+    Some(start_daemon(&program, &arguments, dir, address, host))
 }

@@ -60,7 +60,7 @@ impl DigitalOceanModel {
         };
         if request.method == "DELETE" {
             self.records.remove(index);
-            return FakeReaction::Respond(204, Vec::new(), String::new());
+            return FakeReaction::text(204, "");
         }
         let record = &mut self.records[index];
         for field in ["data", "ttl"] {
@@ -71,6 +71,13 @@ impl DigitalOceanModel {
 }
 
 impl VendorModel for DigitalOceanModel {
+    fn without_zone() -> Self {
+        Self {
+            without_zone: true,
+            ..Self::default()
+        }
+    }
+
     fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/v1/v2/domains") => {
@@ -102,16 +109,9 @@ async fn digitalocean_dns_passes_provider_conformance() {
     vendor.run_conformance(DigitalOceanDns::new).await;
 }
 
-fn without_zone() -> DigitalOceanModel {
-    DigitalOceanModel {
-        without_zone: true,
-        ..DigitalOceanModel::default()
-    }
-}
-
 #[tokio::test]
 async fn digitalocean_gets_a_zone_where_the_manifest_asks_for_it() {
-    let vendor = Vendor::start(without_zone()).await;
+    let vendor = Vendor::start(DigitalOceanModel::without_zone()).await;
     vendor.assert_creates_zone(DigitalOceanDns::new).await;
 }
 
@@ -122,12 +122,7 @@ async fn digitalocean_dns_requests_match_the_openapi_document() {
         return;
     };
     let document = read(&dir.join("do-trimmed.json"));
-    let vendor = Vendor::start(DigitalOceanModel::default()).await;
-    vendor.run_conformance(DigitalOceanDns::new).await;
-    let other = Vendor::start(without_zone()).await;
-    other.assert_creates_zone(DigitalOceanDns::new).await;
-    let mut requests = vendor.server.requests();
-    requests.extend(other.server.requests());
+    let requests = Vendor::<DigitalOceanModel>::all_requests(DigitalOceanDns::new).await;
     let mut methods = BTreeSet::new();
     for request in &requests {
         assert_eq!(violations(request, &document), Vec::<String>::new());

@@ -1,8 +1,7 @@
 //! Tests the Google Cloud DNS adapter against a small model of the API, and checks both against the vendor's discovery
 //! document.
 
-use super::{call, owner, record, sample, site};
-use quorate_adapter_contract::ProviderAdapter;
+use super::{owner, record, sample, send_call, site};
 use quorate_dns::hosted::{CloudDns, ClusterZones, HostedAdapter};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_testing::conformance::conform;
@@ -54,12 +53,8 @@ impl CloudDnsModel {
     fn respond(&self, request: &ReceivedRequest, path: &str) -> ModelResponse {
         let query = &request.query;
         let named = |field: &'static str| {
-            let expected = query.get(field).cloned();
-            move |it: &Value| {
-                expected
-                    .as_ref()
-                    .is_none_or(|expected| it[field] == **expected)
-            }
+            let expected = query.get(field);
+            move |it: &Value| expected.is_none_or(|expected| it[field] == **expected)
         };
         match (request.method.as_str(), path) {
             ("GET", "managedZones") => {
@@ -162,12 +157,8 @@ async fn addresses_change_atomically_and_only_if_unchanged_since_read() {
     let (model, endpoint) = start();
     let ours = adapter(&endpoint, 1, TOKEN);
     let www = |machines: &[u8]| record("www.example.test", "example.test", 60, machines);
-    ours.call(&call(Verb::Create, &www(&[1]), true))
-        .await
-        .unwrap();
-    ours.call(&call(Verb::Update, &www(&[2]), true))
-        .await
-        .unwrap();
+    send_call(&ours, Verb::Create, &www(&[1])).await.unwrap();
+    send_call(&ours, Verb::Update, &www(&[2])).await.unwrap();
     let log = model.log.lock().unwrap();
     let mut changes = log
         .iter()
@@ -184,10 +175,7 @@ async fn a_refused_token_is_named_with_its_fix() {
     let (_model, endpoint) = start();
     let ours = adapter(&endpoint, 1, "other");
     let www = record("www.example.test", "example.test", 60, &[1]);
-    let error = ours
-        .call(&call(Verb::Create, &www, true))
-        .await
-        .unwrap_err();
+    let error = send_call(&ours, Verb::Create, &www).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Auth);
     assert!(
         error.detail.contains("GOOGLE_APPLICATION_CREDENTIALS"),
@@ -217,14 +205,9 @@ async fn google_dns_matches_the_discovery_document() {
         };
         assert_eq!(document.request_errors(sent), Vec::<String>::new());
         if it.status == 200 {
-            let response_exchange = Exchange {
-                body: &it.response,
-                ..sent
-            };
-            assert_eq!(
-                document.response_errors(response_exchange),
-                Vec::<String>::new()
-            );
+            let body = &it.response;
+            let errors = document.response_errors(Exchange { body, ..sent });
+            assert_eq!(errors, Vec::<String>::new());
         }
     }
 }

@@ -61,6 +61,13 @@ impl HetznerModel {
 }
 
 impl VendorModel for HetznerModel {
+    fn without_zone() -> Self {
+        Self {
+            without_zone: true,
+            ..Self::default()
+        }
+    }
+
     fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/v1/zones") => {
@@ -101,16 +108,9 @@ async fn hetzner_dns_passes_provider_conformance() {
     vendor.run_conformance(HetznerDns::new).await;
 }
 
-fn without_zone() -> HetznerModel {
-    HetznerModel {
-        without_zone: true,
-        ..HetznerModel::default()
-    }
-}
-
 #[tokio::test]
 async fn hetzner_gets_a_zone_where_the_manifest_asks_for_it() {
-    let vendor = Vendor::start(without_zone()).await;
+    let vendor = Vendor::start(HetznerModel::without_zone()).await;
     vendor.assert_creates_zone(HetznerDns::new).await;
 }
 
@@ -121,12 +121,7 @@ async fn hetzner_dns_requests_match_the_openapi_document() {
         return;
     };
     let document = read(&dir.join("hcloud.json"));
-    let vendor = Vendor::start(HetznerModel::default()).await;
-    vendor.run_conformance(HetznerDns::new).await;
-    let other = Vendor::start(without_zone()).await;
-    other.assert_creates_zone(HetznerDns::new).await;
-    let mut requests = vendor.server.requests();
-    requests.extend(other.server.requests());
+    let requests = Vendor::<HetznerModel>::all_requests(HetznerDns::new).await;
     let mut shapes = BTreeSet::new();
     for request in &requests {
         assert_eq!(violations(request, &document), Vec::<String>::new());

@@ -1,6 +1,8 @@
 //! Tests the adapter for DNS providers with an HTTP API, using in-memory zones.
 
-use super::{TAKEN_FIX, assert_advice, assert_creates, call, machine, owner, record, sample};
+use super::{
+    TAKEN_FIX, assert_advice, assert_creates, call, machine, owner, record, sample, send_call,
+};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_dns::hosted::{
     ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndDns,
@@ -155,7 +157,7 @@ async fn a_repeated_call_completes_a_creation() {
             panic!("{kind}: {created:?}");
         };
         assert_ne!(created.fingerprint, 0, "{kind}");
-        let seen = adapter.call(&call(Verb::Await, &resource, true)).await;
+        let seen = send_call(&adapter, Verb::Await, &resource).await;
         assert_eq!(seen, Ok(Reply::Exists(created)), "{kind}");
         // Delete without a spec, as for a record set that is no longer in any manifest.
         let deleted = adapter.call(&call(Verb::Delete, &resource, false)).await;
@@ -170,7 +172,7 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     let adapter = account.adapter(1);
     account.put("taken.example.test", "MX", "10 mail.example.test");
     let taken = record("taken.example.test", ZONE, 30, &[1]);
-    let refused = adapter.call(&call(Verb::Create, &taken, true)).await;
+    let refused = send_call(&adapter, Verb::Create, &taken).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Exists);
     let no_zone = record("www.other.test", "other.test", 30, &[1]);
     let problems = adapter
@@ -182,13 +184,12 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     assert_advice(&adapter, &taken, TAKEN_FIX).await;
 
     let resource = record("www.example.test", ZONE, 30, &[1, 2]);
-    let created = adapter.call(&call(Verb::Create, &resource, true)).await;
-    assert!(created.is_ok(), "{created:?}");
+    send_call(&adapter, Verb::Create, &resource).await.unwrap();
     let of_www = |set: &&mut HostedRecordSet| set.kind == "A";
     account.sets().iter_mut().find(of_www).unwrap().values.pop();
-    let seen = adapter.call(&call(Verb::Await, &resource, true)).await;
+    let seen = send_call(&adapter, Verb::Await, &resource).await;
     assert!(matches!(seen, Ok(Reply::Exists(seen)) if seen.fingerprint == 0));
-    let repaired = adapter.call(&call(Verb::Update, &resource, true)).await;
+    let repaired = send_call(&adapter, Verb::Update, &resource).await;
     assert_eq!(repaired, Ok(Reply::Done));
     assert_eq!(account.addresses(), ["192.0.2.1", "192.0.2.2"]);
     account.sets().retain(|set| set.kind != "MX");
@@ -207,8 +208,7 @@ async fn wildcards_have_an_owner_like_other_names() {
     let account = MemoryZone::default();
     let adapter = account.adapter(1);
     let resource = record("*.example.test", ZONE, 60, &[1]);
-    let created = adapter.call(&call(Verb::Create, &resource, true)).await;
-    assert!(created.is_ok(), "{created:?}");
+    send_call(&adapter, Verb::Create, &resource).await.unwrap();
     assert_eq!(account.kinds_at("*.example.test"), ["A"]);
     assert_eq!(account.kinds_at("_quorate._any.example.test"), ["TXT"]);
     // Without a spec, the record set is found through its ownership record.

@@ -18,7 +18,7 @@ mod vendor;
 
 use quorate_adapter_contract::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use quorate_manifest::manifest::DnsCheck;
-use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
+use quorate_model::call::{AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, Reply, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use quorate_testing::conformance::ConformanceSample;
@@ -74,6 +74,7 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
     // Some vendors refuse a TTL of less than a minute.
     let www = record("www.example.test", zone, 60, &[1, 2]);
     let api = record("api.example.test", zone, 300, &[1, 2, 3]);
+    let refused = |name: &str, machines: &[u8], class| (record(name, zone, 30, machines), class);
     ConformanceSample {
         cluster: ResourceId::new("shop"),
         owner: owner(1),
@@ -82,18 +83,9 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
         updates: vec![record("www.example.test", zone, 90, &[2, 3])],
         in_use: Vec::new(),
         refused: vec![
-            (
-                record("www.other.test", zone, 30, &[1]),
-                ErrorClass::Invalid,
-            ),
-            (
-                record("_quorate.example.test", zone, 30, &[1]),
-                ErrorClass::Invalid,
-            ),
-            (
-                record("empty.example.test", zone, 30, &[]),
-                ErrorClass::Busy,
-            ),
+            refused("www.other.test", &[1], ErrorClass::Invalid),
+            refused("_quorate.example.test", &[1], ErrorClass::Invalid),
+            refused("empty.example.test", &[], ErrorClass::Busy),
         ],
         switch_off: None,
         other_owner: Some((other, vec![www, api])),
@@ -115,14 +107,24 @@ async fn assert_advice(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, 
 
 /// Asserts that a record set passes preflight and can be created.
 async fn assert_creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
-    assert_eq!(
-        adapter.preflight(&[Arc::clone(resource)]).await.problems,
-        []
-    );
-    adapter
-        .call(&call(Verb::Create, resource, true))
-        .await
-        .unwrap();
+    let problems = adapter.preflight(&[Arc::clone(resource)]).await.problems;
+    assert_eq!(problems, []);
+    send_call(adapter, Verb::Create, resource).await.unwrap();
+}
+
+/// Creates a record set, and asserts that the reply shows it.
+async fn create(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
+    let created = send_call(adapter, Verb::Create, resource).await;
+    assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
+}
+
+/// Sends a call that includes the spec of the record set.
+async fn send_call(
+    adapter: &dyn ProviderAdapter,
+    verb: Verb,
+    record: &Arc<Resource>,
+) -> CallResult {
+    adapter.call(&call(verb, record, true)).await
 }
 
 fn call(verb: Verb, resource: &Arc<Resource>, with_spec: bool) -> Call {

@@ -1,6 +1,7 @@
 //! The `builtin` provider with several name servers: two local directories, and an unreachable SSH endpoint.
 
-use super::{call, record, sample, site};
+use super::vendor::ZONE;
+use super::{call, create, record, sample, send_call, site};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::builtin::Builtin;
 use quorate_model::call::{ErrorClass, ProviderResource, Reply, Verb};
@@ -72,12 +73,11 @@ async fn all_name_servers_get_the_same_zone() {
     let (_root, dirs) = server_dirs();
     let provider = provider(1, &as_endpoints(&dirs));
     let (www, api) = (
-        record("www.example.test", "example.test", 30, &[1, 2]),
-        record("api.example.test", "example.test", 30, &[1]),
+        record("www.example.test", ZONE, 30, &[1, 2]),
+        record("api.example.test", ZONE, 30, &[1]),
     );
     for resource in [&www, &api] {
-        let created = provider.call(&call(Verb::Create, resource, true)).await;
-        assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
+        create(&provider, resource).await;
     }
     let (file, zones) = read(&dirs[0]);
     assert_eq!(file, read(&dirs[1]).0);
@@ -100,7 +100,7 @@ async fn all_name_servers_get_the_same_zone() {
     // A different list of name servers counts as drift, and an update writes the new list to every server.
     let alone = self::provider(1, &as_endpoints(&dirs)[..1]);
     assert_eq!(observe(&alone, &www).await.unwrap().fingerprint, 0);
-    let updated = alone.call(&call(Verb::Update, &www, true)).await;
+    let updated = send_call(&alone, Verb::Update, &www).await;
     assert_eq!(updated, Ok(Reply::Done));
     let api = observe(&alone, &api).await.unwrap();
     assert_ne!(api.fingerprint, 0, "it is in the same zone");
@@ -112,18 +112,17 @@ async fn all_name_servers_get_the_same_zone() {
 async fn returning_name_server_is_brought_up_to_date() {
     let (_root, dirs) = server_dirs();
     let [one, two] = as_endpoints(&dirs);
-    let www = record("www.example.test", "example.test", 30, &[1, 2]);
+    let www = record("www.example.test", ZONE, 30, &[1, 2]);
     // The zone already has an MX record, but only on the first name server.
     let mail = r#"{"zones": [{"zone": "example.test", "records":
         [{"name": "@", "type": "MX", "values": ["10 mail.example.net"]}]}]}"#;
     fs::write(dirs[0].join("zones.json"), mail).unwrap();
     let away = provider(1, &[one, UNREACHABLE]);
-    let created = away.call(&call(Verb::Create, &www, true)).await;
-    assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
+    create(&away, &www).await;
     assert_ne!(observe(&away, &www).await.unwrap().fingerprint, 0);
     let back = provider(1, &[one, two]);
     assert_eq!(observe(&back, &www).await.unwrap().fingerprint, 0);
-    let updated = back.call(&call(Verb::Update, &www, true)).await;
+    let updated = send_call(&back, Verb::Update, &www).await;
     assert_eq!(updated, Ok(Reply::Done));
     assert_ne!(observe(&back, &www).await.unwrap().fingerprint, 0);
     assert_eq!(
@@ -145,10 +144,10 @@ async fn unwritable_name_server_is_reported_and_others_are_written() {
     let (_root, dirs) = server_dirs();
     fs::remove_dir(&dirs[1]).unwrap();
     let provider = provider(1, &as_endpoints(&dirs));
-    let www = record("www.example.test", "example.test", 30, &[1, 2]);
+    let www = record("www.example.test", ZONE, 30, &[1, 2]);
     let problems = provider.preflight(&[Arc::clone(&www)]).await.problems;
     assert!(problems[0].what.contains("two"), "{problems:?}");
-    let created = provider.call(&call(Verb::Create, &www, true)).await;
+    let created = send_call(&provider, Verb::Create, &www).await;
     assert_eq!(created.unwrap_err().class, ErrorClass::Invalid);
     assert_eq!(read(&dirs[0]).1.watches.len(), 2);
     let seen = observe(&provider, &www).await.unwrap();
@@ -158,9 +157,9 @@ async fn unwritable_name_server_is_reported_and_others_are_written() {
 #[tokio::test]
 async fn no_reachable_name_server_is_an_error() {
     let provider = provider(1, &[UNREACHABLE]);
-    let www = record("www.example.test", "example.test", 30, &[1]);
+    let www = record("www.example.test", ZONE, 30, &[1]);
     for verb in [Verb::List, Verb::Create, Verb::Delete] {
-        let error = provider.call(&call(verb, &www, true)).await.unwrap_err();
+        let error = send_call(&provider, verb, &www).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Retryable, "{error}");
     }
     assert_eq!(provider.preflight(&[www]).await.problems.len(), 1);

@@ -1,7 +1,8 @@
 //! The `rfc2136` provider with BIND and Knot.
 
 use super::daemon::{Daemon, KEY, UNKNOWN_KEY, WRONG_KEY, bind, knot};
-use super::{TAKEN_FIX, assert_advice, assert_creates, call, record, sample, site};
+use super::vendor::ZONE;
+use super::{TAKEN_FIX, assert_advice, assert_creates, call, record, sample, send_call, site};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::rfc2136::Rfc2136;
 use quorate_model::call::{ErrorClass, Reply, Verb};
@@ -43,33 +44,26 @@ async fn rfc2136_passes_provider_conformance() {
 #[ignore = "needs BIND or Knot, and dig"]
 async fn wrong_keys_are_auth_errors() {
     for (name, server) in servers() {
-        let resource = record("www.example.test", "example.test", 30, &[1]);
+        let resource = record("www.example.test", ZONE, 30, &[1]);
         for key in [Some(WRONG_KEY), Some(UNKNOWN_KEY), None] {
             let provider = provider(&server, 1, key);
-            let error = provider
-                .call(&call(Verb::Create, &resource, true))
+            let error = send_call(&provider, Verb::Create, &resource)
                 .await
                 .unwrap_err();
             assert_eq!(error.class, ErrorClass::Auth, "{name} {key:?}: {error}");
         }
-        let seen = provider(&server, 1, Some(KEY))
-            .call(&call(Verb::Await, &resource, true))
-            .await;
+        let provider = provider(&server, 1, Some(KEY));
+        let seen = send_call(&provider, Verb::Await, &resource).await;
         assert_eq!(seen, Ok(Reply::Absent), "{name}");
         let elsewhere = record("www.other.test", "other.test", 30, &[1]);
-        let provider = provider(&server, 1, Some(KEY));
-        let created = provider.call(&call(Verb::Create, &elsewhere, true)).await;
+        let created = send_call(&provider, Verb::Create, &elsewhere).await;
         assert_eq!(
             created.unwrap_err().class,
             ErrorClass::Auth,
             "{name}: no such zone"
         );
-        assert_advice(
-            &self::provider(&server, 1, Some(WRONG_KEY)),
-            &resource,
-            "the key may update the zone",
-        )
-        .await;
+        let refused = self::provider(&server, 1, Some(WRONG_KEY));
+        assert_advice(&refused, &resource, "the key may update the zone").await;
         assert_creates(&provider, &resource).await;
     }
 }
@@ -78,9 +72,9 @@ async fn wrong_keys_are_auth_errors() {
 #[ignore = "needs BIND or Knot, and dig"]
 async fn names_in_former_zones_are_listed() {
     for (name, server) in servers() {
-        let resource = record("www.example.test", "example.test", 30, &[1]);
+        let resource = record("www.example.test", ZONE, 30, &[1]);
         let before = provider(&server, 1, Some(KEY));
-        let created = before.call(&call(Verb::Create, &resource, true)).await;
+        let created = send_call(&before, Verb::Create, &resource).await;
         assert!(
             matches!(created, Ok(Reply::Exists(_))),
             "{name}: {created:?}"
@@ -107,25 +101,21 @@ async fn names_in_former_zones_are_listed() {
 async fn records_of_others_are_kept() {
     for (name, server) in servers() {
         let provider = provider(&server, 1, Some(KEY));
-        let taken = record("taken.example.test", "example.test", 30, &[1]);
-        let error = provider
-            .call(&call(Verb::Create, &taken, true))
+        let taken = record("taken.example.test", ZONE, 30, &[1]);
+        let error = send_call(&provider, Verb::Create, &taken)
             .await
             .unwrap_err();
         assert_eq!(error.class, ErrorClass::Exists, "{name}: {error}");
         assert_advice(&provider, &taken, TAKEN_FIX).await;
-        let deleted = provider.call(&call(Verb::Delete, &taken, true)).await;
+        let deleted = send_call(&provider, Verb::Delete, &taken).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}: we own nothing there");
         assert_eq!(
             dig(&server, "taken.example.test"),
             ["198.51.100.1"],
             "{name}"
         );
-        assert_creates(
-            &provider,
-            &record("free.example.test", "example.test", 30, &[1]),
-        )
-        .await;
+        let free = record("free.example.test", ZONE, 30, &[1]);
+        assert_creates(&provider, &free).await;
         nsupdate(&server, "update delete taken.example.test");
         assert_creates(&provider, &taken).await;
     }
@@ -136,30 +126,22 @@ async fn records_of_others_are_kept() {
 async fn changes_of_others_are_observed_and_deleted() {
     for (name, server) in servers() {
         let provider = provider(&server, 1, Some(KEY));
-        let resource = record("www.example.test", "example.test", 30, &[1, 2]);
-        let created = provider.call(&call(Verb::Create, &resource, true)).await;
+        let resource = record("www.example.test", ZONE, 30, &[1, 2]);
+        let both = ["192.0.2.1", "192.0.2.2"];
+        let created = send_call(&provider, Verb::Create, &resource).await;
         assert!(
             matches!(created, Ok(Reply::Exists(_))),
             "{name}: {created:?}"
         );
-        assert_eq!(
-            dig(&server, "www.example.test"),
-            ["192.0.2.1", "192.0.2.2"],
-            "{name}"
-        );
+        assert_eq!(dig(&server, "www.example.test"), both, "{name}");
         nsupdate(&server, "update delete www.example.test 30 A 192.0.2.2");
-        let Ok(Reply::Exists(seen)) = provider.call(&call(Verb::Await, &resource, true)).await
-        else {
+        let Ok(Reply::Exists(seen)) = send_call(&provider, Verb::Await, &resource).await else {
             panic!("{name}: the record set exists");
         };
         assert_eq!(seen.fingerprint, 0, "{name}: an address is missing");
-        let repaired = provider.call(&call(Verb::Update, &resource, true)).await;
+        let repaired = send_call(&provider, Verb::Update, &resource).await;
         assert_eq!(repaired, Ok(Reply::Done), "{name}");
-        assert_eq!(
-            dig(&server, "www.example.test"),
-            ["192.0.2.1", "192.0.2.2"],
-            "{name}"
-        );
+        assert_eq!(dig(&server, "www.example.test"), both, "{name}");
         // Delete without a spec, as for a record set that is no longer in any manifest.
         let deleted = provider.call(&call(Verb::Delete, &resource, false)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}");
@@ -200,15 +182,8 @@ fn advice_shows_valid_settings() {
 fn dig(server: &Daemon, name: &str) -> Vec<String> {
     let (host, port) = (server.address.ip(), server.address.port().to_string());
     let output = Command::new("dig")
-        .args([
-            &format!("@{host}"),
-            "-p",
-            &port,
-            "+short",
-            "+norecurse",
-            name,
-            "A",
-        ])
+        .args([&format!("@{host}"), "-p", &port])
+        .args(["+short", "+norecurse", name, "A"])
         .output()
         .expect("dig is there: apt-get install bind9-dnsutils");
     let text = String::from_utf8(output.stdout).unwrap();
@@ -226,11 +201,8 @@ fn nsupdate(server: &Daemon, line: &str) {
         .spawn()
         .expect("nsupdate is there: apt-get install bind9-dnsutils");
     let text = format!("server {host} {port}\nzone example.test\n{line}\nsend\n");
-    child
-        .stdin
-        .take()
-        .unwrap()
-        .write_all(text.as_bytes())
-        .unwrap();
+    let mut stdin = child.stdin.take().unwrap();
+    stdin.write_all(text.as_bytes()).unwrap();
+    drop(stdin);
     assert!(child.wait().unwrap().success());
 }

@@ -11,20 +11,11 @@ async fn follow_advice(adapter: &dyn ProviderAdapter, wrong: &str, advice: &str,
 }
 
 pub(crate) async fn invalid_and_reserved(adapter: &dyn ProviderAdapter) {
-    assert_advice(
-        adapter,
-        &record("www.a..b", "a..b", 60, &[1]),
-        "write the zone like",
-    )
-    .await;
+    let invalid_zone = record("www.a..b", "a..b", 60, &[1]);
+    assert_advice(adapter, &invalid_zone, "write the zone like").await;
     follow_advice(adapter, &"a".repeat(64), "such as `www`", "www").await;
-    follow_advice(
-        adapter,
-        "_quorate-a",
-        "does not begin with `_quorate`",
-        "quorate-a",
-    )
-    .await;
+    let advice = "does not begin with `_quorate`";
+    follow_advice(adapter, "_quorate-a", advice, "quorate-a").await;
 }
 
 pub(crate) async fn wildcard(adapter: &dyn ProviderAdapter) {

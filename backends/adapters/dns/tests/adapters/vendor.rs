@@ -17,7 +17,10 @@ pub(crate) const ZONE: &str = "example.test";
 pub(crate) const TOKEN: &str = "t0ken-of-the-account";
 
 /// A model of a vendor's API.
-pub(crate) trait VendorModel: Send + 'static {
+pub(crate) trait VendorModel: Default + Send + 'static {
+    /// Returns an account that does not have the zone yet.
+    fn without_zone() -> Self;
+
     /// Responds to a request that has the correct token.
     fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction;
 
@@ -65,11 +68,8 @@ impl<M: VendorModel> Vendor<M> {
         let site = site("cloudflare", uid, &url, Some(TOKEN));
         let api = open(&site, Some(url)).unwrap();
         let zones = ClusterZones::new(&[ZONE.to_owned()], &["gone.test".to_owned()]);
-        HostedAdapter::new(
-            api,
-            owner(uid),
-            zones.unwrap().with_to_create(creatable_zones),
-        )
+        let zones = zones.unwrap().with_to_create(creatable_zones);
+        HostedAdapter::new(api, owner(uid), zones)
     }
 
     /// Runs the conformance suite, and asserts that it leaves the account unchanged.
@@ -80,6 +80,15 @@ impl<M: VendorModel> Vendor<M> {
         let failures = conform(&self.adapter(1, open), sample(&other, secrets)).await;
         assert_eq!(failures, Vec::<String>::new());
         assert_eq!(self.model.lock().unwrap().records(), before);
+    }
+
+    /// Returns the requests of the conformance suite and of the creation of a zone.
+    pub(crate) async fn all_requests<A: HostedZoneApi>(open: OpenApi<A>) -> Vec<ReceivedRequest> {
+        let vendor = Self::start(M::default()).await;
+        vendor.run_conformance(open).await;
+        let other = Self::start(M::without_zone()).await;
+        other.assert_creates_zone(open).await;
+        [vendor.server.requests(), other.server.requests()].concat()
     }
 
     /// Creates a record set in a zone that does not exist at the provider yet.

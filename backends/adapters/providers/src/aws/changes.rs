@@ -9,7 +9,6 @@ use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use quorate_vendor_http::http::FieldError;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 /// The names of compound changes, which are used in place of an action's name.
@@ -18,11 +17,7 @@ const MOVE_INSTANCE: &str = "move instance";
 const EMPTY_GROUP: &str = "empty group";
 
 fn compound_change(name: &str, body: Value) -> ApiChange {
-    ApiChange {
-        method: Method::POST,
-        path: name.to_owned(),
-        body,
-    }
+    ApiChange::post(name.to_owned(), body)
 }
 
 /// Returns the change that gives a VPC the parts and tags that `order`, from [`NetworkOrder::body`], requests.

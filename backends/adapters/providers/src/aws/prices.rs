@@ -9,7 +9,6 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::aws;
 use quorate_vendor_http::aws::AwsSignature;
 use quorate_vendor_http::http::{ApiBody, ApiClient, ApiTimeouts, HttpRequest, from_text, typed};
-use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -141,10 +140,8 @@ async fn on_demand_price(
                 ("content-type", "application/x-amz-json-1.1"),
                 ("x-amz-target", "AWSPriceListService.GetProducts"),
             ],
-            body: ApiBody::Json(&body),
-            mutates: false,
             action: Some("GetProducts"),
-            ..HttpRequest::change(Method::POST, "/")
+            ..HttpRequest::read_by_post("/", ApiBody::Json(&body))
         };
         let page: ProductPage = typed(&pricing.send(request).await?.body)?;
         for text in &page.price_list {

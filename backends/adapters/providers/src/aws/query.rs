@@ -240,10 +240,8 @@ impl AwsClients {
         let form = Parameters::default().with("Action", action);
         let form = form.with("Version", "2011-06-15");
         let request = HttpRequest {
-            body: ApiBody::Form(&form.0),
-            mutates: false,
             action: Some(action),
-            ..HttpRequest::change(Method::POST, "/")
+            ..HttpRequest::read_by_post("/", ApiBody::Form(&form.0))
         };
         let response = self.client("sts", region)?.send(request).await?.body;
         let identity = &response["GetCallerIdentityResult"];
@@ -264,10 +262,8 @@ impl AwsClients {
         };
         let request = HttpRequest {
             headers: &[("content-type", content_type), ("x-amz-target", target)],
-            body: ApiBody::Json(body),
-            mutates: false,
             action: target.rsplit('.').next(),
-            ..HttpRequest::change(Method::POST, "/")
+            ..HttpRequest::read_by_post("/", ApiBody::Json(body))
         };
         Ok(self.client(service, region)?.send(request).await?.body)
     }
@@ -301,11 +297,8 @@ fn domain(region: &str) -> &'static str {
 /// Returns a change that consists of a single action.
 pub(super) fn change(action: &str, region: &str, parameters: &Parameters) -> ApiChange {
     let parameters = parameters.to_json();
-    ApiChange {
-        method: Method::POST,
-        path: action.to_owned(),
-        body: json!({"region": region, "parameters": parameters}),
-    }
+    let body = json!({"region": region, "parameters": parameters});
+    ApiChange::post(action.to_owned(), body)
 }
 
 #[cfg(test)]

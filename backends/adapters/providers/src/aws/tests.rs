@@ -17,7 +17,7 @@ fn adapter(fake: &FakeHttpServer, regions: &[&str]) -> AwsAdapter {
 }
 
 fn xml_response(status: u16, inner: &str) -> FakeReaction {
-    FakeReaction::Respond(status, Vec::new(), format!("<R>{inner}</R>"))
+    FakeReaction::text(status, format!("<R>{inner}</R>"))
 }
 
 fn refusal(code: &str) -> FakeReaction {

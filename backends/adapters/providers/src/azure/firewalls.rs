@@ -99,11 +99,8 @@ pub(super) async fn changes(
         return Ok(changes);
     }
     ensure_machine_groups(cloud, id, desired, &all_rules).await?;
-    changes.push(ApiChange {
-        method: Method::PUT,
-        path: id.clone(),
-        body: request(cloud, id, desired, &all_rules, Some(&group)),
-    });
+    let body = request(cloud, id, desired, &all_rules, Some(&group));
+    changes.push(ApiChange::put(id.clone(), body));
     Ok(changes)
 }
 

@@ -6,7 +6,6 @@ use crate::cloud::{ApiChange, CloudObject, DesiredObject};
 use ipnet::Ipv4Net;
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::FieldError;
-use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -111,11 +110,9 @@ pub(super) async fn changes(
     let mut changes = Vec::new();
     if subnet_range(network)? != cidr.to_string() {
         subnet_group::ensure(cloud, &network.id, region).await?;
-        changes.push(ApiChange {
-            method: Method::PUT,
-            path: format!("{}/subnets/{SUBNET}", network.id),
-            body: json!({"properties": subnet_properties(&network.id, cidr)}),
-        });
+        let path = format!("{}/subnets/{SUBNET}", network.id);
+        let body = json!({"properties": subnet_properties(&network.id, cidr)});
+        changes.push(ApiChange::put(path, body));
     }
     changes.extend(tags::change(network, desired));
     Ok(changes)

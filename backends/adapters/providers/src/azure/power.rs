@@ -7,7 +7,6 @@
 use super::machines::VirtualMachine;
 use crate::cloud::{ApiChange, CloudObject, PowerOptions, PowerRequest};
 use quorate_vendor_http::http::FieldError;
-use reqwest::Method;
 use serde_json::Value;
 
 const START: &str = "Microsoft.Compute/virtualMachines/start/action";
@@ -15,11 +14,7 @@ const RESTART: &str = "Microsoft.Compute/virtualMachines/restart/action";
 
 pub(super) fn options(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let request = |action: &str, permission| PowerRequest {
-        change: ApiChange {
-            method: Method::POST,
-            path: format!("{}/{action}", machine.id),
-            body: Value::Null,
-        },
+        change: ApiChange::post(format!("{}/{action}", machine.id), Value::Null),
         permission,
     };
     let vm: VirtualMachine = machine.read()?;

@@ -55,3 +55,20 @@ pub struct ApiChange {
     /// The request body, or null if there is none.
     pub body: Value,
 }
+
+impl ApiChange {
+    pub(crate) fn post(path: String, body: Value) -> Self {
+        let method = Method::POST;
+        Self { method, path, body }
+    }
+
+    pub(crate) fn put(path: String, body: Value) -> Self {
+        let method = Method::PUT;
+        Self { method, path, body }
+    }
+
+    pub(crate) fn delete(path: String) -> Self {
+        let (method, body) = (Method::DELETE, Value::Null);
+        Self { method, path, body }
+    }
+}

@@ -1,8 +1,9 @@
 //! Converts a vendor's JSON to a [`CloudObject`], and a `CloudObject` to the resource that the engine observes.
 
 use super::firewall_rule::add_observed_rules;
-use super::{CloudAdapter, CloudObject, LabelMap, VendorApi};
+use super::{CloudAdapter, CloudObject, VendorApi};
 use quorate_adapter_contract::labels::{HOST_KEY, OwnershipLabels};
+use quorate_adapter_contract::observed::running;
 use quorate_model::call::{MachineState, ProviderResource};
 use quorate_model::drift::RULES;
 use quorate_model::resource::{FirewallRules, Kind};
@@ -41,16 +42,8 @@ impl<V: VendorApi> CloudAdapter<V> {
             .expect("it was found by its labels");
         let host_key = object.all_labels.get(HOST_KEY);
         let mut observed = ProviderResource {
-            id: labels.id.clone(),
-            kind,
-            provider_id: object.id.clone(),
-            fingerprint: labels.fingerprint,
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
             host_key: host_key.and_then(|label| crate::host_key::public_key_from_label(label)),
-            fields: LabelMap::new(),
+            ..running(labels, kind, object.id.clone())
         };
         match kind {
             Kind::Machine => {

@@ -4,7 +4,8 @@
 use super::create::created_object;
 use super::{ApiCollection, CloudAdapter, CloudObject, LabelMap, ObjectFilter, VendorApi};
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
-use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey, MachineState, ProviderResource};
+use quorate_adapter_contract::observed::leftover;
+use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey, ProviderResource};
 use quorate_model::random::hash_name;
 use quorate_model::resource::{Kind, ResourceId};
 use serde::Deserialize;
@@ -153,23 +154,6 @@ impl<V: VendorApi> CloudAdapter<V> {
     ) -> Result<CloudObject, ApiError> {
         let response = V::create_object(self, collection, body).await?;
         created_object::<V>(collection, &response)
-    }
-}
-
-/// Returns a placeholder for a resource of which only parts remain. No spec has its fingerprint, so the engine either
-/// recreates or deletes it.
-pub(super) fn leftover(id: &ResourceId, kind: Kind, provider_id: String) -> ProviderResource {
-    ProviderResource {
-        id: id.clone(),
-        kind,
-        provider_id,
-        fingerprint: 0,
-        state: MachineState::Error,
-        address: None,
-        private: None,
-        powered_off: false,
-        host_key: None,
-        fields: LabelMap::new(),
     }
 }
 

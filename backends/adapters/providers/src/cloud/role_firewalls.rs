@@ -5,9 +5,9 @@
 //! firewall, and deleted with it. Machines declare their roles in labels or tags, so a new machine changes no firewall.
 
 use super::firewall_rule::{FirewallRule, add_observed_rules, without_closed};
-use super::region_extras::leftover;
 use super::{CloudAdapter, CloudObject, DesiredObject, ObjectFilter, VendorApi};
 use quorate_adapter_contract::labels::{self, role_firewall, role_of_firewall};
+use quorate_adapter_contract::observed::leftover;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource};
 use quorate_model::drift::RULES;

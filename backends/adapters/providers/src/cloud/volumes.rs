@@ -14,7 +14,6 @@ use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource, Verb};
 use quorate_model::random::hash_name;
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_vendor_http::http::{FieldError, typed_field, unless_missing};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 /// The label that names the server of a volume.
@@ -156,11 +155,7 @@ pub(crate) async fn mark<V: VolumeApi>(
         if is_own && V::volume(&object)?.is_attached_to(&server.id) {
             let mut label_map = object.all_labels.clone();
             label_map.insert(DELETION_LABEL.to_owned(), deletion_label(call));
-            let change = ApiChange {
-                method: Method::PUT,
-                path: V::volume_path(&object),
-                body: json!({"labels": label_map}),
-            };
+            let change = ApiChange::put(V::volume_path(&object), json!({"labels": label_map}));
             unless_missing(cloud.send_change(&change).await)?;
         }
     }
@@ -189,11 +184,7 @@ pub(crate) async fn delete<V: VolumeApi>(
                 return Err(busy(format!("the volumes of {name} are not detached yet")));
             }
         } else if !volume.is_protected? {
-            let change = ApiChange {
-                method: Method::DELETE,
-                path: V::volume_path(&object),
-                body: Value::Null,
-            };
+            let change = ApiChange::delete(V::volume_path(&object));
             unless_missing(cloud.send_change(&change).await)?;
         }
     }

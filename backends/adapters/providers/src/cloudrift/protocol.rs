@@ -108,9 +108,7 @@ pub(super) fn on_one_machine(action: &str, id: &str) -> Result<ApiChange, FieldE
     if id.trim().is_empty() {
         return Err(FieldError::missing("id"));
     }
-    Ok(ApiChange {
-        method: Method::POST,
-        path: format!("/api/v1/{action}"),
-        body: envelope(&json!({"selector": {"ById": [id]}})),
-    })
+    let path = format!("/api/v1/{action}");
+    let body = envelope(&json!({"selector": {"ById": [id]}}));
+    Ok(ApiChange::post(path, body))
 }

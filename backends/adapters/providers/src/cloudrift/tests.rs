@@ -31,12 +31,7 @@ async fn list(cloud: &CloudRiftAdapter) -> Result<Vec<Value>, ApiError> {
 async fn credentials_are_a_key_or_an_object_with_a_team() {
     let server = FakeHttpServer::start(|_| listing(&json!([]))).await;
     let set = [("CLOUDRIFT_TOKEN", "hunter2\n"), ("CLOUDRIFT_TEAM_ID", "t")];
-    let user = UserEnvironment {
-        variables: set
-            .map(|(name, it)| (name.to_owned(), it.to_owned()))
-            .into(),
-        home: None,
-    };
+    let user = UserEnvironment::from_variables(&set);
     let variables = login::from_environment(&user).unwrap();
     for (text, team) in [
         ("\u{feff}hunter2\r\n", None),
@@ -87,10 +82,7 @@ fn a_crash_is_no_error_and_only_a_reachable_host_proves_power_off() {
 #[test]
 fn the_environment_may_select_another_protocol_version_by_its_date() {
     let version = |text: &str| {
-        let user = UserEnvironment {
-            variables: [("CLOUDRIFT_API_VERSION".to_owned(), text.to_owned())].into(),
-            home: None,
-        };
+        let user = UserEnvironment::from_variables(&[("CLOUDRIFT_API_VERSION", text)]);
         let version = protocol::version_in(&user);
         protocol::check_version(&version).ok().map(|()| version)
     };
@@ -133,9 +125,7 @@ async fn a_changed_api_is_an_error_and_not_an_empty_account() {
         (200, untagged.to_string(), "missing field `tags`"),
         (200, "{}".to_owned(), "missing field `data`"),
     ] {
-        let server =
-            FakeHttpServer::start(move |_| FakeReaction::Respond(status, Vec::new(), body.clone()))
-                .await;
+        let server = FakeHttpServer::start(move |_| FakeReaction::text(status, body.clone())).await;
         let cloud = open("hunter2", &server.url()).unwrap();
         let detail = list(&cloud).await.unwrap_err().detail;
         assert!(detail.contains(expected), "{detail}");

@@ -189,11 +189,8 @@ pub(super) async fn firewall_changes(
         rule_change(old, rule)
     });
     let is_gone = |old: &&Rule| new_parts.iter().all(|rule| rule.name != old.name);
-    let closed = parts.iter().filter(is_gone).map(|old| ApiChange {
-        method: Method::DELETE,
-        path: old.path(),
-        body: Value::Null,
-    });
+    let gone = parts.iter().filter(is_gone);
+    let closed = gone.map(|old| ApiChange::delete(old.path()));
     let label_change = rule_change(Some(&old_main), &main);
     Ok(opened.chain(closed).chain(label_change).collect())
 }

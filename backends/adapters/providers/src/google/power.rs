@@ -14,11 +14,7 @@ pub(super) fn options(machine: &CloudObject) -> Result<PowerOptions, FieldError>
     let instance: Instance = machine.read()?;
     let path = path_of(machine.field("selfLink")?);
     let request = |method: &str, permission| PowerRequest {
-        change: ApiChange {
-            method: Method::POST,
-            path: format!("{path}/{method}"),
-            body: Value::Null,
-        },
+        change: ApiChange::post(format!("{path}/{method}"), Value::Null),
         permission,
     };
     Ok(match instance.status.as_str() {

@@ -8,14 +8,8 @@ use quorate_vendor_http::UserEnvironment;
 const KEY_LINE: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
 
-fn user(pairs: &[(&str, &str)]) -> UserEnvironment {
-    let pairs = pairs.iter();
-    UserEnvironment {
-        variables: pairs
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .collect(),
-        home: None,
-    }
+fn user(variables: &[(&str, &str)]) -> UserEnvironment {
+    UserEnvironment::from_variables(variables)
 }
 
 fn find_credentials(named: Option<&str>, user: &UserEnvironment) -> Value {
@@ -70,6 +64,11 @@ fn instance(secret: &Value) -> ProviderInstance {
     }
 }
 
+async fn assert_logs_in(credentials: &Value, fake: &FakeHttpServer) {
+    let adapter = GoogleAdapter::new(instance(credentials), Some(fake.url())).unwrap();
+    assert_eq!(adapter.owners().await, Ok(Vec::new()), "{credentials}");
+}
+
 #[tokio::test]
 async fn the_quota_project_is_a_header_and_never_the_project() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| match request.path.as_str() {
@@ -89,8 +88,7 @@ async fn the_quota_project_is_a_header_and_never_the_project() {
     std::fs::write(gcloud.join("config_default"), "[core]\nproject = prod\n").unwrap();
     let configured = user(&[("CLOUDSDK_CONFIG", dir.path().to_str().unwrap())]);
     let secret = find_credentials(Some(login), &configured);
-    let adapter = GoogleAdapter::new(instance(&secret), Some(fake.url())).unwrap();
-    assert_eq!(adapter.owners().await, Ok(Vec::new()));
+    assert_logs_in(&secret, &fake).await;
     let requests = fake.requests();
     assert!(!requests[0].headers.contains_key("x-goog-user-project"));
     assert!(requests[1].path.contains("/projects/prod/"));
@@ -98,14 +96,10 @@ async fn the_quota_project_is_a_header_and_never_the_project() {
 
     let set = user(&[("GOOGLE_CLOUD_QUOTA_PROJECT", "other")]);
     let key = r#"{"type": "service_account", "quota_project_id": "pays"}"#;
-    assert_eq!(
-        find_credentials(Some(login), &set)["quota_project_id"],
-        "other"
-    );
-    assert_eq!(
-        find_credentials(Some(key), &set)["quota_project_id"],
-        "other"
-    );
+    for named in [login, key] {
+        let found = find_credentials(Some(named), &set);
+        assert_eq!(found["quota_project_id"], "other");
+    }
     let without = find_credentials(Some(key), &user(&[]));
     assert_eq!(without, json!({"type": "service_account"}));
 }
@@ -130,8 +124,7 @@ async fn a_service_account_gets_its_token_first() {
         // A simulated run does not contact the real token server.
         "token_uri": "https://oauth.invalid/token",
     });
-    let adapter = GoogleAdapter::new(instance(&key), Some(fake.url())).unwrap();
-    assert_eq!(adapter.owners().await, Ok(Vec::new()));
+    assert_logs_in(&key, &fake).await;
     let requests = fake.requests();
     assert!(
         requests[0].text.contains("jwt-bearer&assertion=ey"),
@@ -171,8 +164,7 @@ async fn a_workload_exchanges_its_token_and_acts_as_a_service_account() {
         "service_account_impersonation_url": format!("{}/act", fake.url()),
         "credential_source": {"file": file, "format": format},
     });
-    let adapter = GoogleAdapter::new(instance(&credentials), Some(fake.url())).unwrap();
-    assert_eq!(adapter.owners().await, Ok(Vec::new()));
+    assert_logs_in(&credentials, &fake).await;
     assert!(fake.requests()[0].text.contains("subject_token=hunter2"));
     assert_eq!(fake.requests()[1].body["lifetime"], "3600s");
     let mut real = credentials;
@@ -243,8 +235,7 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
         "source_credentials": {"type": "authorized_user", "client_id": "c", "client_secret": "s", "refresh_token": "r"},
     });
     for credentials in [&job, &user] {
-        let adapter = GoogleAdapter::new(instance(credentials), Some(fake.url())).unwrap();
-        assert_eq!(adapter.owners().await, Ok(Vec::new()), "{credentials}");
+        assert_logs_in(credentials, &fake).await;
     }
     // This kind of source also has a URL, but it belongs to a metadata server.
     job["credential_source"]["environment_id"] = json!("aws1");
@@ -254,6 +245,5 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "jwt").unwrap();
     job["credential_source"] = json!({"file": file.path()});
-    let adapter = GoogleAdapter::new(instance(&job), Some(fake.url())).unwrap();
-    assert_eq!(adapter.owners().await, Ok(Vec::new()));
+    assert_logs_in(&job, &fake).await;
 }

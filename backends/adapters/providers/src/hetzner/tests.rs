@@ -72,8 +72,8 @@ impl ProjectStore {
     }
 
     fn by_id(&mut self, collection: &str, id: &str) -> Option<&mut Value> {
-        let objects = self.objects.get_mut(collection)?.iter_mut();
-        objects.into_iter().find(|object| has_id(object, id))
+        let mut objects = self.objects.get_mut(collection)?.iter_mut();
+        objects.find(|object| has_id(object, id))
     }
 
     fn list(&mut self, collection: &str, request: &ReceivedRequest) -> (u16, Value) {
@@ -84,18 +84,12 @@ impl ProjectStore {
             name.is_none_or(|name| object["name"] == **name)
                 && selector.is_none_or(|selector| selects(selector, object))
         };
-        let mut found: Vec<Value> = self
-            .objects_in(collection)
-            .iter()
-            .filter(fits)
-            .cloned()
-            .collect();
+        let objects = self.objects_in(collection);
+        let mut found: Vec<Value> = objects.iter().filter(fits).cloned().collect();
         for network in found.iter_mut().filter(|_| collection == "networks") {
             let inside = |server: &&Value| server["private_net"][0]["network"] == network["id"];
-            let ids = servers
-                .iter()
-                .filter(inside)
-                .map(|server| server["id"].clone());
+            let members = servers.iter().filter(inside);
+            let ids = members.map(|server| server["id"].clone());
             network["servers"] = ids.collect();
         }
         let page = json!({"pagination": {"page": 1, "next_page": null, "last_page": null}});
@@ -103,11 +97,8 @@ impl ProjectStore {
     }
 
     fn create(&mut self, collection: &str, body: &Value) -> (u16, Value) {
-        let taken = self
-            .objects_in(collection)
-            .iter()
-            .any(|object| object["name"] == body["name"]);
-        if taken {
+        let objects = self.objects_in(collection);
+        if objects.iter().any(|object| object["name"] == body["name"]) {
             let error = json!({"code": "uniqueness_error", "message": "name is already used"});
             return (409, json!({ "error": error }));
         }
@@ -179,21 +170,6 @@ impl ProjectStore {
             change(object);
         }
     }
-
-    fn count(&self) -> usize {
-        let collections = [
-            "servers",
-            "networks",
-            "firewalls",
-            "ssh_keys",
-            "placement_groups",
-            "volumes",
-        ];
-        collections
-            .iter()
-            .map(|collection| self.objects_in(collection).len())
-            .sum()
-    }
 }
 
 fn singular(collection: &str) -> &str {
@@ -232,12 +208,28 @@ impl FakeProject {
         let fake = FakeHttpServer::start(move |request| {
             let (status, body) = shared.lock().unwrap().respond(request);
             match body {
-                Value::Null => FakeReaction::Respond(status, Vec::new(), String::new()),
+                Value::Null => FakeReaction::text(status, ""),
                 body => FakeReaction::json(status, &body),
             }
         })
         .await;
         Self { fake, store }
+    }
+
+    /// Returns a project with a network, a firewall and one machine, and the adapter that created them.
+    pub(super) async fn with_machine() -> (Self, HetznerAdapter) {
+        let project = Self::start().await;
+        let adapter = project.adapter(1);
+        project.create_all(&adapter).await;
+        (project, adapter)
+    }
+
+    pub(super) fn objects_in(&self, collection: &str) -> Vec<Value> {
+        self.with(|store| store.objects_in(collection).to_vec())
+    }
+
+    pub(super) fn alter(&self, collection: &str, change: impl Fn(&mut Value)) {
+        self.with(|store| store.alter(collection, change));
     }
 
     pub(super) fn with<R>(&self, f: impl FnOnce(&mut ProjectStore) -> R) -> R {
@@ -257,11 +249,23 @@ impl FakeProject {
     }
 
     pub(super) fn count_all(&self) -> usize {
-        self.store.lock().unwrap().count()
+        let collections = [
+            "servers",
+            "networks",
+            "firewalls",
+            "ssh_keys",
+            "placement_groups",
+            "volumes",
+        ];
+        collections.iter().map(|name| self.count(name)).sum()
     }
 
     pub(super) fn refuse(&self, what: &str, status: u16, code: &str) {
         let body = json!({"error": {"code": code, "message": format!("{TOKEN} says no")}});
+        self.respond_with(what, status, body);
+    }
+
+    pub(super) fn respond_with(&self, what: &str, status: u16, body: Value) {
         let mut store = self.store.lock().unwrap();
         store.refusals.insert(what.to_owned(), (status, body));
     }
@@ -354,6 +358,10 @@ pub(super) fn call(verb: Verb, resource: &Arc<Resource>) -> Call {
         peers: PeerTable::default(),
         serial: None,
     }
+}
+
+async fn send_call(adapter: &HetznerAdapter, verb: Verb, resource: &Arc<Resource>) -> CallResult {
+    adapter.call(&call(verb, resource)).await
 }
 
 pub(super) fn class(outcome: &CallResult) -> ErrorClass {

@@ -79,13 +79,6 @@ pub struct ContainerHost {
     outbound_networks: Mutex<Vec<String>>,
 }
 
-fn problem(what: String, fix: &str) -> PreflightProblem {
-    PreflightProblem {
-        what,
-        fix: fix.to_owned(),
-    }
-}
-
 impl ContainerHost {
     /// Opens libvirt at `endpoint` (`lxc:///`) and creates the network for the public addresses in `range`. Containers
     /// are copies of the directory `image`. Every name starts with `prefix`.
@@ -99,17 +92,17 @@ impl ContainerHost {
         range: Ipv4Net,
     ) -> Result<Self, PreflightProblem> {
         let uri_fix = "write it like `lxc:///`: machines are containers on this computer";
-        let target =
-            LibvirtUri::parse(endpoint).map_err(|bad| problem(bad.to_string(), uri_fix))?;
+        let target = LibvirtUri::parse(endpoint)
+            .map_err(|bad| PreflightProblem::new(bad.to_string(), uri_fix))?;
         if (target.driver, &target.host) != (HypervisorDriver::Lxc, &LibvirtHost::Local) {
-            return Err(problem(
+            return Err(PreflightProblem::new(
                 format!("`{endpoint}` has no local containers"),
                 uri_fix,
             ));
         }
         if let Some(what) = rootfs::image_problem(image, "root") {
             let fix = "specify a directory with the root file system of a Linux distribution";
-            return Err(problem(what, fix));
+            return Err(PreflightProblem::new(what, fix));
         }
         let host = Self {
             target,
@@ -130,7 +123,7 @@ impl ContainerHost {
         let ready = ready.await;
         match ready {
             Ok(()) => Ok(host),
-            Err(error) => Err(problem(error.detail, fix)),
+            Err(error) => Err(PreflightProblem::new(error.detail, fix)),
         }
     }
 

@@ -5,7 +5,7 @@
 mod read;
 mod size;
 
-pub(super) use read::{addresses, is_filtered_by, leftover_machine, machine_resource, networks};
+pub(super) use read::{addresses, is_filtered_by, machine_resource, networks};
 pub(super) use size::{MachineSize, TYPE_FORMAT_FIX};
 
 use super::metadata::{LibvirtMetadata, interface_name, uuid, uuid_text};

@@ -10,11 +10,12 @@ use super::metadata::{LibvirtMetadata, note, uuid_text};
 use super::network::not_found;
 use super::session::{HypervisorSession, LibvirtObject};
 use super::xml::XmlElement;
-use super::{LibvirtAdapter, error_while, name_taken};
+use super::{LibvirtAdapter, error_while, ignore_foreign, name_taken};
 use document::{filter_document, metadata_network_xml, metadata_of, ports};
 use quorate_adapter_contract::labels;
+use quorate_adapter_contract::observed::running;
 use quorate_model::call::{
-    ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
+    ApiError, CallResult, ErrorClass, IdempotencyKey, ProviderResource, Reply,
 };
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 
@@ -72,18 +73,10 @@ impl LibvirtFirewall {
         ];
         let fields = fields.into_iter();
         ProviderResource {
-            id: labels.id.clone(),
-            kind: Kind::Firewall,
-            provider_id: uuid_text(handle.uuid),
-            fingerprint: labels.fingerprint,
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: None,
             fields: fields
                 .filter_map(|(name, value)| Some((name.to_owned(), value?)))
                 .collect(),
+            ..running(labels, Kind::Firewall, uuid_text(handle.uuid))
         }
     }
 }
@@ -110,16 +103,10 @@ impl LibvirtAdapter {
         let (name, owner) = (labels::object_name(id), &self.instance.owner);
         let action = format!("looking for {id}");
         let filters = session.filters().await.map_err(error_while(&action))?;
-        if let Some(handle) = filters
-            .into_iter()
-            .flatten()
-            .find(|filter| filter.name == name)
-        {
-            let xml = session
-                .filter_xml(&handle)
-                .await
-                .map_err(error_while(&action))?;
-            let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
+        let mut filters = filters.into_iter().flatten();
+        if let Some(handle) = filters.find(|filter| filter.name == name) {
+            let xml = session.filter_xml(&handle).await;
+            let Some(xml) = xml.map_err(error_while(&action))? else {
                 return Ok(None);
             };
             let firewall = LibvirtFirewall::from_filter(handle, &xml);
@@ -131,11 +118,8 @@ impl LibvirtAdapter {
         let Some(handle) = session.network(&name).await.map_err(error_while(&action))? else {
             return Ok(None);
         };
-        let xml = session
-            .network_xml(&handle)
-            .await
-            .map_err(error_while(&action))?;
-        let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
+        let xml = session.network_xml(&handle).await;
+        let Some(xml) = xml.map_err(error_while(&action))? else {
             return Ok(None);
         };
         let metadata =
@@ -160,14 +144,13 @@ impl LibvirtAdapter {
             panic!("{} is a firewall", resource.id);
         };
         let id = &resource.id;
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let found = self.find_firewall(&session, id).await;
         let found = if is_create {
             found?
         } else {
-            self.ignore_foreign(found)?
+            ignore_foreign(found)?
         };
         let metadata = self
             .metadata_of(resource, key)
@@ -190,20 +173,16 @@ impl LibvirtAdapter {
         let action = format!("defining {id}");
         if use_filter {
             let xml = filter_document(&metadata, &resource.spec);
-            session
-                .define_filter(&xml)
-                .await
-                .map_err(error_while(&action))?;
+            let defined = session.define_filter(&xml).await;
+            defined.map_err(error_while(&action))?;
         } else {
             let ports = serde_json::to_string(public_ports).expect("numbers are plain data");
             let metadata = metadata
                 .with_note(note::MESH_PORT, mesh_port)
                 .with_note(note::PUBLIC_PORTS, ports);
             let xml = metadata_network_xml(&metadata);
-            session
-                .define_network(&xml)
-                .await
-                .map_err(error_while(&action))?;
+            let defined = session.define_network(&xml).await;
+            defined.map_err(error_while(&action))?;
         }
         let firewall = self.find_firewall(&session, id).await?;
         firewall
@@ -213,17 +192,16 @@ impl LibvirtAdapter {
 
     pub(super) async fn read_firewall(&self, id: &ResourceId) -> CallResult {
         let session = self.session().await?;
-        let found = self.ignore_foreign(self.find_firewall(&session, id).await)?;
+        let found = ignore_foreign(self.find_firewall(&session, id).await)?;
         Ok(found.map_or(Reply::Absent, |firewall| {
             Reply::Exists(firewall.to_resource())
         }))
     }
 
     pub(super) async fn delete_firewall(&self, id: &ResourceId) -> CallResult {
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
-        let Some(firewall) = self.ignore_foreign(self.find_firewall(&session, id).await)? else {
+        let Some(firewall) = ignore_foreign(self.find_firewall(&session, id).await)? else {
             return Ok(Reply::Done);
         };
         let action = format!("deleting {id}");

@@ -1,6 +1,5 @@
 //! Lists this cluster's resources, whether complete or not, and the owners of all Quorate resources on the host.
 
-use super::domain::leftover_machine;
 use super::firewall::LibvirtFirewall;
 use super::machine::LibvirtDomain;
 use super::metadata::{LibvirtMetadata, id_from_dir_name, owner_dir_name};
@@ -10,6 +9,7 @@ use super::uri::HypervisorDriver;
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, error_while, rootfs, volumes};
 use quorate_adapter_contract::Owner;
+use quorate_adapter_contract::observed::leftover;
 use quorate_model::call::{ApiError, CallResult, MachineState, ProviderResource, Reply};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
@@ -25,8 +25,8 @@ impl LibvirtAdapter {
         predicate: impl Fn(&XmlElement) -> bool,
     ) -> Result<Vec<String>, ApiError> {
         let all = self.domain_documents(session).await?;
-        let predicate = all.into_iter().filter(|(_, xml)| predicate(xml));
-        Ok(predicate.map(|(name, _)| name).collect())
+        let matching = all.into_iter().filter(|(_, xml)| predicate(xml));
+        Ok(matching.map(|(name, _)| name).collect())
     }
 
     /// Returns the name and XML of every domain.
@@ -36,11 +36,8 @@ impl LibvirtAdapter {
     ) -> Result<Vec<(String, XmlElement)>, ApiError> {
         let mut documents = Vec::new();
         for handle in session.domains().await.map_err(error_while(LISTING))? {
-            let xml = session
-                .domain_xml(&handle)
-                .await
-                .map_err(error_while(LISTING))?;
-            if let Some(xml) = xml.as_deref().and_then(XmlElement::parse) {
+            let xml = session.domain_xml(&handle).await;
+            if let Some(xml) = xml.map_err(error_while(LISTING))? {
                 documents.push((handle.name, xml));
             }
         }
@@ -51,14 +48,12 @@ impl LibvirtAdapter {
         let session = self.session().await?;
         let mut list = self.list_networks(&session).await?;
         let machines = self.list_machines(&session).await?;
-        let domain_ids: BTreeSet<_> = machines
-            .iter()
-            .map(|observed| observed.id.clone())
-            .collect();
+        let domain_ids: BTreeSet<_> = machines.iter().map(|it| it.id.clone()).collect();
         list.extend(machines);
+        // Files without a domain are listed as a failed machine, so that they are deleted.
         for (id, path) in self.machine_files(&session).await? {
             if !domain_ids.contains(&id) {
-                list.push(leftover_machine(id, &path));
+                list.push(leftover(&id, Kind::Machine, path));
             }
         }
         list.sort_by(|a, b| a.id.cmp(&b.id));
@@ -67,8 +62,8 @@ impl LibvirtAdapter {
     }
 
     /// Returns the XML of a network or a domain with its metadata, if the object belongs to this cluster.
-    fn parse_if_ours(&self, xml: Option<&str>) -> Option<(XmlElement, LibvirtMetadata)> {
-        let xml = XmlElement::parse(xml?)?;
+    fn if_ours(&self, xml: Option<XmlElement>) -> Option<(XmlElement, LibvirtMetadata)> {
+        let xml = xml?;
         let metadata = LibvirtMetadata::from_element(&xml)?;
         (metadata.labels.owner == self.instance.owner).then_some((xml, metadata))
     }
@@ -85,11 +80,9 @@ impl LibvirtAdapter {
             }
         }
         for handle in session.networks().await.map_err(error_while(LISTING))? {
-            let xml = session
-                .network_xml(&handle)
-                .await
-                .map_err(error_while(LISTING))?;
-            let Some((xml, metadata)) = self.parse_if_ours(xml.as_deref()) else {
+            let xml = session.network_xml(&handle).await;
+            let xml = xml.map_err(error_while(LISTING))?;
+            let Some((xml, metadata)) = self.if_ours(xml) else {
                 continue;
             };
             if metadata.labels.kind == Kind::Firewall {
@@ -115,11 +108,8 @@ impl LibvirtAdapter {
         let mut firewalls = Vec::new();
         let filters = session.filters().await.map_err(error_while(LISTING))?;
         for handle in filters.into_iter().flatten() {
-            let xml = session
-                .filter_xml(&handle)
-                .await
-                .map_err(error_while(LISTING))?;
-            let xml = xml.as_deref().and_then(XmlElement::parse);
+            let xml = session.filter_xml(&handle).await;
+            let xml = xml.map_err(error_while(LISTING))?;
             firewalls.extend(xml.and_then(|xml| LibvirtFirewall::from_filter(handle, &xml)));
         }
         Ok(firewalls)
@@ -131,11 +121,9 @@ impl LibvirtAdapter {
     ) -> Result<Vec<ProviderResource>, ApiError> {
         let mut list = Vec::new();
         for handle in session.domains().await.map_err(error_while(LISTING))? {
-            let xml = session
-                .domain_xml(&handle)
-                .await
-                .map_err(error_while(LISTING))?;
-            let Some((xml, metadata)) = self.parse_if_ours(xml.as_deref()) else {
+            let xml = session.domain_xml(&handle).await;
+            let xml = xml.map_err(error_while(LISTING))?;
+            let Some((xml, metadata)) = self.if_ours(xml) else {
                 continue;
             };
             let domain = LibvirtDomain::observe(session, handle, xml, metadata).await?;
@@ -162,11 +150,8 @@ impl LibvirtAdapter {
                 rootfs::list_machines(&dir)
             }
             HypervisorDriver::Qemu => {
-                let pool = session
-                    .pool(&target.pool)
-                    .await
-                    .map_err(error_while(LISTING))?;
-                let Some(pool) = pool else {
+                let pool = session.pool(&target.pool).await;
+                let Some(pool) = pool.map_err(error_while(LISTING))? else {
                     return Ok(Vec::new());
                 };
                 let pool_volumes = session.volumes(&pool).await;
@@ -183,23 +168,18 @@ impl LibvirtAdapter {
 
     pub(super) async fn all_owners(&self) -> Result<Vec<Owner>, ApiError> {
         let session = self.session().await?;
+        let owner_of = |xml: &XmlElement| Some(LibvirtMetadata::from_element(xml)?.labels.owner);
         let mut owners = BTreeSet::new();
         for firewall in self.all_filters(&session).await? {
             owners.insert(firewall.metadata.labels.owner);
         }
         for handle in session.networks().await.map_err(error_while(LISTING))? {
-            let xml = session
-                .network_xml(&handle)
-                .await
-                .map_err(error_while(LISTING))?;
-            let xml = xml.as_deref().and_then(XmlElement::parse);
-            owners.extend(
-                xml.and_then(|xml| Some(LibvirtMetadata::from_element(&xml)?.labels.owner)),
-            );
+            let xml = session.network_xml(&handle).await;
+            let xml = xml.map_err(error_while(LISTING))?;
+            owners.extend(xml.as_ref().and_then(owner_of));
         }
         for (_, xml) in self.domain_documents(&session).await? {
-            owners
-                .extend(LibvirtMetadata::from_element(&xml).map(|metadata| metadata.labels.owner));
+            owners.extend(owner_of(&xml));
         }
         Ok(owners.into_iter().collect())
     }

@@ -18,7 +18,7 @@ use super::network::{not_found, start_network};
 use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost};
 use super::xml::XmlElement;
-use super::{LibvirtAdapter, error_while, rootfs, volumes};
+use super::{LibvirtAdapter, error_while, ignore_foreign, rootfs, volumes};
 use crate::host_key::HostKey;
 use observed::with_metadata;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, Reply};
@@ -37,8 +37,7 @@ impl LibvirtAdapter {
     ) -> CallResult {
         let desired = DesiredMachine::from_resource(resource)?;
         let id = desired.id;
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let metadata = self.metadata_of(resource, key);
         let found = self.find_domain(&session, id).await?;
@@ -93,8 +92,7 @@ impl LibvirtAdapter {
     ) -> CallResult {
         let desired = DesiredMachine::from_resource(resource)?;
         let id = desired.id;
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let Some(domain) = self.find_complete_domain(&session, id).await? else {
             return Err(not_found(id));
@@ -129,11 +127,10 @@ impl LibvirtAdapter {
     }
 
     pub(super) async fn delete_machine(&self, id: &ResourceId) -> CallResult {
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let action = format!("deleting {id}");
-        let found = self.ignore_foreign(self.find_domain(&session, id).await)?;
+        let found = ignore_foreign(self.find_domain(&session, id).await)?;
         if let Some(domain) = &found {
             // A host whose disk is full cannot store the marker, but needs the deletion most.
             match domain.mark_unfinished(&session, true).await {
@@ -152,11 +149,8 @@ impl LibvirtAdapter {
                 rootfs::remove(&self.root_dir(id)?).await?
             }
             (HypervisorDriver::Qemu, _) => {
-                let pool = session
-                    .pool(&target.pool)
-                    .await
-                    .map_err(error_while(&action))?;
-                if let Some(pool) = pool {
+                let pool = session.pool(&target.pool).await;
+                if let Some(pool) = pool.map_err(error_while(&action))? {
                     let (disk, seed) = volumes::names(&self.instance.owner, id);
                     volumes::remove(&session, &pool, &disk, &seed).await?;
                 }
@@ -194,7 +188,8 @@ fn resized(domain: &XmlElement, metadata: &LibvirtMetadata, size: MachineSize) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_adapter_contract::labels;
+    use crate::libvirt::tests::sample_metadata;
+    use quorate_model::resource::Kind;
 
     #[test]
     fn resized_changes_only_size_and_metadata() {
@@ -203,17 +198,7 @@ mod tests {
              <currentMemory unit='MiB'>9</currentMemory><vcpu>7</vcpu><devices/></domain>",
         )
         .unwrap();
-        let metadata = LibvirtMetadata::new(labels::OwnershipLabels {
-            owner: quorate_adapter_contract::Owner {
-                cluster: "shop".to_owned(),
-                uid: 1,
-                provider: "a".to_owned(),
-            },
-            id: ResourceId::new("shop/w/1"),
-            kind: quorate_model::resource::Kind::Machine,
-            fingerprint: 5,
-            key: IdempotencyKey(6),
-        });
+        let metadata = sample_metadata("shop/w/1", Kind::Machine);
         let after = resized(&domain, &metadata, MachineSize::parse("2x1GiB").unwrap());
         assert_eq!(LibvirtMetadata::from_element(&after), Some(metadata));
         assert_eq!(after.at("memory").unwrap().text, "1048576");

@@ -170,26 +170,12 @@ pub(super) fn id_from_dir_name(name: &str) -> ResourceId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::call::IdempotencyKey;
-
-    fn owner(uid: u64) -> Owner {
-        Owner {
-            cluster: "shop".to_owned(),
-            uid,
-            provider: "a".to_owned(),
-        }
-    }
+    use crate::libvirt::tests::{owner, sample_metadata};
 
     fn record() -> LibvirtMetadata {
-        LibvirtMetadata::new(OwnershipLabels {
-            owner: owner(7),
-            id: ResourceId::new("shop/w/1"),
-            kind: Kind::Machine,
-            fingerprint: 0xfeed,
-            key: IdempotencyKey(3),
-        })
-        .with_note(note::ADDRESS, "10.0.0.2")
-        .with_note(note::IMAGE, "/a & \"b\"")
+        sample_metadata("shop/w/1", Kind::Machine)
+            .with_note(note::ADDRESS, "10.0.0.2")
+            .with_note(note::IMAGE, "/a & \"b\"")
     }
 
     #[test]
@@ -201,9 +187,9 @@ mod tests {
         let text = domain.write().replace("q:", "ns0:").replace(":q=", ":ns0=");
         let read = LibvirtMetadata::from_element(&XmlElement::parse(&text).unwrap());
         assert_eq!(read, Some(record.clone()));
-        assert!(record.belongs_to(&owner(7), &ResourceId::new("shop/w/1")));
-        assert!(!record.belongs_to(&owner(8), &ResourceId::new("shop/w/1")));
-        assert!(!record.belongs_to(&owner(7), &ResourceId::new("shop/w/2")));
+        assert!(record.belongs_to(&owner("shop", 7), &ResourceId::new("shop/w/1")));
+        assert!(!record.belongs_to(&owner("shop", 8), &ResourceId::new("shop/w/1")));
+        assert!(!record.belongs_to(&owner("shop", 7), &ResourceId::new("shop/w/2")));
     }
 
     #[test]
@@ -217,27 +203,24 @@ mod tests {
              </domain>",
         ];
         for foreign in foreign {
-            assert_eq!(
-                LibvirtMetadata::from_element(&XmlElement::parse(foreign).unwrap()),
-                None,
-                "{foreign}"
-            );
+            let domain = XmlElement::parse(foreign).unwrap();
+            assert_eq!(LibvirtMetadata::from_element(&domain), None, "{foreign}");
         }
     }
 
     #[test]
     fn names_are_derived_from_owner_and_id() {
         let id = ResourceId::new("shop/htz-cp/1");
-        let uuids = [1, 2].map(|uid| uuid_text(uuid(&owner(uid), &id)));
+        let uuids = [1, 2].map(|uid| uuid_text(uuid(&owner("shop", uid), &id)));
         assert_ne!(uuids[0], uuids[1]);
-        assert_eq!(uuids[0], uuid_text(uuid(&owner(1), &id)));
+        assert_eq!(uuids[0], uuid_text(uuid(&owner("shop", 1), &id)));
         assert_eq!(uuids[0].len(), 36);
         assert_eq!(&uuids[0][14..15], "8", "version");
         assert!("89ab".contains(&uuids[0][19..20]), "variant");
-        let bridge = interface_name(&owner(1), &id, 'b');
+        let bridge = interface_name(&owner("shop", 1), &id, 'b');
         assert!(bridge.len() <= 15 && bridge.starts_with("qb"), "{bridge}");
-        assert_ne!(bridge, interface_name(&owner(2), &id, 'b'));
+        assert_ne!(bridge, interface_name(&owner("shop", 2), &id, 'b'));
         assert_eq!(id_from_dir_name(&machine_dir_name(&id)), id);
-        assert_eq!(owner_dir_name(&owner(1)), "a.shop-0000000000000001");
+        assert_eq!(owner_dir_name(&owner("shop", 1)), "a.shop-0000000000000001");
     }
 }

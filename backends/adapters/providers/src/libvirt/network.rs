@@ -4,9 +4,10 @@ use super::domain::{gateway, networks as networks_of};
 use super::metadata::{LibvirtMetadata, interface_name, note, uuid, uuid_text};
 use super::session::{HypervisorSession, LibvirtObject};
 use super::xml::{XmlElement, element};
-use super::{LibvirtAdapter, error_while, name_taken};
+use super::{LibvirtAdapter, error_while, ignore_foreign, name_taken};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
+use quorate_adapter_contract::observed::running;
 use quorate_model::call::{
     ApiError, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
 };
@@ -68,20 +69,13 @@ impl LibvirtNetwork {
             fields.insert("cidr".to_owned(), cidr.to_string());
         }
         ProviderResource {
-            id: labels.id.clone(),
-            kind: Kind::Network,
-            provider_id: uuid_text(self.handle.uuid),
-            fingerprint: labels.fingerprint,
             state: if self.is_active {
                 MachineState::Running
             } else {
                 MachineState::Stopped
             },
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: None,
             fields,
+            ..running(labels, Kind::Network, uuid_text(self.handle.uuid))
         }
     }
 }
@@ -104,16 +98,13 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         id: &ResourceId,
     ) -> Result<Option<LibvirtNetwork>, ApiError> {
-        let action = || format!("looking for {id}");
+        let action = format!("looking for {id}");
         let found = session.network(&labels::object_name(id)).await;
-        let Some(handle) = found.map_err(error_while(&action()))? else {
+        let Some(handle) = found.map_err(error_while(&action))? else {
             return Ok(None);
         };
-        let document = session
-            .network_xml(&handle)
-            .await
-            .map_err(error_while(&action()))?;
-        let Some(xml) = document.as_deref().and_then(XmlElement::parse) else {
+        let xml = session.network_xml(&handle).await;
+        let Some(xml) = xml.map_err(error_while(&action))? else {
             return Ok(None);
         };
         let metadata = LibvirtMetadata::from_element(&xml)
@@ -123,7 +114,7 @@ impl LibvirtAdapter {
         };
         let active = session.is_network_active(&handle).await;
         Ok(Some(LibvirtNetwork {
-            is_active: active.map_err(error_while(&action()))?,
+            is_active: active.map_err(error_while(&action))?,
             handle,
             metadata,
             xml,
@@ -139,8 +130,7 @@ impl LibvirtAdapter {
             panic!("{} is a network", resource.id);
         };
         let id = &resource.id;
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let metadata = self
             .metadata_of(resource, key)
@@ -177,10 +167,9 @@ impl LibvirtAdapter {
             panic!("{} is a network", resource.id);
         };
         let id = &resource.id;
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
-        let Some(mut net) = self.ignore_foreign(self.find_network(&session, id).await)? else {
+        let Some(mut net) = ignore_foreign(self.find_network(&session, id).await)? else {
             return Err(not_found(id));
         };
         if cidr(&net.xml) != Some(desired.trunc()) {
@@ -199,7 +188,7 @@ impl LibvirtAdapter {
 
     pub(super) async fn read_network(&self, id: &ResourceId) -> CallResult {
         let session = self.session().await?;
-        let found = self.ignore_foreign(self.find_network(&session, id).await)?;
+        let found = ignore_foreign(self.find_network(&session, id).await)?;
         // A stopped network counts as absent, so that the engine repeats its creation, which starts it.
         Ok(match found.filter(|net| net.is_active) {
             Some(net) => Reply::Exists(net.to_resource()),
@@ -208,10 +197,9 @@ impl LibvirtAdapter {
     }
 
     pub(super) async fn delete_network(&self, id: &ResourceId) -> CallResult {
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
-        let Some(net) = self.ignore_foreign(self.find_network(&session, id).await)? else {
+        let Some(net) = ignore_foreign(self.find_network(&session, id).await)? else {
             return Ok(Reply::Done);
         };
         let users = self.domains_where(&session, |xml| {
@@ -252,21 +240,11 @@ pub(super) async fn start_network(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_adapter_contract::Owner;
+    use crate::libvirt::tests::sample_metadata;
 
     #[test]
     fn network_document_survives_a_round_trip() {
-        let metadata = LibvirtMetadata::new(OwnershipLabels {
-            owner: Owner {
-                cluster: "shop".to_owned(),
-                uid: 7,
-                provider: "a".to_owned(),
-            },
-            id: ResourceId::new("shop/network.a/r1"),
-            kind: Kind::Network,
-            fingerprint: 1,
-            key: IdempotencyKey(2),
-        });
+        let metadata = sample_metadata("shop/network.a/r1", Kind::Network);
         let desired: Ipv4Net = "10.5.0.0/24".parse().unwrap();
         let xml = XmlElement::parse(&network_document(&metadata, desired, "nat")).unwrap();
         assert_eq!(xml.at("name").unwrap().text, "shop-network-a-r1");

@@ -9,8 +9,7 @@ use super::provision::REMOTE_LXC;
 use super::rpc::RpcError;
 use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost, LibvirtUri};
-use super::xml::XmlElement;
-use super::{LibvirtAdapter, rootfs, volumes};
+use super::{LibvirtAdapter, error_while, rootfs, volumes};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::{PreflightProblem, labels};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -59,10 +58,8 @@ impl LibvirtAdapter {
         if let (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) = (target.driver, &target.host)
             && machines(desired).next().is_some()
         {
-            problems.push(problem(
-                format!("provider {name} is on another host"),
-                REMOTE_LXC,
-            ));
+            let what = format!("provider {name} is on another host");
+            problems.push(problem(what, REMOTE_LXC));
         }
         problems
     }
@@ -89,8 +86,8 @@ impl LibvirtAdapter {
             self.name_problems(&session, desired).await,
             self.address_problems(&session, desired).await,
         ];
-        for results in results {
-            match results {
+        for result in results {
+            match result {
                 Ok(found) => problems.extend(found),
                 Err(error) => problems.push(problem(
                     format!("provider {name}: {}", error.detail),
@@ -125,15 +122,9 @@ impl LibvirtAdapter {
 
     fn missing_key_problem(&self, desired: &[Arc<Resource>]) -> Option<PreflightProblem> {
         let is_missing = machines(desired).next().is_some() && self.instance.ssh_keys.is_empty();
-        is_missing.then(|| {
-            problem(
-                format!(
-                    "provider {}: there is no SSH key for the machines",
-                    self.instance.provider.name
-                ),
-                "add an SSH public key",
-            )
-        })
+        let name = &self.instance.provider.name;
+        let what = format!("provider {name}: there is no SSH key for the machines");
+        is_missing.then(|| problem(what, "add an SSH public key"))
     }
 
     async fn image_problems(
@@ -152,7 +143,7 @@ impl LibvirtAdapter {
                 let user = &self.instance.ssh_user;
                 let check = |image: &&str| rootfs::image_problem(Path::new(image), user);
                 let found = images.iter().filter_map(check);
-                problems.extend(found.map(|check| problem(check, fix)));
+                problems.extend(found.map(|what| problem(what, fix)));
             }
             (HypervisorDriver::Qemu, host) if !images.is_empty() => {
                 let pool = match self.pool(session).await {
@@ -230,14 +221,10 @@ impl LibvirtAdapter {
         }
         let mut problems = Vec::new();
         let action = "listing networks";
-        let networks = session
-            .networks()
-            .await
-            .map_err(super::error_while(action))?;
+        let networks = session.networks().await.map_err(error_while(action))?;
         for handle in networks {
             let xml = session.network_xml(&handle).await;
-            let xml = xml.map_err(super::error_while(action))?;
-            let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
+            let Some(xml) = xml.map_err(error_while(action))? else {
                 continue;
             };
             let metadata = LibvirtMetadata::from_element(&xml);
@@ -280,10 +267,8 @@ fn type_problems(desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
     let invalid = invalid.into_iter();
     invalid
         .map(|(name, id)| {
-            problem(
-                format!("{id}: `{name}` is not a machine type"),
-                TYPE_FORMAT_FIX,
-            )
+            let what = format!("{id}: `{name}` is not a machine type");
+            problem(what, TYPE_FORMAT_FIX)
         })
         .collect()
 }

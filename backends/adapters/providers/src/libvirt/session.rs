@@ -9,13 +9,13 @@ mod procedure;
 mod volumes;
 
 pub(super) use domains::DomainPower;
-pub(super) use volumes::VolumeRef;
 
 use super::error_class::code;
 use super::rpc::{RpcConnection, RpcError};
 use super::transport;
 use super::uri::{HypervisorDriver, LibvirtUri};
 use super::xdr::{XdrDecoder, XdrEncoder, XdrError};
+use super::xml::XmlElement;
 use procedure::Procedure;
 use std::time::Instant;
 use tracing::debug;
@@ -144,7 +144,7 @@ impl HypervisorSession {
 
     /// Makes a call that changes nothing, so it can be repeated if its reply is lost.
     async fn read(&self, procedure: Procedure, arguments: XdrEncoder) -> Result<Vec<u8>, RpcError> {
-        match self.change(procedure, arguments).await {
+        match self.call(procedure, arguments).await {
             Err(RpcError::Lost(why)) => Err(RpcError::Unsent(format!(
                 "the connection to libvirt ended: {why}"
             ))),
@@ -153,11 +153,12 @@ impl HypervisorSession {
     }
 
     /// Makes a call that changes something, so its outcome is unknown if its reply is lost.
-    async fn change(
-        &self,
-        procedure: Procedure,
-        arguments: XdrEncoder,
-    ) -> Result<Vec<u8>, RpcError> {
+    async fn change(&self, procedure: Procedure, arguments: XdrEncoder) -> Result<(), RpcError> {
+        self.call(procedure, arguments).await.map(drop)
+    }
+
+    /// Makes a call, logs it, and returns the payload of its reply.
+    async fn call(&self, procedure: Procedure, arguments: XdrEncoder) -> Result<Vec<u8>, RpcError> {
         let (arguments, started) = (arguments.into_bytes(), Instant::now());
         let object = object_name_in(&arguments);
         let result = self.connection.call(procedure as i32, arguments).await;
@@ -173,6 +174,17 @@ impl HypervisorSession {
         decode(&self.read(procedure, arguments).await?, XdrDecoder::text)
     }
 
+    /// Reads the XML of an object. Returns `None` if libvirt reports `missing_code`, or if the XML is malformed.
+    async fn read_xml(
+        &self,
+        procedure: Procedure,
+        arguments: XdrEncoder,
+        missing_code: i32,
+    ) -> Result<Option<XmlElement>, RpcError> {
+        let text = unless_missing(self.read_text(procedure, arguments).await, missing_code)?;
+        Ok(text.as_deref().and_then(XmlElement::parse))
+    }
+
     async fn lookup(
         &self,
         procedure: Procedure,
@@ -180,17 +192,13 @@ impl HypervisorSession {
         missing_code: i32,
     ) -> Result<Option<LibvirtObject>, RpcError> {
         let result = self.read(procedure, XdrEncoder::new().text(name)).await;
-        unless_missing(result, missing_code)?
-            .map(|payload| {
-                decode(
-                    &payload,
-                    match procedure {
-                        Procedure::DomainLookupByName => decode_domain,
-                        _ => decode_object,
-                    },
-                )
-            })
-            .transpose()
+        let Some(payload) = unless_missing(result, missing_code)? else {
+            return Ok(None);
+        };
+        match procedure {
+            Procedure::DomainLookupByName => decode(&payload, decode_domain).map(Some),
+            _ => decode(&payload, decode_object).map(Some),
+        }
     }
 
     async fn list<T>(

@@ -9,6 +9,7 @@ mod power;
 mod real;
 mod virtual_machines;
 
+use super::metadata::LibvirtMetadata;
 use super::{HypervisorSession, LibvirtAdapter, LibvirtUri};
 use quorate_adapter_contract::{Owner, ProviderAdapter as _, ProviderInstance, labels};
 use quorate_manifest::manifest;
@@ -23,16 +24,31 @@ use std::time::Duration;
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ9bZb1J2mTQ0pG2p7M1c1dT4d6nUdQGq7tE0sQ0o4xY q";
 
+pub(super) fn owner(cluster: &str, uid: u64) -> Owner {
+    Owner {
+        cluster: cluster.to_owned(),
+        uid,
+        provider: "a".to_owned(),
+    }
+}
+
+/// The metadata of a resource of the cluster `shop`, without notes.
+pub(super) fn sample_metadata(id: &str, kind: Kind) -> LibvirtMetadata {
+    LibvirtMetadata::new(labels::OwnershipLabels {
+        owner: owner("shop", 7),
+        id: ResourceId::new(id),
+        kind,
+        fingerprint: 0xfeed,
+        key: IdempotencyKey(2),
+    })
+}
+
 /// Each test and each run uses its own cluster name.
 pub(super) fn instance(cluster: &str, uid: u64, endpoint: &str) -> ProviderInstance {
     let provider = json!({"name": "lab", "type": "libvirt", "endpoint": endpoint});
     let provider: manifest::Provider = serde_json::from_value(provider).expect("a provider");
     ProviderInstance {
-        owner: Owner {
-            cluster: cluster.to_owned(),
-            uid,
-            provider: "a".to_owned(),
-        },
+        owner: owner(cluster, uid),
         ssh_keys: vec![KEY.to_owned()],
         ..ProviderInstance::new(cluster, uid, provider, None)
     }
@@ -66,9 +82,14 @@ pub(super) fn firewall(cluster: &str, public_ports: &[u16]) -> Arc<Resource> {
 }
 
 pub(super) fn machine(cluster: &str, number: usize, size: &str, image: &str) -> Arc<Resource> {
-    let spec = ResourceSpec::Machine {
-        region: "r1".to_owned(),
-        zone: "r1".to_owned(),
+    let spec = machine_spec("r1", size, image);
+    resource(format!("{cluster}/w/{number}"), spec)
+}
+
+fn machine_spec(region: &str, size: &str, image: &str) -> ResourceSpec {
+    ResourceSpec::Machine {
+        region: region.to_owned(),
+        zone: region.to_owned(),
         machine_type: size.to_owned(),
         image: image.to_owned(),
         spot: false,
@@ -76,8 +97,7 @@ pub(super) fn machine(cluster: &str, number: usize, size: &str, image: &str) -> 
         roles: Vec::new(),
         existing: None,
         creation: Default::default(),
-    };
-    resource(format!("{cluster}/w/{number}"), spec)
+    }
 }
 
 pub(super) fn call(verb: Verb, resource: &Arc<Resource>, key: u64) -> Call {
@@ -141,33 +161,17 @@ pub(super) fn sample<'a>(
         machine(cluster, 1, "1x128MiB", image),
         machine(cluster, 2, "1x128MiB", image),
     ];
-    let nowhere = ResourceSpec::Machine {
-        region: "nowhere".to_owned(),
-        zone: "nowhere".to_owned(),
-        machine_type: "1x128MiB".to_owned(),
-        image: image.to_owned(),
-        spot: false,
-        system_disk_gib: None,
-        roles: Vec::new(),
-        existing: None,
-        creation: Default::default(),
-    };
+    let nowhere = machine_spec("nowhere", "1x128MiB", image);
+    let nowhere = resource(format!("{cluster}/w/9"), nowhere);
     ConformanceSample {
         cluster: ResourceId::new(cluster),
-        owner: Owner {
-            cluster: cluster.to_owned(),
-            uid: 1,
-            provider: "a".to_owned(),
-        },
+        owner: owner(cluster, 1),
         adapter_id: AdapterId::Provider(Arc::from("lab")),
         updates: vec![firewall(cluster, &[80, 443])],
         in_use: vec![resources[0].id.clone()],
         refused: vec![
             (machine(cluster, 8, "cx22", image), ErrorClass::Invalid),
-            (
-                resource(format!("{cluster}/w/9"), nowhere),
-                ErrorClass::NotFound,
-            ),
+            (nowhere, ErrorClass::NotFound),
         ],
         other_owner: Some((other, resources.clone())),
         switch_off: Some(switch_off(

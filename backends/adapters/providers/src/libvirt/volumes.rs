@@ -3,7 +3,7 @@
 use super::error_class::disk_error;
 use super::error_while;
 use super::metadata::{machine_dir_name, owner_dir_name};
-use super::session::{HypervisorSession, LibvirtObject, VolumeRef};
+use super::session::{HypervisorSession, LibvirtObject};
 use super::uri::LibvirtHost;
 use super::xml::{XmlElement, element};
 use quorate_adapter_contract::Owner;
@@ -180,15 +180,10 @@ pub(super) async fn remove(
     refreshed.map_err(error_while(&format!("reading the pool {}", pool.name)))?;
     for name in [disk, seed] {
         let action = format!("deleting the volume {name}");
-        let found: Option<VolumeRef> = session
-            .volume(pool, name)
-            .await
-            .map_err(error_while(&action))?;
-        if let Some(volume) = found {
-            session
-                .delete_volume(&volume)
-                .await
-                .map_err(error_while(&action))?;
+        let found = session.volume(pool, name).await;
+        if let Some(volume) = found.map_err(error_while(&action))? {
+            let deleted = session.delete_volume(&volume).await;
+            deleted.map_err(error_while(&action))?;
         }
     }
     Ok(())
@@ -200,11 +195,7 @@ mod tests {
 
     #[test]
     fn machine_dir_of_finds_the_machine_of_a_volume() {
-        let owner = Owner {
-            cluster: "shop".to_owned(),
-            uid: 7,
-            provider: "a".to_owned(),
-        };
+        let owner = crate::libvirt::tests::owner("shop", 7);
         let (disk, seed) = names(&owner, &ResourceId::new("shop/w/1"));
         for name in [&disk, &seed] {
             assert_eq!(
@@ -230,10 +221,7 @@ mod tests {
         head.extend((30_u64 << 30).to_be_bytes());
         std::fs::write(path("a"), &head).unwrap();
         std::fs::write(path("b"), [0; 512]).unwrap();
-        let (a, b) = (
-            image_from_file(&path("a")).unwrap(),
-            image_from_file(&path("b")).unwrap(),
-        );
+        let [a, b] = ["a", "b"].map(|name| image_from_file(&path(name)).unwrap());
         assert_eq!((a.format.as_str(), a.size), ("qcow2", 30 << 30));
         assert_eq!((b.format.as_str(), b.size), ("raw", 512));
         let capacity = |image: &VolumeImage, gib| {

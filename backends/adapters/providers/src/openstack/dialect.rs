@@ -63,10 +63,5 @@ pub(super) fn next_page(body: &Value) -> Option<QueryPairs> {
     let link = next.find_map(|link| link["href"].as_str());
     let (_, query) = link.or(body["next"].as_str())?.split_once('?')?;
     let url = Url::parse(&format!("http://page/?{query}")).ok()?;
-    let pairs = url.query_pairs();
-    Some(
-        pairs
-            .map(|(name, value)| (name.into(), value.into()))
-            .collect(),
-    )
+    Some(url.query_pairs().into_owned().collect())
 }

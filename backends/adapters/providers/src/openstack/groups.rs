@@ -235,11 +235,8 @@ fn missing_rules_change(
 ) -> Option<ApiChange> {
     let missing = desired.iter().filter(|rule| !existing.contains_key(*rule));
     let missing: Vec<_> = missing.map(|rule| rule.request(group_id)).collect();
-    (!missing.is_empty()).then(|| ApiChange {
-        method: Method::POST,
-        path: "/security-group-rules".to_owned(),
-        body: json!({ "security_group_rules": missing }),
-    })
+    let path = "/security-group-rules".to_owned();
+    (!missing.is_empty()).then(|| ApiChange::post(path, json!({ "security_group_rules": missing })))
 }
 
 /// Returns the requests that update a group. Rules are added before any are removed.
@@ -254,18 +251,12 @@ pub(super) fn changes(
         .into_iter()
         .collect();
     let surplus = existing.iter().filter(|(rule, _)| !rules.contains(*rule));
-    changes.extend(surplus.map(|(_, id)| ApiChange {
-        method: Method::DELETE,
-        path: format!("/security-group-rules/{id}"),
-        body: Value::Null,
-    }));
+    changes.extend(surplus.map(|(_, id)| ApiChange::delete(format!("/security-group-rules/{id}"))));
     let description = labels::encode_word(desired.labels);
     if group.description != description {
-        changes.push(ApiChange {
-            method: Method::PUT,
-            path: format!("/security-groups/{}", group.id),
-            body: json!({"security_group": {"description": description}}),
-        });
+        let path = format!("/security-groups/{}", group.id);
+        let body = json!({"security_group": {"description": description}});
+        changes.push(ApiChange::put(path, body));
     }
     Ok(changes)
 }

@@ -5,7 +5,6 @@
 use super::responses::Server;
 use crate::cloud::{ApiChange, PowerOptions, PowerRequest};
 use quorate_model::call::MachineState;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 /// The tasks that end with a running server.
@@ -58,11 +57,7 @@ pub(super) fn state(server: &Server, has_addresses: bool) -> MachineState {
 
 pub(super) fn options(server: &Server) -> PowerOptions {
     let request = |body: Value, permission| PowerRequest {
-        change: ApiChange {
-            method: Method::POST,
-            path: format!("/servers/{}/action", server.id),
-            body,
-        },
+        change: ApiChange::post(format!("/servers/{}/action", server.id), body),
         permission,
     };
     let start = |action: &str, policy| PowerOptions::Off(request(json!({ action: null }), policy));

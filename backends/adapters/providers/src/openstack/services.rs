@@ -11,7 +11,6 @@ use quorate_vendor_http::http::{
     ApiBody, ApiClient, ApiTimeouts, Authorize, ExpiringToken, FetchedToken, HttpRequest,
     Identified, SecretsInBody, TokenSource, WithHeader, typed_field,
 };
-use reqwest::Method;
 use reqwest::header::{HeaderName, HeaderValue};
 use serde::Deserialize;
 use serde_json::Value;
@@ -95,11 +94,7 @@ impl TokenSource for Keystone {
 }
 
 fn login_request(body: &Value) -> HttpRequest<'_> {
-    HttpRequest {
-        body: ApiBody::Json(body),
-        mutates: false,
-        ..HttpRequest::change(Method::POST, "/auth/tokens")
-    }
+    HttpRequest::read_by_post("/auth/tokens", ApiBody::Json(body))
 }
 
 /// Gets the project's ID from Keystone, because the settings may have only its name or an application credential.

@@ -67,12 +67,9 @@ fn next_page_reads_the_links_of_each_service() {
 }
 
 fn user(variables: &[(&str, &str)], home: Option<&Path>) -> UserEnvironment {
-    let pairs = variables.iter();
     UserEnvironment {
-        variables: pairs
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .collect(),
         home: home.map(Path::to_owned),
+        ..UserEnvironment::from_variables(variables)
     }
 }
 

@@ -205,15 +205,13 @@ fn azure_meters(filter: &str, next_page: bool) -> Value {
     let disk =
         |product: &str, name: &str, price, since| meter(product, "P4 LRS", name, price, since);
     let linux = "Virtual Machines Dsv5 Series";
+    let windows = "Virtual Machines Dsv5 Series Windows";
+    let cloud_services = "Dsv5 Series Cloud Services";
+    let managed = "Premium SSD Managed Disks";
     let (items, next) = if filter.ends_with("skuName eq 'P4 LRS'") {
         let disks = vec![
-            disk("Premium SSD Managed Disks", "P4 LRS Disk", 5.5, "2020"),
-            disk(
-                "Premium SSD Managed Disks",
-                "P4 LRS Disk Mount",
-                0.3,
-                "2021",
-            ),
+            disk(managed, "P4 LRS Disk", 5.5, "2020"),
+            disk(managed, "P4 LRS Disk Mount", 0.3, "2021"),
             disk("Premium Page Blob", "P4 LRS Disk", 7.0, "2021"),
         ];
         (disks, None)
@@ -230,18 +228,8 @@ fn azure_meters(filter: &str, next_page: bool) -> Value {
             machine(linux, "Standard_D2s_v5", 0.12, "2020"),
             machine(linux, "Standard_D2s_v5", 0.13, "2999"),
             machine(linux, "Standard_D2s_v5 Low Priority", 0.03, "2023"),
-            machine(
-                "Virtual Machines Dsv5 Series Windows",
-                "Standard_D2s_v5",
-                0.2,
-                "2023",
-            ),
-            machine(
-                "Dsv5 Series Cloud Services",
-                "Standard_D2s_v5",
-                0.21,
-                "2023",
-            ),
+            machine(windows, "Standard_D2s_v5", 0.2, "2023"),
+            machine(cloud_services, "Standard_D2s_v5", 0.21, "2023"),
         ];
         (
             machines,

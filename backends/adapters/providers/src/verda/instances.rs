@@ -149,11 +149,10 @@ async fn request_instance(
 
 pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let request = |action: &str| PowerRequest {
-        change: ApiChange {
-            method: Method::PUT,
-            path: INSTANCES.to_owned(),
-            body: json!({"id": [machine.id], "action": action}),
-        },
+        change: ApiChange::put(
+            INSTANCES.to_owned(),
+            json!({"id": [machine.id], "action": action}),
+        ),
         permission: "cloud-api-v1",
     };
     let Instance { status, .. } = machine.read()?;

@@ -8,7 +8,6 @@ use quorate_vendor_http::http::{
     TokenSource, typed_field,
 };
 use quorate_vendor_http::{UserEnvironment, ini};
-use reqwest::Method;
 use reqwest::header::AUTHORIZATION;
 use serde::Deserialize;
 use serde_json::json;
@@ -29,11 +28,6 @@ struct ClientCredentials {
 const FORMAT_FIX: &str = "use a JSON object with `clientid` and `clientsecret`, or a profile with \
      `verda_client_id` and `verda_client_secret`; VERDA_PROFILE selects the profile";
 
-fn problem(what: String, fix: &str) -> PreflightProblem {
-    let fix = fix.to_owned();
-    PreflightProblem { what, fix }
-}
-
 /// Returns the credentials as JSON: from the text that the manifest names, from the environment, or
 /// from the file of Verda's CLI.
 pub(super) fn find_credentials(
@@ -52,7 +46,10 @@ pub(super) fn find_credentials(
         }
         (None, _) => {
             let what = "only one of VERDA_CLIENT_ID and VERDA_CLIENT_SECRET is set";
-            return Err(problem(what.to_owned(), "set both variables, or neither"));
+            return Err(PreflightProblem::new(
+                what,
+                "set both variables, or neither",
+            ));
         }
     };
     let Some(text) = text else { return Ok(None) };
@@ -87,7 +84,7 @@ fn profile_json(text: &str, name: &str) -> Result<String, PreflightProblem> {
     let [Some(id), Some(secret), url] = keys.map(|key| settings.get(key).map(|it| unquoted(it)))
     else {
         let what = format!("the credentials for Verda have no complete profile `{name}`");
-        return Err(problem(what, FORMAT_FIX));
+        return Err(PreflightProblem::new(what, FORMAT_FIX));
     };
     Ok(json!({"clientid": id, "clientsecret": secret, "baseurl": url}).to_string())
 }
@@ -101,12 +98,12 @@ pub(super) fn client(
     let name = &instance.provider.name;
     let Some(text) = &instance.secret else {
         let what = format!("{name}: no credentials for Verda");
-        return Err(problem(what, DIALECT.token_fix));
+        return Err(PreflightProblem::new(what, DIALECT.token_fix));
     };
     // The parser's message could quote the secret.
     let Ok(credentials) = serde_json::from_str::<ClientCredentials>(text.reveal()) else {
         let what = format!("{name}: the credentials for Verda are malformed or incomplete");
-        return Err(problem(what, FORMAT_FIX));
+        return Err(PreflightProblem::new(what, FORMAT_FIX));
     };
     let endpoint = endpoint.or(credentials.baseurl).filter(|it| !it.is_empty());
     let endpoint = endpoint.as_deref().unwrap_or(ENDPOINT).trim();
@@ -136,10 +133,8 @@ impl TokenSource for VerdaLogin {
                 "client_secret": self.secret.reveal(),
             });
             let request = HttpRequest {
-                body: ApiBody::Json(&body),
-                mutates: false,
                 has_secret_response: true,
-                ..HttpRequest::change(Method::POST, "/oauth2/token")
+                ..HttpRequest::read_by_post("/oauth2/token", ApiBody::Json(&body))
             };
             let response = self.api.send(request).await?.body;
             Ok(ExpiringToken {

@@ -163,10 +163,7 @@ pub fn profile_credentials(
 }
 
 fn problem(what: String) -> PreflightProblem {
-    PreflightProblem {
-        what,
-        fix: KEY_FIX.to_owned(),
-    }
+    PreflightProblem::new(what, KEY_FIX)
 }
 
 /// Returns the selected profile. Like version 2 of the AWS CLI, it prefers `AWS_PROFILE` if both variables are set.

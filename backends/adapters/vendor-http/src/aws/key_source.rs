@@ -164,10 +164,7 @@ mod tests {
 
     #[test]
     fn key_is_renewed_early_and_outlasts_a_failure_while_it_is_valid() {
-        let problem = PreflightProblem {
-            what: "it fails".to_owned(),
-            fix: "log in".to_owned(),
-        };
+        let problem = PreflightProblem::new("it fails", "log in");
         let mut cache = CachedKey::new(Ok(key("first", 3_600)), 0);
         assert_eq!(cache.renew_at, Some(3_000));
         cache.update(Ok(key("first", 3_600)), 3_000);

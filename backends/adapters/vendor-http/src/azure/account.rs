@@ -137,10 +137,7 @@ impl AzureCredentials {
 }
 
 fn problem(what: String) -> PreflightProblem {
-    PreflightProblem {
-        what,
-        fix: DIALECT.token_fix.to_owned(),
-    }
+    PreflightProblem::new(what, DIALECT.token_fix)
 }
 
 /// Returns the complete credentials as a JSON object. `configured` is such an object, or a bare client secret. Missing
@@ -297,11 +294,7 @@ mod tests {
     use serde_json::{Value, json};
 
     fn user(variables: &[(&str, &str)]) -> UserEnvironment {
-        let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        UserEnvironment {
-            variables: variables.iter().map(pair).collect(),
-            home: None,
-        }
+        UserEnvironment::from_variables(variables)
     }
 
     #[test]

@@ -83,12 +83,7 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
 /// Each page links to the next one.
 fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = Url::parse(body["nextLink"].as_str()?).ok()?;
-    let pairs = next.query_pairs();
-    Some(
-        pairs
-            .map(|(name, value)| (name.into(), value.into()))
-            .collect(),
-    )
+    Some(next.query_pairs().into_owned().collect())
 }
 
 #[cfg(test)]

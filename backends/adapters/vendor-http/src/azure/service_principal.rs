@@ -7,7 +7,6 @@ use crate::http::{
 };
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
-use reqwest::Method;
 use serde_json::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -93,10 +92,8 @@ impl TokenSource for ServicePrincipal {
         Box::pin(async move {
             let form = self.token_form().await?;
             let request = HttpRequest {
-                body: ApiBody::Form(&form),
-                mutates: false,
                 action: Some("the request for a token"),
-                ..HttpRequest::change(Method::POST, &self.path)
+                ..HttpRequest::read_by_post(&self.path, ApiBody::Form(&form))
             };
             expiring_token(&self.api.send(request).await?.body)
         })

@@ -41,13 +41,6 @@ const PROJECT_FIX: &str =
 /// The field that names the project which is billed for requests. It does not determine where resources are.
 const QUOTA_PROJECT: &str = "quota_project_id";
 
-fn problem(what: String, fix: &str) -> PreflightProblem {
-    PreflightProblem {
-        what,
-        fix: fix.to_owned(),
-    }
-}
-
 /// Returns the credentials with their project. `configured` is the secret that the manifest refers to. Its project
 /// takes precedence over the environment's, because each provider may use a different project.
 ///
@@ -104,7 +97,7 @@ fn parse(text: &str) -> Result<Value, PreflightProblem> {
     // The parser's error might quote part of the key.
     serde_json::from_str(text).map_err(|_| {
         let what = "the credentials for Google Cloud are not valid JSON".to_owned();
-        problem(what, DIALECT.token_fix)
+        PreflightProblem::new(what, DIALECT.token_fix)
     })
 }
 
@@ -116,7 +109,7 @@ fn default_credentials(user: &UserEnvironment) -> Result<Option<String>, Preflig
     if let Some(path) = user.first_var(&["GOOGLE_APPLICATION_CREDENTIALS"]) {
         let text = fs::read_to_string(&path).map_err(|error| {
             let what = format!("GOOGLE_APPLICATION_CREDENTIALS names {path}: {error}");
-            problem(what, DIALECT.token_fix)
+            PreflightProblem::new(what, DIALECT.token_fix)
         })?;
         return Ok(Some(text));
     }
@@ -177,7 +170,7 @@ pub fn account_with_scopes(
     let secret = secret.map_or("", |secret| secret.reveal().trim());
     if secret.is_empty() {
         let what = format!("{provider}: no credentials for Google Cloud");
-        return Err(problem(what, DIALECT.token_fix));
+        return Err(PreflightProblem::new(what, DIALECT.token_fix));
     }
     let credentials = GoogleCredentials {
         provider,
@@ -186,7 +179,7 @@ pub fn account_with_scopes(
         simulated_endpoint: endpoint.filter(|endpoint| endpoint.starts_with("http://")),
     };
     let no_project = |_| {
-        problem(
+        PreflightProblem::new(
             format!("{provider}: no project is set for Google Cloud"),
             PROJECT_FIX,
         )
@@ -212,7 +205,7 @@ impl GoogleCredentials<'_> {
     fn problem(&self, what: &str) -> PreflightProblem {
         let provider = self.provider;
         let what = format!("{provider}: the credentials for Google Cloud {what}");
-        problem(what, DIALECT.token_fix)
+        PreflightProblem::new(what, DIALECT.token_fix)
     }
 
     /// Returns a required field.

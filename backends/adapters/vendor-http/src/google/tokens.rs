@@ -14,7 +14,6 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
-use reqwest::Method;
 use ring::signature::RsaKeyPair;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -93,10 +92,8 @@ pub(super) async fn request_token(
     let pairs = pairs.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let pairs: Vec<_> = pairs.collect();
     let request = HttpRequest {
-        body: ApiBody::Form(&pairs),
-        mutates: false,
         action: Some("the request for an access token"),
-        ..HttpRequest::change(Method::POST, "")
+        ..HttpRequest::read_by_post("", ApiBody::Form(&pairs))
     };
     let response = client.send(request).await?.body;
     let token = response["access_token"].as_str().ok_or_else(|| {

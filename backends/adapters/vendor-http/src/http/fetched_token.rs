@@ -150,7 +150,6 @@ mod tests {
     use super::*;
     use crate::http::{ApiBody, ApiClient, ApiTimeouts, HttpRequest, SecretsInBody};
     use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-    use reqwest::Method;
     use serde_json::json;
     use std::sync::Arc;
 
@@ -162,11 +161,7 @@ mod tests {
         fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
             Box::pin(async move {
                 let form = [("client_secret".to_owned(), PASSWORD.to_owned())];
-                let request = HttpRequest {
-                    body: ApiBody::Form(&form),
-                    mutates: false,
-                    ..HttpRequest::change(Method::POST, "/token")
-                };
+                let request = HttpRequest::read_by_post("/token", ApiBody::Form(&form));
                 let response = self.0.send(request).await?;
                 Ok(ExpiringToken {
                     token: Secret::new(response.body["access_token"].as_str().unwrap()),

@@ -52,6 +52,16 @@ impl<'a> HttpRequest<'a> {
         }
     }
 
+    /// Creates a POST request that changes nothing, such as a search or a login.
+    #[must_use]
+    pub fn read_by_post(path: &'a str, body: ApiBody<'a>) -> Self {
+        Self {
+            method: Method::POST,
+            body,
+            ..Self::read(path)
+        }
+    }
+
     /// Creates a mutating request.
     #[must_use]
     pub fn change(method: Method, path: &'a str) -> Self {

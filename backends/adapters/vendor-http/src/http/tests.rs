@@ -168,20 +168,14 @@ async fn a_throttled_request_says_how_long_to_wait() {
             ("RateLimit-Reset", "3600".to_owned()),
         ]
     };
-    let fake =
-        FakeHttpServer::start(
-            move |request: &ReceivedRequest| match request.path.as_str() {
-                "/v1/fine" => FakeReaction::Respond(200, limits("3599"), "{}".to_owned()),
-                "/v1/full" => FakeReaction::Respond(429, limits("0"), String::new()),
-                "/v1/wait" => {
-                    FakeReaction::Respond(429, vec![("retry-after", "7".to_owned())], String::new())
-                }
-                _ => {
-                    FakeReaction::Respond(503, vec![("retry-after", "9".to_owned())], String::new())
-                }
-            },
-        )
-        .await;
+    let retry_after = |seconds: &str| vec![("retry-after", seconds.to_owned())];
+    let fake = FakeHttpServer::start(move |request| match request.path.as_str() {
+        "/v1/fine" => FakeReaction::Respond(200, limits("3599"), "{}".to_owned()),
+        "/v1/full" => FakeReaction::Respond(429, limits("0"), String::new()),
+        "/v1/wait" => FakeReaction::Respond(429, retry_after("7"), String::new()),
+        _ => FakeReaction::Respond(503, retry_after("9"), String::new()),
+    })
+    .await;
     let api = client_at(&fake.url());
     assert_eq!(api.rate_limit(), None);
     api.get("/fine", &[]).await.unwrap();
@@ -238,7 +232,7 @@ async fn list_refuses_endless_and_malformed_listings() {
         assert!(fake.requests().len() <= 2, "{body}");
     }
     // Something else responded, perhaps a proxy, so the next attempt may succeed.
-    let page = || FakeReaction::Respond(200, Vec::new(), "<html>".to_owned());
+    let page = || FakeReaction::text(200, "<html>");
     let fake = FakeHttpServer::start(move |_| page()).await;
     let expected = (ErrorClass::Retryable, ErrorClass::Unknown);
     assert_eq!(classes(&client_at(&fake.url())).await, expected);
@@ -247,7 +241,7 @@ async fn list_refuses_endless_and_malformed_listings() {
 /// The whole body would be valid JSON.
 #[tokio::test]
 async fn an_oversized_response_is_not_read_to_its_end() {
-    let huge = || FakeReaction::Respond(200, Vec::new(), " ".repeat(9 << 20) + "{}");
+    let huge = || FakeReaction::text(200, " ".repeat(9 << 20) + "{}");
     let fake = FakeHttpServer::start(move |_| huge()).await;
     let (read, change) = read_and_change_errors(&client_at(&fake.url())).await;
     let found = (read.class, change.class);

@@ -2,7 +2,7 @@
 
 use super::simulated::{SimulatedZone, text};
 use super::{KEY, ZONE, adapter};
-use crate::{call, record};
+use crate::{call, record, send_call};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::{Resource, ResourceSpec};
@@ -86,7 +86,7 @@ async fn each_address_has_one_check_as_long_as_the_manifest_asks_for_it() {
     let send = async |verb, name, machines: &[u8], by_provider: bool| {
         let plain = record(name, ZONE, 60, machines);
         let resource = if by_provider { checked(&plain) } else { plain };
-        ours.call(&call(verb, &resource, true)).await.map(drop)
+        send_call(&ours, verb, &resource).await.map(drop)
     };
     send(Verb::Create, API, &[1, 2], false).await.unwrap();
     send(Verb::Create, WWW, &[1], true).await.unwrap();
@@ -114,9 +114,9 @@ async fn only_checked_names_need_the_permission_for_checks() {
     let ours = adapter(&zone.serve(), 1);
     let plain = record(WWW, ZONE, 60, &[1]);
     for verb in [Verb::Create, Verb::Update, Verb::Delete] {
-        ours.call(&call(verb, &plain, true)).await.unwrap();
+        send_call(&ours, verb, &plain).await.unwrap();
     }
-    let refused = ours.call(&call(Verb::Create, &checked(&plain), true)).await;
+    let refused = send_call(&ours, Verb::Create, &checked(&plain)).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Auth);
 }
 
@@ -129,7 +129,7 @@ async fn a_name_stays_while_its_checks_cannot_be_deleted() {
     ours.call(&create).await.unwrap();
     zone.forbids_checks.store(true, Ordering::Relaxed);
     for verb in [Verb::Update, Verb::Delete] {
-        let refused = ours.call(&call(verb, &plain, true)).await;
+        let refused = send_call(&ours, verb, &plain).await;
         assert_eq!(refused.unwrap_err().class, ErrorClass::Auth);
         assert_eq!(checks(&zone), ["TCP 192.0.2.1:443"]);
     }

@@ -30,12 +30,8 @@ pub(super) fn text(set: &XmlElement, name: &str) -> String {
 }
 
 pub(super) fn record_key(name: &str, kind: &str, identifier: &str) -> RecordKey {
-    let labels = name.trim_end_matches('.').rsplit('.');
-    (
-        labels.map(str::to_owned).collect(),
-        kind.to_owned(),
-        identifier.to_owned(),
-    )
+    let labels = name.trim_end_matches('.').rsplit('.').map(str::to_owned);
+    (labels.collect(), kind.to_owned(), identifier.to_owned())
 }
 
 fn is_signed(request: &ReceivedRequest) -> bool {
@@ -46,12 +42,14 @@ fn is_signed(request: &ReceivedRequest) -> bool {
     })
 }
 
+fn forbidden(code: &str) -> Response {
+    let error = element("Error").with_children([element("Code").with_text(code)]);
+    (403, element("ErrorResponse").with_children([error]).write())
+}
+
 fn zones(request: &ReceivedRequest) -> Response {
     if !is_signed(request) {
-        let error =
-            element("Error").with_children([element("Code").with_text("InvalidClientTokenId")]);
-        let response = element("ErrorResponse").with_children([error]);
-        return (403, response.write());
+        return forbidden("InvalidClientTokenId");
     }
     let zone = |id: &str, private: bool| {
         let private = element("PrivateZone").with_text(private);
@@ -103,10 +101,8 @@ fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Response {
     for change in &batch.at("ChangeBatch/Changes").unwrap().children {
         let set = change.at("ResourceRecordSet").unwrap();
         let (name, kind) = (text(set, "Name"), text(set, "Type"));
-        let (key, action) = (
-            record_key(&name, &kind, &text(set, "SetIdentifier")),
-            text(change, "Action"),
-        );
+        let key = record_key(&name, &kind, &text(set, "SetIdentifier"));
+        let action = text(change, "Action");
         let check = set.at("HealthCheckId").filter(|_| action == "CREATE");
         assert!(check.is_none_or(|id| zone.checks.lock().unwrap().contains_key(&id.text)));
         let has_other_policy = new.keys().any(|(name, kind, identifier)| {
@@ -148,8 +144,7 @@ fn health_check(id: &str, request: &XmlElement) -> XmlElement {
 /// Returns pages of two health checks.
 fn list_checks(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Response {
     if zone.forbids_checks.load(Ordering::Relaxed) {
-        let error = element("Error").with_children([element("Code").with_text("AccessDenied")]);
-        return (403, element("ErrorResponse").with_children([error]).write());
+        return forbidden("AccessDenied");
     }
     let checks = zone.checks.lock().unwrap();
     let mut rest = checks.range(query.get("marker").cloned().unwrap_or_default()..);

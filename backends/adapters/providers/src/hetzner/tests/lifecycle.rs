@@ -5,30 +5,20 @@ use crate::hetzner::servers::group_name;
 
 #[tokio::test]
 async fn create_makes_a_server_with_network_firewall_group_and_key() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     let store = project.store.lock().unwrap();
+    let first = |collection: &str| store.objects_in(collection)[0].clone();
     let [server] = store.objects_in("servers") else {
         panic!("one server");
     };
-    let network = &store.objects_in("networks")[0];
+    let network = first("networks");
     assert_eq!(network["subnets"][0]["network_zone"], "eu-central");
     assert_eq!(server["networks"], json!([network["id"]]));
-    assert_eq!(
-        server["placement_group"],
-        store.objects_in("placement_groups")[0]["id"]
-    );
-    assert_eq!(
-        server["ssh_keys"],
-        json!([store.objects_in("ssh_keys")[0]["name"]])
-    );
-    assert_eq!(
-        server["firewalls"][0]["firewall"],
-        store.objects_in("firewalls")[0]["id"]
-    );
+    assert_eq!(server["placement_group"], first("placement_groups")["id"]);
+    assert_eq!(server["ssh_keys"], json!([first("ssh_keys")["name"]]));
+    assert_eq!(server["firewalls"][0]["firewall"], first("firewalls")["id"]);
     // The firewall's label selector matches the server, too.
-    let selector = &store.objects_in("firewalls")[0]["apply_to"][0]["label_selector"]["selector"];
+    let selector = &first("firewalls")["apply_to"][0]["label_selector"]["selector"];
     assert!(selects(selector.as_str().unwrap(), server), "{selector}");
     // The user data has the private host key, and a label has the public key.
     let boot = server["user_data"].as_str().unwrap();
@@ -40,12 +30,10 @@ async fn create_makes_a_server_with_network_firewall_group_and_key() {
 
 #[tokio::test]
 async fn create_is_idempotent_by_key() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     for resource in [network("10.0.0.0/24"), firewall(&[80, 443]), machine(1)] {
-        let again = observed(adapter.call(&call(Verb::Create, &resource)).await);
-        let shown = observed(adapter.call(&call(Verb::Await, &resource)).await);
+        let again = observed(send_call(&adapter, Verb::Create, &resource).await);
+        let shown = observed(send_call(&adapter, Verb::Await, &resource).await);
         assert_eq!(again, shown);
         assert_eq!(again.fingerprint, resource.spec.fingerprint());
         let mut other = call(Verb::Create, &resource);
@@ -64,13 +52,13 @@ async fn resources_of_other_clusters_are_left_alone() {
     let before = project.count_all();
     assert_eq!(listed(&ours).await, []);
     for resource in [machine(1), firewall(&[80, 443]), network("10.0.0.0/24")] {
-        let described = ours.call(&call(Verb::Await, &resource)).await;
+        let described = send_call(&ours, Verb::Await, &resource).await;
         assert_eq!(described, Ok(Reply::Absent));
-        let deleted = ours.call(&call(Verb::Delete, &resource)).await;
+        let deleted = send_call(&ours, Verb::Delete, &resource).await;
         assert_eq!(deleted, Ok(Reply::Done));
-        let updated = ours.call(&call(Verb::Update, &resource)).await;
+        let updated = send_call(&ours, Verb::Update, &resource).await;
         assert_eq!(class(&updated), ErrorClass::NotFound);
-        let created = ours.call(&call(Verb::Create, &resource)).await;
+        let created = send_call(&ours, Verb::Create, &resource).await;
         assert_eq!(class(&created), ErrorClass::Exists, "{}", resource.id);
     }
     assert_eq!(project.count_all(), before);
@@ -89,10 +77,8 @@ async fn two_instances_in_one_project_list_only_their_own() {
 
 #[tokio::test]
 async fn delete_removes_everything_in_order() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
-    let delete = async |resource: &Arc<Resource>| adapter.call(&call(Verb::Delete, resource)).await;
+    let (project, adapter) = FakeProject::with_machine().await;
+    let delete = async |resource: &Arc<Resource>| send_call(&adapter, Verb::Delete, resource).await;
     let (net, fw, server) = (network("10.0.0.0/24"), firewall(&[80, 443]), machine(1));
     assert_eq!(class(&delete(&net).await), ErrorClass::Busy);
     assert_eq!(
@@ -110,9 +96,7 @@ async fn delete_removes_everything_in_order() {
 
 #[tokio::test]
 async fn delete_refuses_a_firewall_in_use() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     let holders = [
         json!([{"type": "server", "server": {"id": 1}}]),
         json!([{
@@ -122,14 +106,10 @@ async fn delete_refuses_a_firewall_in_use() {
         }]),
     ];
     for holder in holders {
-        project.with(|store| {
-            store.alter("firewalls", |firewall| {
-                firewall["applied_to"] = holder.clone()
-            });
+        project.alter("firewalls", |firewall| {
+            firewall["applied_to"] = holder.clone()
         });
-        let deleted = adapter
-            .call(&call(Verb::Delete, &firewall(&[80, 443])))
-            .await;
+        let deleted = send_call(&adapter, Verb::Delete, &firewall(&[80, 443])).await;
         assert_eq!(class(&deleted), ErrorClass::Busy);
         assert_eq!(project.count("firewalls"), 1);
     }
@@ -137,9 +117,7 @@ async fn delete_refuses_a_firewall_in_use() {
 
 #[tokio::test]
 async fn leftovers_of_a_network_are_listed_as_that_network() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     project.with(|store| {
         for many in ["networks", "servers", "firewalls"] {
             store.objects.remove(many);
@@ -158,12 +136,12 @@ async fn leftovers_of_a_network_are_listed_as_that_network() {
     );
     assert_ne!(list[0].fingerprint, net.spec.fingerprint());
     // An update recreates the network, and a deletion removes the leftovers.
-    observed(adapter.call(&call(Verb::Update, &net)).await);
+    observed(send_call(&adapter, Verb::Update, &net).await);
     assert_eq!(
         listed(&adapter).await[0].fingerprint,
         net.spec.fingerprint()
     );
-    let deleted = adapter.call(&call(Verb::Delete, &net)).await;
+    let deleted = send_call(&adapter, Verb::Delete, &net).await;
     assert_eq!(deleted, Ok(Reply::Done));
     assert_eq!(project.count_all(), 0);
 }
@@ -176,14 +154,10 @@ async fn an_existing_ssh_key_is_reused_and_kept() {
     let theirs = json!({"id": 99, "name": "my key", "public_key": bare, "labels": {}});
     project.store.lock().unwrap().insert("ssh_keys", theirs);
     project.create_all(&adapter).await;
-    project.with(|store| {
-        assert_eq!(
-            store.objects_in("servers")[0]["ssh_keys"],
-            json!(["my key"])
-        );
-    });
+    let servers = project.objects_in("servers");
+    assert_eq!(servers[0]["ssh_keys"], json!(["my key"]));
     for resource in [machine(1), firewall(&[80, 443]), network("10.0.0.0/24")] {
-        let deleted = adapter.call(&call(Verb::Delete, &resource)).await;
+        let deleted = send_call(&adapter, Verb::Delete, &resource).await;
         assert_eq!(deleted, Ok(Reply::Done));
     }
     assert_eq!((project.count_all(), project.count("ssh_keys")), (1, 1));
@@ -191,23 +165,19 @@ async fn an_existing_ssh_key_is_reused_and_kept() {
 
 #[tokio::test]
 async fn update_restores_a_changed_firewall() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     let observe =
-        async |desired: &Arc<Resource>| observed(adapter.call(&call(Verb::Await, desired)).await);
-    project.with(|store| {
-        store.alter("firewalls", |firewall| {
-            firewall["rules"] = json!([]);
-            firewall["applied_to"] = json!([]);
-            firewall["labels"]["theirs"] = json!("kept");
-        });
+        async |desired: &Arc<Resource>| observed(send_call(&adapter, Verb::Await, desired).await);
+    project.alter("firewalls", |firewall| {
+        firewall["rules"] = json!([]);
+        firewall["applied_to"] = json!([]);
+        firewall["labels"]["theirs"] = json!("kept");
     });
     let desired = firewall(&[443]);
     let rules = FirewallRules::of(&desired.spec).unwrap().to_text();
     assert_ne!(observe(&desired).await.fields["rules"], rules);
     for _ in 0..2 {
-        let updated = adapter.call(&call(Verb::Update, &desired)).await;
+        let updated = send_call(&adapter, Verb::Update, &desired).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
     let after = observe(&desired).await;
@@ -220,49 +190,35 @@ async fn update_restores_a_changed_firewall() {
         of_update, 3,
         "rules, servers, labels; and nothing the second time"
     );
-    let store = project.store.lock().unwrap();
-    assert_eq!(store.objects_in("firewalls")[0]["labels"]["theirs"], "kept");
-    assert_eq!(
-        store.objects_in("firewalls")[0]["applied_to"]
-            .as_array()
-            .unwrap()
-            .len(),
-        1
-    );
+    let firewalls = project.objects_in("firewalls");
+    assert_eq!(firewalls[0]["labels"]["theirs"], "kept");
+    assert_eq!(firewalls[0]["applied_to"].as_array().unwrap().len(), 1);
 }
 
 #[tokio::test]
 async fn update_restores_a_subnet_and_refuses_another_range() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, adapter) = FakeProject::with_machine().await;
     let desired = network("10.0.0.0/24");
-    project.with(|store| {
-        store.alter("networks", |network| network["subnets"] = json!([]));
-    });
-    let shown = observed(adapter.call(&call(Verb::Await, &desired)).await);
+    project.alter("networks", |network| network["subnets"] = json!([]));
+    let shown = observed(send_call(&adapter, Verb::Await, &desired).await);
     assert_ne!(shown.fields["cidr"], "10.0.0.0/24");
-    let updated = adapter.call(&call(Verb::Update, &desired)).await;
+    let updated = send_call(&adapter, Verb::Update, &desired).await;
     assert_eq!(updated, Ok(Reply::Done));
-    let shown = observed(adapter.call(&call(Verb::Await, &desired)).await);
+    let shown = observed(send_call(&adapter, Verb::Await, &desired).await);
     assert_eq!(shown.fields["cidr"], "10.0.0.0/24");
-    let moved = adapter
-        .call(&call(Verb::Update, &network("10.9.0.0/24")))
-        .await;
+    let moved = send_call(&adapter, Verb::Update, &network("10.9.0.0/24")).await;
     assert_eq!(class(&moved), ErrorClass::Invalid);
     let larger = machine_of(1, "fsn1", "cx33", "debian-12");
-    let changed = adapter.call(&call(Verb::Update, &larger)).await;
+    let changed = send_call(&adapter, Verb::Update, &larger).await;
     assert_eq!(class(&changed), ErrorClass::Invalid);
 }
 
 #[tokio::test]
 async fn a_renamed_server_is_found_by_its_labels() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
-    project.with(|store| store.alter("servers", |server| server["name"] = json!("pet")));
-    observed(adapter.call(&call(Verb::Await, &machine(1))).await);
-    let deleted = adapter.call(&call(Verb::Delete, &machine(1))).await;
+    let (project, adapter) = FakeProject::with_machine().await;
+    project.alter("servers", |server| server["name"] = json!("pet"));
+    observed(send_call(&adapter, Verb::Await, &machine(1)).await);
+    let deleted = send_call(&adapter, Verb::Delete, &machine(1)).await;
     assert_eq!(deleted, Ok(Reply::Done));
     assert_eq!(project.count("servers"), 0);
 }

@@ -78,13 +78,8 @@ async fn preflight_of_a_good_manifest_only_reads() {
         machine(2),
     ];
     assert_eq!(problems_of(&project, &desired).await, []);
-    assert!(
-        project
-            .fake
-            .requests()
-            .iter()
-            .all(|request| request.method == "GET")
-    );
+    let requests = project.fake.requests();
+    assert!(requests.iter().all(|request| request.method == "GET"));
     // Existing machines cause no problem either, even if their type is no longer sold.
     project.create_all(&project.adapter(1)).await;
     project.store.lock().unwrap().objects.remove("server_types");
@@ -156,11 +151,8 @@ async fn preflight_finds_taken_names_and_changed_ranges() {
         taken.iter().all(|it| it.what.contains("taken")),
         "{taken:?}"
     );
-    let moved = project
-        .adapter(2)
-        .preflight(&[network("10.7.0.0/24")])
-        .await
-        .problems;
+    let owner = project.adapter(2);
+    let moved = owner.preflight(&[network("10.7.0.0/24")]).await.problems;
     assert!(
         moved[0].what.contains("10.0.0.0/24 and cannot change"),
         "{moved:?}"

@@ -25,30 +25,28 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     let snapshot = machine_of(9, "fsn1", "cx23", "4711");
     adapter.preflight(&[snapshot]).await;
     project.create_all(&adapter).await;
-    project.with(|store| {
-        store.alter("networks", |network| network["subnets"] = json!([]));
-        store.alter("firewalls", |firewall| firewall["applied_to"] = json!([]));
-    });
+    project.alter("networks", |network| network["subnets"] = json!([]));
+    project.alter("firewalls", |firewall| firewall["applied_to"] = json!([]));
     for resource in [network("10.0.0.0/24"), firewall(&[443])] {
-        let updated = adapter.call(&call(Verb::Update, &resource)).await;
+        let updated = send_call(&adapter, Verb::Update, &resource).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
-    project.with(|store| store.alter("servers", |server| server["status"] = json!("off")));
+    project.alter("servers", |server| server["status"] = json!("off"));
     for verb in [Verb::Start, Verb::Restart] {
         assert_eq!(
-            adapter.call(&call(verb, &desired[2])).await,
+            send_call(&adapter, verb, &desired[2]).await,
             Ok(Reply::Done)
         );
     }
     for verb in [Verb::Create, Verb::Delete] {
-        let outcome = adapter.call(&call(verb, &machine_with_disk(2))).await;
+        let outcome = send_call(&adapter, verb, &machine_with_disk(2)).await;
         outcome.unwrap();
     }
     listed(&adapter).await;
     adapter.owners().await.unwrap();
     for resource in desired.iter().rev() {
-        observed(adapter.call(&call(Verb::Await, resource)).await);
-        let deleted = adapter.call(&call(Verb::Delete, resource)).await;
+        observed(send_call(&adapter, Verb::Await, resource).await);
+        let deleted = send_call(&adapter, Verb::Delete, resource).await;
         assert_eq!(deleted, Ok(Reply::Done));
     }
     project.fake.requests()

@@ -5,9 +5,7 @@ use super::*;
 #[tokio::test]
 async fn create_maps_each_refusal_to_its_class() {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable, Unknown};
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
+    let (project, _) = FakeProject::with_machine().await;
     let table = [
         (401, "unauthorized", Auth),
         (403, "forbidden", Auth),
@@ -32,7 +30,7 @@ async fn create_maps_each_refusal_to_its_class() {
         // Use a new adapter, because one that has hit a rate limit would wait.
         let adapter = project.adapter(1);
         project.refuse("POST /servers", status, code);
-        let result = adapter.call(&call(Verb::Create, &machine(2))).await;
+        let result = send_call(&adapter, Verb::Create, &machine(2)).await;
         assert_eq!(class(&result), expected, "{status} {code}");
     }
     project.accept_all();
@@ -41,44 +39,34 @@ async fn create_maps_each_refusal_to_its_class() {
 
 #[tokio::test]
 async fn delete_reports_a_protected_or_locked_server() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
-    project.create_all(&adapter).await;
-    let id = project.store.lock().unwrap().objects_in("servers")[0]["id"].to_string();
+    let (project, adapter) = FakeProject::with_machine().await;
+    let id = project.objects_in("servers")[0]["id"].to_string();
     let request = format!("DELETE /servers/{id}");
     project.refuse(&request, 403, "protected");
-    let kept = adapter.call(&call(Verb::Delete, &machine(1))).await;
+    let kept = send_call(&adapter, Verb::Delete, &machine(1)).await;
     assert_eq!(class(&kept), ErrorClass::Invalid);
     let detail = kept.unwrap_err().detail;
     assert!(detail.contains("disable-protection"), "{detail}");
     project.refuse(&request, 423, "locked");
-    let kept = adapter.call(&call(Verb::Delete, &machine(1))).await;
+    let kept = send_call(&adapter, Verb::Delete, &machine(1)).await;
     assert_eq!(class(&kept), ErrorClass::Busy);
     project.refuse(&request, 404, "not_found");
-    let gone = adapter.call(&call(Verb::Delete, &machine(1))).await;
+    let gone = send_call(&adapter, Verb::Delete, &machine(1)).await;
     assert_eq!(gone, Ok(Reply::Done), "another process deleted it");
-    project.with(|store| {
-        store.alter("servers", |server| server["status"] = json!("deleting"));
-    });
+    project.alter("servers", |server| server["status"] = json!("deleting"));
     project.refuse(&request, 423, "locked");
-    let going = adapter.call(&call(Verb::Delete, &machine(1))).await;
+    let going = send_call(&adapter, Verb::Delete, &machine(1)).await;
     assert_eq!(going, Ok(Reply::Done), "its deletion is in progress");
 }
 
 #[tokio::test]
 async fn create_reports_an_action_that_failed_at_once() {
-    let project = FakeProject::start().await;
-    let adapter = project.adapter(1);
+    let (project, adapter) = FakeProject::with_machine().await;
     let error = json!({"code": "resource_unavailable", "message": "sold out"});
     let action = json!({"command": "create_server", "status": "error", "error": error});
-    project.create_all(&adapter).await;
-    project.with(|store| {
-        let response = json!({"server": {}, "action": action, "next_actions": []});
-        store
-            .refusals
-            .insert("POST /servers".to_owned(), (201, response));
-    });
-    let result = adapter.call(&call(Verb::Create, &machine(2))).await;
+    let response = json!({"server": {}, "action": action, "next_actions": []});
+    project.respond_with("POST /servers", 201, response);
+    let result = send_call(&adapter, Verb::Create, &machine(2)).await;
     assert_eq!(class(&result), ErrorClass::Capacity);
 }
 
@@ -90,14 +78,8 @@ async fn an_unreadable_response_has_an_unknown_outcome() {
         json!({}),
         json!({"network": {"id": 5, "name": "x", "ip_range": "y"}}),
     ] {
-        project.with(|store| {
-            store
-                .refusals
-                .insert("POST /networks".to_owned(), (201, response));
-        });
-        let result = adapter
-            .call(&call(Verb::Create, &network("10.0.0.0/24")))
-            .await;
+        project.respond_with("POST /networks", 201, response);
+        let result = send_call(&adapter, Verb::Create, &network("10.0.0.0/24")).await;
         assert_eq!(class(&result), ErrorClass::Unknown);
     }
 }
@@ -106,16 +88,12 @@ async fn an_unreadable_response_has_an_unknown_outcome() {
 async fn create_refuses_missing_networks_and_spot_machines() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
-    let early = adapter.call(&call(Verb::Create, &machine(1))).await;
+    let early = send_call(&adapter, Verb::Create, &machine(1)).await;
     assert_eq!(class(&early), ErrorClass::NotFound);
     project.create_all(&adapter).await;
-    project.refuse("POST /servers", 404, "not_found");
-    project.with(|store| {
-        let error = json!({"code": "not_found", "message": "SSH key not found"});
-        let refusal = (404, json!({ "error": error }));
-        store.refusals.insert("POST /servers".to_owned(), refusal);
-    });
-    let result = adapter.call(&call(Verb::Create, &machine(2))).await;
+    let error = json!({"code": "not_found", "message": "SSH key not found"});
+    project.respond_with("POST /servers", 404, json!({ "error": error }));
+    let result = send_call(&adapter, Verb::Create, &machine(2)).await;
     assert_eq!(
         class(&result),
         ErrorClass::Busy,
@@ -125,7 +103,7 @@ async fn create_refuses_missing_networks_and_spot_machines() {
     if let ResourceSpec::Machine { spot, .. } = &mut spot.spec {
         *spot = true;
     }
-    let result = adapter.call(&call(Verb::Create, &Arc::new(spot))).await;
+    let result = send_call(&adapter, Verb::Create, &Arc::new(spot)).await;
     assert_eq!(class(&result), ErrorClass::Invalid);
 }
 
@@ -134,7 +112,7 @@ async fn calls_of_other_adapters_are_refused() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     for verb in [Verb::Probe, Verb::Drain, Verb::Init] {
-        let done = adapter.call(&call(verb, &machine(1))).await;
+        let done = send_call(&adapter, verb, &machine(1)).await;
         assert_eq!(class(&done), ErrorClass::Invalid);
     }
     let mut record = call(Verb::Create, &machine(1));

@@ -7,7 +7,7 @@ async fn with_volume() -> (FakeProject, HetznerAdapter) {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     for resource in [network("10.0.0.0/24"), firewall(&[]), machine_with_disk(1)] {
-        observed(adapter.call(&call(Verb::Create, &resource)).await);
+        observed(send_call(&adapter, Verb::Create, &resource).await);
     }
     (project, adapter)
 }
@@ -31,8 +31,7 @@ async fn a_volume_is_deleted_only_after_its_own_server() {
     let [own, other] = [1, 2].map(|number| call(Verb::Delete, &machine(number)));
     adapter.call(&other).await.unwrap();
     project.adapter(2).call(&own).await.unwrap();
-    let path =
-        project.with(|store| format!("DELETE /servers/{}", store.objects_in("servers")[0]["id"]));
+    let path = format!("DELETE /servers/{}", project.objects_in("servers")[0]["id"]);
     project.refuse(&path, 423, "protected");
     assert_eq!(class(&adapter.call(&own).await), ErrorClass::Invalid);
     assert_eq!(project.count("volumes"), 1);
@@ -52,20 +51,17 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
             store.insert("servers", json!({"id": 99, "name": "rescue", "labels": {}}));
             store.alter("volumes", |volume| volume[field] = value.clone());
         });
-        adapter
-            .call(&call(Verb::Delete, &machine(1)))
+        send_call(&adapter, Verb::Delete, &machine(1))
             .await
             .unwrap();
         let delete = call(Verb::Delete, &network("10.0.0.0/24"));
         let refused = adapter.call(&delete).await.unwrap_err();
         assert!(refused.detail.contains(labels::UID), "{refused}");
-        project.with(|store| {
-            store.alter("volumes", |volume| {
-                volume["labels"]
-                    .as_object_mut()
-                    .unwrap()
-                    .remove(labels::UID);
-            });
+        project.alter("volumes", |volume| {
+            volume["labels"]
+                .as_object_mut()
+                .unwrap()
+                .remove(labels::UID);
         });
         adapter.call(&delete).await.unwrap();
         assert_eq!(project.count("volumes"), 1, "{field}");
@@ -76,15 +72,12 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
 async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     let (project, adapter) = with_volume().await;
     delete_servers_by_hand(&project);
-    let old = project.with(|store| store.objects_in("volumes").to_vec());
+    let old = project.objects_in("volumes");
     let mut create = call(Verb::Create, &machine_with_disk(1));
     create.key = IdempotencyKey(8);
     project.refuse("POST /servers", 403, "resource_limit_exceeded");
     assert_eq!(class(&adapter.call(&create).await), ErrorClass::Quota);
-    assert_eq!(
-        project.with(|store| store.objects_in("volumes").to_vec()),
-        old
-    );
+    assert_eq!(project.objects_in("volumes"), old);
     project.accept_all();
     observed(adapter.call(&create).await);
     assert_eq!(project.count("volumes"), 2);
@@ -92,22 +85,17 @@ async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     project.with(|store| store.objects.remove("networks"));
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     assert_eq!(class(&adapter.call(&delete).await), ErrorClass::Busy);
-    adapter
-        .call(&call(Verb::Delete, &machine(1)))
+    send_call(&adapter, Verb::Delete, &machine(1))
         .await
         .unwrap();
-    assert_eq!(
-        project.with(|store| store.objects_in("volumes").to_vec()),
-        old
-    );
+    assert_eq!(project.objects_in("volumes"), old);
 }
 
 #[tokio::test]
 async fn the_volume_of_a_server_deleted_by_hand_is_listed_until_the_user_deletes_it() {
     let (project, adapter) = with_volume().await;
     delete_servers_by_hand(&project);
-    adapter
-        .call(&call(Verb::Delete, &machine(1)))
+    send_call(&adapter, Verb::Delete, &machine(1))
         .await
         .unwrap();
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
@@ -123,14 +111,9 @@ async fn the_volume_of_a_server_deleted_by_hand_is_listed_until_the_user_deletes
 #[tokio::test]
 async fn the_list_shows_which_servers_have_no_volume() {
     let (_project, adapter) = with_volume().await;
-    observed(adapter.call(&call(Verb::Create, &machine(2))).await);
-    assert_eq!(
-        listed_values(&adapter, ProviderResource::DISKS).await,
-        ["[50]", "[]"]
-    );
-    assert!(
-        listed_values(&adapter, ProviderResource::KEPT_DISKS)
-            .await
-            .is_empty()
-    );
+    observed(send_call(&adapter, Verb::Create, &machine(2)).await);
+    let disks = listed_values(&adapter, ProviderResource::DISKS).await;
+    assert_eq!(disks, ["[50]", "[]"]);
+    let kept = listed_values(&adapter, ProviderResource::KEPT_DISKS).await;
+    assert!(kept.is_empty());
 }

@@ -3,7 +3,7 @@
 use super::MachineSize;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
 use quorate_model::call::{MachineState, ProviderResource};
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::resource::Kind;
 use quorate_vendor_http::xml::XmlElement;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -97,21 +97,5 @@ pub(in crate::libvirt) fn machine_resource(
         powered_off: false,
         host_key: metadata.get(note::HOST_KEY).map(str::to_owned),
         fields,
-    }
-}
-
-/// Returns a machine whose domain is gone but whose files remain. It is reported as failed, so that it is deleted.
-pub(in crate::libvirt) fn leftover_machine(id: ResourceId, path: &str) -> ProviderResource {
-    ProviderResource {
-        id,
-        kind: Kind::Machine,
-        provider_id: path.to_owned(),
-        fingerprint: 0,
-        state: MachineState::Error,
-        address: None,
-        private: None,
-        powered_off: false,
-        host_key: None,
-        fields: BTreeMap::new(),
     }
 }

@@ -1,26 +1,14 @@
 use super::read::size_of;
 use super::*;
 use crate::libvirt::metadata::note;
-use quorate_adapter_contract::Owner;
-use quorate_adapter_contract::labels::OwnershipLabels;
-use quorate_model::call::{IdempotencyKey, MachineState};
-use quorate_model::resource::{Kind, ResourceId};
+use crate::libvirt::tests::sample_metadata;
+use quorate_model::call::MachineState;
+use quorate_model::resource::Kind;
 
-fn domain_spec(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
-    let labels = OwnershipLabels {
-        owner: Owner {
-            cluster: "shop".to_owned(),
-            uid: 7,
-            provider: "a".to_owned(),
-        },
-        id: ResourceId::new("shop/w/1"),
-        kind: Kind::Machine,
-        fingerprint: 1,
-        key: IdempotencyKey(2),
-    };
+fn domain_spec(driver: HypervisorDriver, storage: DomainStorage) -> DomainSpec {
     DomainSpec {
         driver,
-        metadata: LibvirtMetadata::new(labels)
+        metadata: sample_metadata("shop/w/1", Kind::Machine)
             .with_note(note::ADDRESS, "10.1.2.3")
             .with_note(note::REGION, "r1")
             .with_note(note::MACHINE_TYPE, "2x4096MiB")
@@ -31,12 +19,12 @@ fn domain_spec(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
         cidr: "10.1.2.0/24".parse().unwrap(),
         address: "10.1.2.3".parse().unwrap(),
         filter: Some("shop-firewall-a-r1".to_owned()),
-        storage: body,
+        storage,
     }
 }
 
-fn parsed(driver: HypervisorDriver, body: DomainStorage) -> XmlElement {
-    XmlElement::parse(&domain_spec(driver, body).write()).unwrap()
+fn parsed(driver: HypervisorDriver, storage: DomainStorage) -> XmlElement {
+    XmlElement::parse(&domain_spec(driver, storage).write()).unwrap()
 }
 
 #[test]
@@ -62,13 +50,11 @@ fn parse_reads_cpus_and_memory() {
 
 #[test]
 fn a_container_has_a_root_an_address_and_a_tun_device() {
-    let domain = parsed(
-        HypervisorDriver::Lxc,
-        DomainStorage::Root {
-            dir: "/roots/x".to_owned(),
-            init: "/sbin/init".to_owned(),
-        },
-    );
+    let storage = DomainStorage::Root {
+        dir: "/roots/x".to_owned(),
+        init: "/sbin/init".to_owned(),
+    };
+    let domain = parsed(HypervisorDriver::Lxc, storage);
     assert_eq!(domain.get("type"), Some("lxc"));
     let at = |path: &str, name: &str| domain.at(path).and_then(|found| found.get(name));
     assert_eq!(domain.at("os/init").unwrap().text, "/sbin/init");
@@ -94,16 +80,14 @@ fn a_container_has_a_root_an_address_and_a_tun_device() {
 #[test]
 fn a_virtual_machine_has_a_disk_and_a_read_only_seed() {
     for (accelerator, cpu) in [("kvm", "host-passthrough"), ("qemu", "maximum")] {
-        let domain = parsed(
-            HypervisorDriver::Qemu,
-            DomainStorage::Volumes {
-                pool: "fast".to_owned(),
-                disk: "d".to_owned(),
-                seed: "s".to_owned(),
-                accelerator: accelerator.to_owned(),
-                arch: "x86_64".to_owned(),
-            },
-        );
+        let storage = DomainStorage::Volumes {
+            pool: "fast".to_owned(),
+            disk: "d".to_owned(),
+            seed: "s".to_owned(),
+            accelerator: accelerator.to_owned(),
+            arch: "x86_64".to_owned(),
+        };
+        let domain = parsed(HypervisorDriver::Qemu, storage);
         assert_eq!(domain.get("type"), Some(accelerator));
         assert_eq!(domain.at("cpu").unwrap().get("mode"), Some(cpu));
         let devices = domain.at("devices").unwrap();

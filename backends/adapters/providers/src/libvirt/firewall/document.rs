@@ -158,25 +158,14 @@ pub(super) fn metadata_network_xml(metadata: &LibvirtMetadata) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_adapter_contract::Owner;
+    use crate::libvirt::tests::sample_metadata;
     use quorate_manifest::manifest::Role;
-    use quorate_model::call::IdempotencyKey;
-    use quorate_model::resource::{Kind, ResourceId, RolePorts};
+    use quorate_model::resource::{Kind, RolePorts};
 
     #[test]
     fn filter_document_survives_a_round_trip() {
-        let labels = OwnershipLabels {
-            owner: Owner {
-                cluster: "shop".to_owned(),
-                uid: 7,
-                provider: "a".to_owned(),
-            },
-            id: ResourceId::new("shop/firewall.a/r1"),
-            kind: Kind::Firewall,
-            fingerprint: 1,
-            key: IdempotencyKey(2),
-        };
-        let metadata = LibvirtMetadata::new(labels).with_note(note::REGION, "r1");
+        let metadata = sample_metadata("shop/firewall.a/r1", Kind::Firewall);
+        let metadata = metadata.with_note(note::REGION, "r1");
         let spec = ResourceSpec::Firewall {
             region: "r1".to_owned(),
             mesh_port: 51820,

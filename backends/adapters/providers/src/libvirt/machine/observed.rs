@@ -3,7 +3,7 @@
 use crate::libvirt::domain::machine_resource;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
 use crate::libvirt::session::{DomainPower, HypervisorSession, LibvirtObject};
-use crate::libvirt::{LibvirtAdapter, error_while, name_taken};
+use crate::libvirt::{LibvirtAdapter, error_while, ignore_foreign, name_taken};
 use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, MachineState, ProviderResource};
 use quorate_model::resource::ResourceId;
@@ -104,7 +104,7 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         id: &ResourceId,
     ) -> Result<Option<LibvirtDomain>, ApiError> {
-        let found = self.ignore_foreign(self.find_domain(session, id).await)?;
+        let found = ignore_foreign(self.find_domain(session, id).await)?;
         Ok(found.filter(LibvirtDomain::is_complete))
     }
 
@@ -121,11 +121,8 @@ impl LibvirtAdapter {
         let Some(handle) = found.map_err(error_while(&action))? else {
             return Ok(None);
         };
-        let xml = session
-            .domain_xml(&handle)
-            .await
-            .map_err(error_while(&action))?;
-        let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
+        let xml = session.domain_xml(&handle).await;
+        let Some(xml) = xml.map_err(error_while(&action))? else {
             return Ok(None);
         };
         let metadata = LibvirtMetadata::from_element(&xml)

@@ -14,8 +14,7 @@ use quorate_model::resource::ResourceId;
 
 impl LibvirtAdapter {
     pub(in crate::libvirt) async fn start_machine(&self, id: &ResourceId) -> CallResult {
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let domain = self.find_complete_domain(&session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
@@ -25,8 +24,7 @@ impl LibvirtAdapter {
 
     /// A stopped machine is only started, so a repeated call completes an interrupted one.
     pub(in crate::libvirt) async fn restart_machine(&self, id: &ResourceId) -> CallResult {
-        let lock = self.lock_for(id);
-        let _guard = lock.lock().await;
+        let _guard = self.lock(id).await;
         let session = self.session().await?;
         let domain = self.find_complete_domain(&session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;

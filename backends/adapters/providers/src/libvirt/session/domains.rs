@@ -5,6 +5,7 @@ use super::{
     HypervisorSession, LibvirtObject, RpcError, code, decode, decode_domain, unless_missing,
 };
 use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
+use crate::libvirt::xml::XmlElement;
 
 /// `VIR_DOMAIN_XML_INACTIVE`: the definition for the next start.
 const DOMAIN_INACTIVE: u32 = 2;
@@ -60,8 +61,7 @@ impl HypervisorSession {
         &self,
         name: &str,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let missing_code = code::NO_DOMAIN;
-        self.lookup(Procedure::DomainLookupByName, name, missing_code)
+        self.lookup(Procedure::DomainLookupByName, name, code::NO_DOMAIN)
             .await
     }
 
@@ -69,10 +69,10 @@ impl HypervisorSession {
     pub(in crate::libvirt) async fn domain_xml(
         &self,
         domain: &LibvirtObject,
-    ) -> Result<Option<String>, RpcError> {
+    ) -> Result<Option<XmlElement>, RpcError> {
         let arguments = domain.encode_domain().u32(DOMAIN_INACTIVE);
-        let text = self.read_text(Procedure::DomainGetXmlDesc, arguments).await;
-        unless_missing(text, code::NO_DOMAIN)
+        self.read_xml(Procedure::DomainGetXmlDesc, arguments, code::NO_DOMAIN)
+            .await
     }
 
     pub(in crate::libvirt) async fn power(
@@ -90,9 +90,8 @@ impl HypervisorSession {
         &self,
         domain: &LibvirtObject,
     ) -> Result<bool, RpcError> {
-        let payload = self
-            .read(Procedure::DomainGetAutostart, domain.encode_domain())
-            .await?;
+        let arguments = domain.encode_domain();
+        let payload = self.read(Procedure::DomainGetAutostart, arguments).await?;
         Ok(decode(&payload, XdrDecoder::i32)? != 0)
     }
 
@@ -102,9 +101,7 @@ impl HypervisorSession {
         on: bool,
     ) -> Result<(), RpcError> {
         let arguments = domain.encode_domain().i32(i32::from(on));
-        self.change(Procedure::DomainSetAutostart, arguments)
-            .await
-            .map(drop)
+        self.change(Procedure::DomainSetAutostart, arguments).await
     }
 
     /// Creates or replaces the definition.
@@ -113,10 +110,8 @@ impl HypervisorSession {
         xml: &str,
     ) -> Result<LibvirtObject, RpcError> {
         let arguments = XdrEncoder::new().text(xml);
-        decode(
-            &self.change(Procedure::DomainDefineXml, arguments).await?,
-            decode_domain,
-        )
+        let payload = self.call(Procedure::DomainDefineXml, arguments).await?;
+        decode(&payload, decode_domain)
     }
 
     pub(in crate::libvirt) async fn start_domain(
@@ -125,7 +120,6 @@ impl HypervisorSession {
     ) -> Result<(), RpcError> {
         self.change(Procedure::DomainCreate, domain.encode_domain())
             .await
-            .map(drop)
     }
 
     pub(in crate::libvirt) async fn resume_domain(
@@ -134,7 +128,6 @@ impl HypervisorSession {
     ) -> Result<(), RpcError> {
         self.change(Procedure::DomainResume, domain.encode_domain())
             .await
-            .map(drop)
     }
 
     pub(in crate::libvirt) async fn wake_domain(
@@ -143,7 +136,6 @@ impl HypervisorSession {
     ) -> Result<(), RpcError> {
         self.change(Procedure::DomainPmWakeup, domain.encode_domain().u32(0))
             .await
-            .map(drop)
     }
 
     /// Stops a domain immediately. Succeeds if it is not running.
@@ -151,9 +143,8 @@ impl HypervisorSession {
         &self,
         domain: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let stopped = self
-            .change(Procedure::DomainDestroy, domain.encode_domain())
-            .await;
+        let arguments = domain.encode_domain();
+        let stopped = self.change(Procedure::DomainDestroy, arguments).await;
         unless_missing(stopped, code::OPERATION_INVALID).map(drop)
     }
 

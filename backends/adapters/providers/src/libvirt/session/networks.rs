@@ -5,6 +5,7 @@ use super::{
     HypervisorSession, LibvirtObject, RpcError, code, decode, decode_object, unless_missing,
 };
 use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
+use crate::libvirt::xml::XmlElement;
 
 impl HypervisorSession {
     pub(in crate::libvirt) async fn networks(&self) -> Result<Vec<LibvirtObject>, RpcError> {
@@ -16,8 +17,7 @@ impl HypervisorSession {
         &self,
         name: &str,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let missing_code = code::NO_NETWORK;
-        self.lookup(Procedure::NetworkLookupByName, name, missing_code)
+        self.lookup(Procedure::NetworkLookupByName, name, code::NO_NETWORK)
             .await
     }
 
@@ -25,21 +25,18 @@ impl HypervisorSession {
     pub(in crate::libvirt) async fn network_xml(
         &self,
         object: &LibvirtObject,
-    ) -> Result<Option<String>, RpcError> {
+    ) -> Result<Option<XmlElement>, RpcError> {
         let arguments = object.encode().u32(self.network_flags);
-        let text = self
-            .read_text(Procedure::NetworkGetXmlDesc, arguments)
-            .await;
-        unless_missing(text, code::NO_NETWORK)
+        self.read_xml(Procedure::NetworkGetXmlDesc, arguments, code::NO_NETWORK)
+            .await
     }
 
     pub(in crate::libvirt) async fn is_network_active(
         &self,
         object: &LibvirtObject,
     ) -> Result<bool, RpcError> {
-        let payload = self
-            .read(Procedure::NetworkIsActive, object.encode())
-            .await?;
+        let arguments = object.encode();
+        let payload = self.read(Procedure::NetworkIsActive, arguments).await?;
         Ok(decode(&payload, XdrDecoder::i32)? != 0)
     }
 
@@ -48,19 +45,15 @@ impl HypervisorSession {
         xml: &str,
     ) -> Result<LibvirtObject, RpcError> {
         let arguments = XdrEncoder::new().text(xml);
-        decode(
-            &self.change(Procedure::NetworkDefineXml, arguments).await?,
-            decode_object,
-        )
+        let payload = self.call(Procedure::NetworkDefineXml, arguments).await?;
+        decode(&payload, decode_object)
     }
 
     pub(in crate::libvirt) async fn start_network(
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.change(Procedure::NetworkCreate, object.encode())
-            .await
-            .map(drop)
+        self.change(Procedure::NetworkCreate, object.encode()).await
     }
 
     pub(in crate::libvirt) async fn autostart_network(
@@ -68,9 +61,7 @@ impl HypervisorSession {
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
         let arguments = object.encode().i32(1);
-        self.change(Procedure::NetworkSetAutostart, arguments)
-            .await
-            .map(drop)
+        self.change(Procedure::NetworkSetAutostart, arguments).await
     }
 
     /// Stops a network. Succeeds if it is not running.
@@ -78,9 +69,8 @@ impl HypervisorSession {
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let stopped = self
-            .change(Procedure::NetworkDestroy, object.encode())
-            .await;
+        let arguments = object.encode();
+        let stopped = self.change(Procedure::NetworkDestroy, arguments).await;
         unless_missing(stopped, code::OPERATION_INVALID).map(drop)
     }
 
@@ -88,32 +78,25 @@ impl HypervisorSession {
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let result = self
-            .change(Procedure::NetworkUndefine, object.encode())
-            .await;
+        let arguments = object.encode();
+        let result = self.change(Procedure::NetworkUndefine, arguments).await;
         unless_missing(result, code::NO_NETWORK).map(drop)
     }
 
     /// All packet filters; `None` if the driver does not support them.
     pub(in crate::libvirt) async fn filters(&self) -> Result<Option<Vec<LibvirtObject>>, RpcError> {
-        let list = self
-            .list(
-                Procedure::ListAllNwfilters,
-                XdrEncoder::new(),
-                decode_object,
-            )
-            .await;
+        let procedure = Procedure::ListAllNwfilters;
+        let list = self.list(procedure, XdrEncoder::new(), decode_object).await;
         unless_missing(list, code::NO_SUPPORT)
     }
 
     pub(in crate::libvirt) async fn filter_xml(
         &self,
         object: &LibvirtObject,
-    ) -> Result<Option<String>, RpcError> {
-        let text = self
-            .read_text(Procedure::NwfilterGetXmlDesc, object.encode().u32(0))
-            .await;
-        unless_missing(text, code::NO_NWFILTER)
+    ) -> Result<Option<XmlElement>, RpcError> {
+        let arguments = object.encode().u32(0);
+        self.read_xml(Procedure::NwfilterGetXmlDesc, arguments, code::NO_NWFILTER)
+            .await
     }
 
     pub(in crate::libvirt) async fn define_filter(
@@ -121,19 +104,16 @@ impl HypervisorSession {
         xml: &str,
     ) -> Result<LibvirtObject, RpcError> {
         let arguments = XdrEncoder::new().text(xml);
-        decode(
-            &self.change(Procedure::NwfilterDefineXml, arguments).await?,
-            decode_object,
-        )
+        let payload = self.call(Procedure::NwfilterDefineXml, arguments).await?;
+        decode(&payload, decode_object)
     }
 
     pub(in crate::libvirt) async fn undefine_filter(
         &self,
         object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let result = self
-            .change(Procedure::NwfilterUndefine, object.encode())
-            .await;
+        let arguments = object.encode();
+        let result = self.change(Procedure::NwfilterUndefine, arguments).await;
         unless_missing(result, code::NO_NWFILTER).map(drop)
     }
 }

@@ -35,8 +35,7 @@ impl HypervisorSession {
         &self,
         name: &str,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let missing_code = code::NO_STORAGE_POOL;
-        self.lookup(Procedure::PoolLookupByName, name, missing_code)
+        self.lookup(Procedure::PoolLookupByName, name, code::NO_STORAGE_POOL)
             .await
     }
 
@@ -76,9 +75,8 @@ impl HypervisorSession {
         &self,
         path: &str,
     ) -> Result<Option<VolumeRef>, RpcError> {
-        let payload = self
-            .read(Procedure::VolLookupByPath, XdrEncoder::new().text(path))
-            .await;
+        let arguments = XdrEncoder::new().text(path);
+        let payload = self.read(Procedure::VolLookupByPath, arguments).await;
         let payload = unless_missing(payload, code::NO_STORAGE_VOL)?;
         payload
             .map(|payload| decode(&payload, decode_volume))
@@ -99,19 +97,16 @@ impl HypervisorSession {
         xml: &str,
     ) -> Result<VolumeRef, RpcError> {
         let arguments = pool.encode().text(xml).u32(0);
-        decode(
-            &self.change(Procedure::VolCreateXml, arguments).await?,
-            decode_volume,
-        )
+        let payload = self.call(Procedure::VolCreateXml, arguments).await?;
+        decode(&payload, decode_volume)
     }
 
     pub(in crate::libvirt) async fn delete_volume(
         &self,
         volume_ref: &VolumeRef,
     ) -> Result<(), RpcError> {
-        let result = self
-            .change(Procedure::VolDelete, volume_ref.encode().u32(0))
-            .await;
+        let arguments = volume_ref.encode().u32(0);
+        let result = self.change(Procedure::VolDelete, arguments).await;
         unless_missing(result, code::NO_STORAGE_VOL).map(drop)
     }
 
@@ -127,12 +122,8 @@ impl HypervisorSession {
         let connection = &self.connection;
         let result = connection.upload(upload as i32, arguments.into_bytes(), data);
         let result = result.await;
-        log(
-            upload,
-            Some(&volume_ref.name),
-            started,
-            result.as_ref().err(),
-        );
+        let error = result.as_ref().err();
+        log(upload, Some(&volume_ref.name), started, error);
         result
     }
 }

@@ -67,30 +67,15 @@ async fn advice_avoids_the_networks_of_others() {
     let daemon = FakeLibvirtDaemon::start();
     let [ours, renamed, other] = [("shop", 1), ("store", 1), ("shop", 2)]
         .map(|(cluster, uid)| LibvirtAdapter::new(instance(cluster, uid, &daemon.uri())));
-    let (theirs, desired) = (
-        network("shop", "10.0.0.0/24"),
-        [network("shop", "10.1.0.0/24")],
-    );
+    let theirs = network("shop", "10.0.0.0/24");
+    let desired = [network("shop", "10.1.0.0/24")];
     create(&other, &theirs).await;
-    assert_advice(
-        &ours,
-        &desired,
-        "delete shop-network-lab-r1, or rename the cluster",
-    )
-    .await;
-    assert_advice(
-        &renamed,
-        &[network("store", "10.0.0.0/25")],
-        "another `networkCidr`",
-    )
-    .await;
+    let advice = "delete shop-network-lab-r1, or rename the cluster";
+    assert_advice(&ours, &desired, advice).await;
+    let overlapping = [network("store", "10.0.0.0/25")];
+    assert_advice(&renamed, &overlapping, "another `networkCidr`").await;
     apply(&renamed, &[network("store", "10.2.0.0/25")]).await;
-    daemon
-        .state
-        .lock()
-        .unwrap()
-        .networks
-        .remove("shop-network-lab-r1");
+    daemon.state().networks.remove("shop-network-lab-r1");
     apply(&ours, &desired).await;
 }
 
@@ -123,12 +108,8 @@ async fn advice_leads_to_a_pool_and_an_image() {
     let at = |uri: &str| adapter(&format!("{uri}socket={}", daemon.socket.display()));
     let with = |image: &str| region("10.0.0.0/24", 1, "1x1GiB", image);
     let root = dir.path().to_str().unwrap();
-    assert_advice(
-        &at("qemu:///system?"),
-        &with("debian"),
-        "select another pool with `?pool=`",
-    )
-    .await;
+    let advice = "select another pool with `?pool=`";
+    assert_advice(&at("qemu:///system?"), &with("debian"), advice).await;
     let qemu = at("qemu:///system?pool=images&");
     assert_advice(&qemu, &with("debian"), "the absolute path of a file").await;
     let disk = format!("{root}/debian");

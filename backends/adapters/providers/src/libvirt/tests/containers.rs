@@ -12,7 +12,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -101,9 +101,7 @@ async fn a_started_container_has_its_address_keys_and_tun_device() {
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let observed = create(&libvirt, &one).await;
-    let root = dir
-        .path()
-        .join(format!("roots/a.{cluster}-0000000000000001/{cluster}_w_1"));
+    let root = machines_dir(dir.path(), &cluster).join(format!("{cluster}_w_1"));
     let read = |name: &str| fs::read_to_string(root.join(name)).unwrap_or_default();
     let found = read_init_report(&root).await;
     let key = read("etc/ssh/ssh_host_ed25519_key.pub");
@@ -134,6 +132,11 @@ async fn a_started_container_has_its_address_keys_and_tun_device() {
     assert_eq!(allowed.trim(), super::KEY);
     assert_eq!(hostname.trim(), format!("{cluster}-w-1"));
     assert_eq!(links.unwrap(), 2, "files under /usr are shared");
+}
+
+/// Returns the directory for the root file systems of a cluster with the UID 1.
+fn machines_dir(dir: &Path, cluster: &str) -> PathBuf {
+    dir.join(format!("roots/a.{cluster}-0000000000000001"))
 }
 
 /// Returns the report that the init of [`image`] writes in a container, or an empty string after a minute. The caller
@@ -168,9 +171,7 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
     let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &format!("{uri}&firewall=none")));
     let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
     let one = machine(&cluster, 1, "1x128MiB", &image);
-    let machines = dir
-        .path()
-        .join(format!("roots/a.{cluster}-0000000000000001"));
+    let machines = machines_dir(dir.path(), &cluster);
     let states = async || match libvirt.call(&list_of(&cluster)).await {
         Ok(Reply::List(list)) => list
             .into_iter()
@@ -237,9 +238,7 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
     create(&libvirt, &fw).await;
     let before = create(&libvirt, &one).await;
     let name = format!("{cluster}-w-1");
-    let root = dir
-        .path()
-        .join(format!("roots/a.{cluster}-0000000000000001/{cluster}_w_1"));
+    let root = machines_dir(dir.path(), &cluster).join(format!("{cluster}_w_1"));
     read_init_report(&root).await;
     fs::write(root.join("data"), "kept").unwrap();
     let cases: [(&[&[&str]], Verb); 4] = [

@@ -1,12 +1,13 @@
 //! An in-memory fake libvirt daemon on a real socket, which supports what the mock driver supports. It closes the
 //! connection at a point that the test chooses.
 
+use super::{LibvirtAdapter, instance};
 use crate::libvirt::message::{HEADER_BYTES, LibvirtError, MessageStatus, MessageType, RpcMessage};
 use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
 use crate::libvirt::xml::XmlElement;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{UnixListener, UnixStream};
 
@@ -48,7 +49,7 @@ pub(super) struct DaemonState {
 }
 
 pub(super) struct FakeLibvirtDaemon {
-    pub(super) state: Arc<Mutex<DaemonState>>,
+    state: Arc<Mutex<DaemonState>>,
     pub(super) socket: PathBuf,
     _dir: tempfile::TempDir,
 }
@@ -70,6 +71,15 @@ impl FakeLibvirtDaemon {
             socket,
             _dir: dir,
         }
+    }
+
+    /// Returns an adapter for the cluster `shop`.
+    pub(super) fn adapter(&self, uid: u64) -> LibvirtAdapter {
+        LibvirtAdapter::new(instance("shop", uid, &self.uri()))
+    }
+
+    pub(super) fn state(&self) -> MutexGuard<'_, DaemonState> {
+        self.state.lock().unwrap()
     }
 
     pub(super) fn uri(&self) -> String {

@@ -39,11 +39,10 @@ async fn retry(libvirt: &LibvirtAdapter, verb: Verb, resource: &Arc<Resource>) -
 #[tokio::test]
 async fn the_daemon_in_memory_passes_the_conformance_suite() {
     let daemon = FakeLibvirtDaemon::start();
-    let [ours, theirs] =
-        [1, 2].map(|uid| LibvirtAdapter::new(instance("shop", uid, &daemon.uri())));
+    let [ours, theirs] = [1, 2].map(|uid| daemon.adapter(uid));
     let broken = conform(&ours, sample("shop", "10.219.0.0/24", "", &theirs)).await;
     assert_eq!(broken, Vec::<String>::new());
-    let state = daemon.state.lock().unwrap();
+    let state = daemon.state();
     assert!(state.domains.is_empty() && state.networks.is_empty());
 }
 
@@ -54,8 +53,8 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
         let mut lost = 0;
         for cut in [ConnectionCut::Before, ConnectionCut::After] {
             let daemon = FakeLibvirtDaemon::start();
-            daemon.state.lock().unwrap().cut = Some((at, cut));
-            let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+            daemon.state().cut = Some((at, cut));
+            let libvirt = daemon.adapter(1);
             for resource in &all_resources() {
                 lost += retry(&libvirt, Verb::Create, resource).await;
             }
@@ -69,7 +68,7 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
             for resource in all_resources().iter().rev() {
                 lost += retry(&libvirt, Verb::Delete, resource).await;
             }
-            let state = daemon.state.lock().unwrap();
+            let state = daemon.state();
             assert!(
                 state.domains.is_empty() && state.networks.is_empty(),
                 "{at} {cut:?}"
@@ -93,19 +92,19 @@ async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
     for at in 0..8 {
         for cut in [ConnectionCut::Before, ConnectionCut::After] {
             let daemon = FakeLibvirtDaemon::start();
-            daemon.state.lock().unwrap().cut = Some((at, cut));
+            daemon.state().cut = Some((at, cut));
             {
-                let crashing = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+                let crashing = daemon.adapter(1);
                 for resource in &all_resources() {
                     if send_call(&crashing, Verb::Create, resource).await.is_err() {
                         break;
                     }
                 }
             }
-            let next = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+            let next = daemon.adapter(1);
             let observed = list(&next).await;
             let object_count = {
-                let state = daemon.state.lock().unwrap();
+                let state = daemon.state();
                 state.domains.len() + state.networks.len()
             };
             assert_eq!(observed.len(), object_count, "{at} {cut:?}: {observed:?}");
@@ -120,38 +119,30 @@ async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
 #[tokio::test]
 async fn a_half_made_machine_is_listed_as_failed_and_described_as_absent() {
     let daemon = FakeLibvirtDaemon::start();
-    let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+    let libvirt = daemon.adapter(1);
     let [net, fw, one] = &all_resources();
     for resource in [net, fw] {
         send_call(&libvirt, Verb::Create, resource).await.unwrap();
     }
     {
         // After the definition, and before the start.
-        let mut state = daemon.state.lock().unwrap();
+        let mut state = daemon.state();
         state.cut = Some((state.changes + 1, ConnectionCut::Before));
     }
     send_call(&libvirt, Verb::Create, one).await.unwrap_err();
     let started = send_call(&libvirt, Verb::Start, one).await;
     assert_eq!(started.unwrap_err().class, ErrorClass::NotFound);
-    let find_machine = |observed: Vec<ProviderResource>| {
-        observed
-            .into_iter()
-            .find(|observed| observed.id == one.id)
-            .unwrap()
+    let listed_state = async || {
+        let all = list(&libvirt).await;
+        all.iter().find(|it| it.id == one.id).unwrap().state
     };
-    assert_eq!(
-        find_machine(list(&libvirt).await).state,
-        MachineState::Error
-    );
+    assert_eq!(listed_state().await, MachineState::Error);
     assert_eq!(
         send_call(&libvirt, Verb::Await, one).await,
         Ok(Reply::Absent)
     );
     send_call(&libvirt, Verb::Create, one).await.unwrap();
-    assert_eq!(
-        find_machine(list(&libvirt).await).state,
-        MachineState::Running
-    );
+    assert_eq!(listed_state().await, MachineState::Running);
 }
 
 #[tokio::test]
@@ -175,13 +166,13 @@ async fn a_missing_daemon_is_retryable() {
 #[tokio::test]
 async fn a_new_connection_replaces_one_that_stopped_responding() {
     let daemon = FakeLibvirtDaemon::start();
-    let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+    let libvirt = daemon.adapter(1);
     let [net, ..] = &all_resources();
     send_call(&libvirt, Verb::Create, net).await.unwrap();
-    daemon.state.lock().unwrap().mute = true;
+    daemon.state().mute = true;
     let heard = async {
         let deadline = quorate_testing::Deadline::start("the request arrives");
-        while daemon.state.lock().unwrap().ignored == 0 {
+        while daemon.state().ignored == 0 {
             deadline.check();
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -191,16 +182,16 @@ async fn a_new_connection_replaces_one_that_stopped_responding() {
         response = send_call(&libvirt, Verb::Await, net) => panic!("{response:?}"),
         () = heard => {}
     }
-    daemon.state.lock().unwrap().mute = false;
+    daemon.state().mute = false;
     let observed = send_call(&libvirt, Verb::Await, net).await;
     assert!(matches!(observed, Ok(Reply::Exists(_))), "{observed:?}");
-    assert_eq!(daemon.state.lock().unwrap().connections, 2);
+    assert_eq!(daemon.state().connections, 2);
 }
 
 #[tokio::test]
 async fn machines_created_at_once_get_different_addresses() {
     let daemon = FakeLibvirtDaemon::start();
-    let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+    let libvirt = daemon.adapter(1);
     let [net, fw, _] = &all_resources();
     for resource in [net, fw] {
         send_call(&libvirt, Verb::Create, resource).await.unwrap();
@@ -221,7 +212,7 @@ async fn machines_created_at_once_get_different_addresses() {
 #[tokio::test]
 async fn repeated_creations_of_one_machine_start_it_once() {
     let daemon = FakeLibvirtDaemon::start();
-    let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+    let libvirt = daemon.adapter(1);
     let [net, fw, one] = &all_resources();
     for resource in [net, fw] {
         send_call(&libvirt, Verb::Create, resource).await.unwrap();
@@ -230,5 +221,5 @@ async fn repeated_creations_of_one_machine_start_it_once() {
     let (a, b) = tokio::join!(a, b);
     assert_eq!(a, b);
     assert!(a.is_ok(), "{a:?}");
-    assert_eq!(daemon.state.lock().unwrap().starts, 1);
+    assert_eq!(daemon.state().starts, 1);
 }

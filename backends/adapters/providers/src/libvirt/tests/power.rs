@@ -1,7 +1,7 @@
 //! Tests starts and restarts from each state of a domain, against the fake daemon.
 
 use super::daemon::{ConnectionCut, DaemonObject, FakeLibvirtDaemon};
-use super::{LibvirtAdapter, firewall, instance, list_of, machine, network, send_call};
+use super::{LibvirtAdapter, firewall, list_of, machine, network, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
 use quorate_model::resource::Resource;
@@ -18,14 +18,14 @@ impl Host {
     /// `change` is what happens to the domain after its creation.
     async fn with(change: impl FnOnce(&mut DaemonObject)) -> Self {
         let daemon = FakeLibvirtDaemon::start();
-        let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+        let libvirt = daemon.adapter(1);
         let one = machine("shop", 1, "1x1GiB", "");
         let region = [network("shop", "10.219.0.0/29"), firewall("shop", &[])];
         for resource in region.iter().chain([&one]) {
             send_call(&libvirt, Verb::Create, resource).await.unwrap();
         }
         {
-            let mut state = daemon.state.lock().unwrap();
+            let mut state = daemon.state();
             change(state.domains.get_mut("shop-w-1").unwrap());
             state.starts = 0;
         }
@@ -49,7 +49,7 @@ impl Host {
             send_call(&self.libvirt, verb, &self.one).await,
             Ok(Reply::Done)
         );
-        let state = self.daemon.state.lock().unwrap();
+        let state = self.daemon.state();
         let domain = &state.domains["shop-w-1"];
         assert!(domain.active && domain.halted.is_none(), "{domain:?}");
         state.starts
@@ -99,7 +99,7 @@ async fn a_stopped_domain_without_autostart_has_not_failed() {
 async fn a_stopped_network_is_started_with_its_machine() {
     let host = Host::with(|domain| domain.active = false).await;
     let active_networks = |stop: bool| {
-        let mut state = host.daemon.state.lock().unwrap();
+        let mut state = host.daemon.state();
         let all = state.networks.values_mut();
         all.for_each(|network| network.active &= !stop);
         state.networks.values().filter(|it| it.active).count()
@@ -113,7 +113,7 @@ async fn a_stopped_network_is_started_with_its_machine() {
 async fn a_repeated_restart_completes_one_that_left_the_machine_off() {
     let host = Host::with(|_| {}).await;
     {
-        let mut state = host.daemon.state.lock().unwrap();
+        let mut state = host.daemon.state();
         state.cut = Some((state.changes, ConnectionCut::After));
     }
     let lost = send_call(&host.libvirt, Verb::Restart, &host.one).await;

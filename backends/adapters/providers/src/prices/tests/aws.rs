@@ -3,6 +3,8 @@
 use super::*;
 use std::process::Command;
 
+const KEY: &str = r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#;
+
 fn product(unit: &str, dollars: &str) -> String {
     let dimensions = json!({"A.B.C": {"unit": unit, "pricePerUnit": {"USD": dollars}}});
     let reserved = json!({"A.D": {"priceDimensions": {"A.D.C": {"unit": unit, "pricePerUnit": {"USD": "9"}}}}});
@@ -49,16 +51,13 @@ fn respond(request: &ReceivedRequest) -> FakeReaction {
         "<DescribeSpotPriceHistoryResponse><spotPriceHistorySet>{entries}</spotPriceHistorySet>\
          <nextToken/></DescribeSpotPriceHistoryResponse>"
     );
-    FakeReaction::Respond(200, Vec::new(), text)
+    FakeReaction::text(200, text)
 }
 
 /// Queries the prices and checks them. Returns the server, which has recorded the requests.
 async fn query_aws() -> FakeHttpServer {
     let server = FakeHttpServer::start(respond).await;
-    let instance = instance(
-        "aws",
-        r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#,
-    );
+    let instance = instance("aws", KEY);
     let price_query = query("eu-west-1", &["m7i.large", "x9.large"], &[None]);
     let found = fetch_prices(&instance, server.url(), &price_query).await;
     let expected = [
@@ -108,11 +107,8 @@ fn assert_shape(description: &Value, name: &str, value: &Value) {
     let shape = &description["shapes"][name];
     let inner = |member: &Value, value: &Value| {
         let inner = member["shape"].as_str();
-        assert_shape(
-            description,
-            inner.unwrap_or_else(|| panic!("{name}: {value}")),
-            value,
-        );
+        let inner = inner.unwrap_or_else(|| panic!("{name}: {value}"));
+        assert_shape(description, inner, value);
     };
     match (shape["type"].as_str().unwrap(), value) {
         ("structure", Value::Object(fields)) => {
@@ -132,12 +128,8 @@ fn assert_shape(description: &Value, name: &str, value: &Value) {
             }
         }
         ("string", Value::String(_)) => {
-            assert!(
-                shape["enum"]
-                    .as_array()
-                    .is_none_or(|all| all.contains(value)),
-                "{value}"
-            );
+            let allowed = shape["enum"].as_array();
+            assert!(allowed.is_none_or(|all| all.contains(value)), "{value}");
         }
         (kind, _) => panic!("{name} is a {kind}: {value}"),
     }
@@ -145,15 +137,11 @@ fn assert_shape(description: &Value, name: &str, value: &Value) {
 
 fn assert_spot_history(ec2: &Value, form: &str) {
     let has = |shape: &str, name: &str| {
-        let mut members = ec2["shapes"][shape]["members"]
-            .as_object()
-            .unwrap()
-            .values();
-        members.any(|it| {
-            it["locationName"]
-                .as_str()
-                .is_some_and(|it| it.eq_ignore_ascii_case(name))
-        })
+        let members = ec2["shapes"][shape]["members"].as_object().unwrap();
+        let mut names = members
+            .values()
+            .filter_map(|it| it["locationName"].as_str());
+        names.any(|it| it.eq_ignore_ascii_case(name))
     };
     assert!(form.contains("Action=DescribeSpotPriceHistory&"), "{form}");
     let names = form
@@ -168,10 +156,7 @@ fn assert_spot_history(ec2: &Value, form: &str) {
 
 #[tokio::test]
 async fn advice_on_permissions_helps() {
-    let instance = instance(
-        "aws",
-        r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#,
-    );
+    let instance = instance("aws", KEY);
     let price_query = query("eu-west-1", &["m7i.large"], &[]);
     assert_access_helps(&instance, &price_query, "pricing:GetProducts", respond).await;
 }

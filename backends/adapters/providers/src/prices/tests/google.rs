@@ -3,6 +3,8 @@
 use super::*;
 use quorate_testing::discovery::{Discovery, Exchange};
 
+const TOKEN: &str = r#"{"type": "access_token", "token": "s3cr3t", "project_id": "lab"}"#;
+
 fn sku(description: &str, usage: &str, region: &str, nanos: u64) -> Value {
     let price = json!({"currencyCode": "USD", "units": (nanos / 1_000_000_000).to_string(),
         "nanos": nanos % 1_000_000_000});
@@ -66,10 +68,7 @@ async fn query_google() -> FakeHttpServer {
         }
     });
     let server = server.await;
-    let instance = instance(
-        "gcp",
-        r#"{"type": "access_token", "token": "s3cr3t", "project_id": "lab"}"#,
-    );
+    let instance = instance("gcp", TOKEN);
     let types = [
         "e2-standard-2",
         "e2-small",
@@ -78,17 +77,9 @@ async fn query_google() -> FakeHttpServer {
         "n9-standard-2",
         "none",
     ];
-    let price_query = query(
-        "here",
-        &types,
-        &[Some("pd-balanced"), Some("hyperdisk-balanced")],
-    );
-    let found = fetch_prices(
-        &instance,
-        format!("http://{}", server.address),
-        &price_query,
-    )
-    .await;
+    let disks = [Some("pd-balanced"), Some("hyperdisk-balanced")];
+    let price_query = query("here", &types, &disks);
+    let found = fetch_prices(&instance, server.origin(), &price_query).await;
     let expected = [
         "e2-small 0.0160 USD/hour",
         "e2-standard-2 0.0640 USD/hour",
@@ -134,10 +125,9 @@ async fn google_prices_match_the_description() {
 
 #[tokio::test]
 async fn advice_to_enable_the_api_helps() {
-    let token = r#"{"type": "access_token", "token": "s3cr3t", "project_id": "lab"}"#;
     let price_query = query("here", &[], &[Some("pd-balanced")]);
     assert_access_helps(
-        &instance("gcp", token),
+        &instance("gcp", TOKEN),
         &price_query,
         "enable cloudbilling",
         |request| FakeReaction::json(200, &respond(request).unwrap()),

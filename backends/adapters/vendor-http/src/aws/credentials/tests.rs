@@ -37,13 +37,7 @@ echo "{\"Version\": 1, \"AccessKeyId\": \"$*\", \"SecretAccessKey\": \"d\"}""#;
 const CLI: &str = "configure export-credentials --format process";
 
 fn user(variables: &[(&str, &str)]) -> UserEnvironment {
-    let variables = variables.iter();
-    UserEnvironment {
-        variables: variables
-            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-            .collect(),
-        home: None,
-    }
+    UserEnvironment::from_variables(variables)
 }
 
 /// Creates a home directory with the stub scripts. It is also the only directory in PATH.

@@ -10,7 +10,6 @@ use crate::http::{
 };
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
-use reqwest::Method;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,10 +75,8 @@ impl Impersonation {
         let bearer = format!("Bearer {}", source_token.reveal());
         let request = HttpRequest {
             headers: &[("authorization", bearer.as_str())],
-            body: ApiBody::Json(&self.request),
-            mutates: false,
             action: Some("the request for a service account's token"),
-            ..HttpRequest::change(Method::POST, "")
+            ..HttpRequest::read_by_post("", ApiBody::Json(&self.request))
         };
         let client = client(&self.url, vec![source_token], self.timeouts);
         let client = client.map_err(|it| ApiError::new(ErrorClass::Invalid, it.what))?;
