@@ -68,12 +68,8 @@ impl<'n> FindingCollector<'n> {
         let label = super::names::as_label(name);
         if label.is_empty() {
             let message = format!("{} has no letter or digit", quote(name));
-            self.error(
-                "claudie-name",
-                path,
-                message,
-                "use lower-case letters, digits and `-`",
-            );
+            let fix = "use lower-case letters, digits and `-`";
+            self.error("claudie-name", path, message, fix);
         } else if label != name.to_ascii_lowercase() {
             let message = format!(
                 "{} is not a DNS label, so Quorate uses `{label}`",
@@ -145,12 +141,8 @@ impl<'n> FindingCollector<'n> {
     pub(super) fn require_text(&mut self, path: &Path, text: &str) {
         if text.trim().is_empty() {
             let field = path.as_str().rsplit('.').next().unwrap_or_default();
-            self.error(
-                "claudie-empty",
-                path,
-                format!("`{field}` is empty"),
-                "fill it in",
-            );
+            let message = format!("`{field}` is empty");
+            self.error("claudie-empty", path, message, "fill it in");
         }
     }
 }

@@ -41,19 +41,17 @@ pub(super) struct ClusterTranslation<'i> {
 impl<'i> ClusterTranslation<'i> {
     pub(super) fn new(index: &'i ClaudieIndex<'i>, position: usize) -> Self {
         let cluster = &index.input.spec.kubernetes.clusters[position];
-        let balancers = load_balancers_of(index, cluster);
+        let load_balancers = load_balancers_of(index, cluster);
         let mut in_use: BTreeSet<&str> = BTreeSet::new();
-        let uses = pool_uses(index, cluster, &clusters_path().index(position), &balancers);
-        for instance in &uses {
-            if let ClaudiePool::Dynamic(pool, _) = &instance.pool {
+        let path = clusters_path().index(position);
+        let uses = pool_uses(index, cluster, &path, &load_balancers);
+        for pool_use in &uses {
+            if let ClaudiePool::Dynamic(pool, _) = &pool_use.pool {
                 in_use.insert(&pool.provider_spec.name);
             }
         }
-        in_use.extend(
-            balancers
-                .iter()
-                .filter_map(|(b, _)| Some(&*b.dns.as_ref()?.provider)),
-        );
+        let records = load_balancers.iter().filter_map(|(it, _)| it.dns.as_ref());
+        in_use.extend(records.map(|dns| dns.provider.as_str()));
         let mut taken = BTreeSet::new();
         let mut providers = BTreeMap::new();
         for provider in &index.input.spec.providers {
@@ -76,14 +74,14 @@ impl<'i> ClusterTranslation<'i> {
                 providers.insert((name, region), reserve_name(&label, &mut taken));
             }
         }
-        let static_name = reserve_name(STATIC_PROVIDER, &mut taken);
+        let static_provider = reserve_name(STATIC_PROVIDER, &mut taken);
         Self {
             index,
             cluster,
-            load_balancers: balancers,
+            load_balancers,
             pool_uses: uses,
             providers,
-            static_provider: static_name,
+            static_provider,
         }
     }
 
@@ -97,31 +95,23 @@ impl<'i> ClusterTranslation<'i> {
     }
 
     pub(super) fn provider_type(&self, pool: &DynamicPool) -> ProviderType {
-        let vendor = self
-            .index
-            .input
-            .spec
-            .provider_type(&pool.provider_spec.name);
+        let spec = &self.index.input.spec;
+        let vendor = spec.provider_type(&pool.provider_spec.name);
         vendor.expect("the rules have checked the provider")
     }
 
     /// Quorate's name for a provider.
     pub(super) fn provider_name(&self, claudie_name: &str) -> String {
-        self.provider_names(claudie_name)
-            .into_iter()
-            .next()
-            .expect("every provider in use has a name")
-            .clone()
+        let first = self.provider_names(claudie_name).into_iter().next();
+        first.expect("every provider in use has a name").clone()
     }
 
     /// Quorate's name for the provider of a pool.
     pub(super) fn pool_provider_name(&self, pool: &ClaudiePool<'_>) -> String {
         match pool {
             ClaudiePool::Dynamic(pool, _) => {
-                let (name, region) = (
-                    pool.provider_spec.name.as_str(),
-                    pool.provider_spec.region.as_str(),
-                );
+                let name = pool.provider_spec.name.as_str();
+                let region = pool.provider_spec.region.as_str();
                 let split = self.providers.get(&(name, region)).cloned();
                 split.unwrap_or_else(|| self.provider_name(name))
             }

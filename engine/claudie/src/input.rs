@@ -59,12 +59,8 @@ pub(super) struct ClaudieSpec {
 impl ClaudieSpec {
     /// The type of a provider, if it is defined.
     pub(super) fn provider_type(&self, name: &str) -> Option<ProviderType> {
-        Some(
-            self.providers
-                .iter()
-                .find(|it| it.name == name)?
-                .provider_type,
-        )
+        let provider = self.providers.iter().find(|it| it.name == name)?;
+        Some(provider.provider_type)
     }
 
     /// Whether a node pool or a DNS name of any cluster is at this provider.

@@ -76,10 +76,7 @@ impl ForeignFormat for Claudie {
             Ok((_, warnings)) => warnings,
             Err(errors) => errors,
         };
-        let path = Path::root()
-            .field("spec")
-            .field("kubernetes")
-            .field("clusters");
+        let path = rules::clusters_path();
         let fix = "add a cluster with `name`, `version`, `network` and `pools`";
         let finding = Finding::error("claudie-no-cluster", &path, "there is no cluster").fix(fix);
         found.push(document::locate(root, finding));
@@ -115,28 +112,19 @@ fn translate_cluster(root: &YamlNode, cluster: &str) -> TranslatedCluster {
     let mut report = FindingCollector::new(root);
     let index = rules::ClaudieIndex::new(&input);
     rules::validate(&index, &mut report);
-    let position = input
-        .spec
-        .kubernetes
-        .clusters
-        .iter()
-        .position(|c| c.name == cluster);
+    let clusters = &input.spec.kubernetes.clusters;
+    let position = clusters.iter().position(|it| it.name == cluster);
     let position = position.expect("the cluster was found in this document");
     unsupported::report_unsupported(&index, position, &mut report);
-    if report
-        .findings
-        .iter()
-        .all(|finding| finding.severity != Severity::Error)
-    {
+    let is_error = |finding: &Finding| finding.severity == Severity::Error;
+    if !report.findings.iter().any(is_error) {
         let (manifest, spans) = translate::translate(&index, position, root, &mut report);
         result.manifest = Some(manifest);
         result.spans = spans;
     }
-    let located = report
-        .findings
-        .into_iter()
-        .map(|f| document::locate(root, f));
-    result.diagnostics.extend(located);
+    for finding in report.findings {
+        result.diagnostics.push(document::locate(root, finding));
+    }
     result
 }
 

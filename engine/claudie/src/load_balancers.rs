@@ -4,7 +4,7 @@ use super::collector::FindingCollector;
 use super::context::{ClusterTranslation, Origins};
 use super::input::{ClaudieLbRole, LbCluster, ProviderType};
 use super::names::{as_label, reserve_name};
-use super::rules::roles_path;
+use super::rules::{roles_path, spec_path};
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::{
     BackendCheck, Dns, DnsCheck, LbKind, LbRole, LoadBalancer, Protocol, Role,
@@ -22,7 +22,7 @@ pub(super) fn load_balancers(
     origins: &mut Origins<'_>,
     report: &mut FindingCollector<'_>,
 ) -> Vec<LoadBalancer> {
-    let base = Path::root().field("spec").field("loadBalancers");
+    let base = spec_path("loadBalancers");
     let mut out = Vec::new();
     for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
         let path = base.index(number);
@@ -49,7 +49,7 @@ pub(super) fn load_balancers(
             .filter(|i| i.load_balancers.contains(&number));
         out.push(LoadBalancer {
             name: load_balancer_name(context, number),
-            pools: pools.map(|instance| instance.name.clone()).collect(),
+            pools: pools.map(|pool_use| pool_use.name.clone()).collect(),
             listeners,
             health_check: BackendCheck::default(),
         });
@@ -110,7 +110,7 @@ fn translate_role(
             .iter()
             .find(|i| i.role == node_role && i.claudie_name == name);
         match pool_use {
-            Some(instance) => target_pools.push(instance.name.clone()),
+            Some(pool_use) => target_pools.push(pool_use.name.clone()),
             None => {
                 let message = format!("{} runs no workloads, so it is not a target", quote(name));
                 let fix = "list worker pools; if no target remains, all worker pools are targets";
@@ -143,7 +143,7 @@ pub(super) fn dns(
     origins: &mut Origins<'_>,
     report: &mut FindingCollector<'_>,
 ) -> Vec<Dns> {
-    let base = Path::root().field("spec").field("dns");
+    let base = spec_path("dns");
     let mut out: Vec<Dns> = Vec::new();
     for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
         let record = balancer
@@ -173,12 +173,8 @@ pub(super) fn dns(
         if !by_provider && kind.is_some_and(ProviderType::has_dns_checks) {
             let message = "failed load balancers leave DNS only while `quorate run` is running";
             let fix = "keep `quorate run` running, or host the zone at `aws`, whose own health checks Quorate uses";
-            report.note(
-                "claudie-dns-checks",
-                &source.field("provider"),
-                message,
-                fix,
-            );
+            let path = source.field("provider");
+            report.note("claudie-dns-checks", &path, message, fix);
         }
         out.push(Dns {
             provider: context.provider_name(&record.provider),

@@ -153,16 +153,8 @@ fn set_labels(pool: &mut NodePool, pool_use: &PoolUse<'_>, context: &ClusterTran
             set("claudie.io/provider-instance", "static");
         }
     }
-    pool.labels.extend(
-        labels
-            .iter()
-            .map(|(key, value)| (key.clone(), value.clone())),
-    );
-    pool.annotations.extend(
-        annotations
-            .iter()
-            .map(|(key, text)| (key.clone(), text.clone())),
-    );
+    pool.labels.extend(labels.clone());
+    pool.annotations.extend(annotations.clone());
     let no_schedule = |key: &str, value: &str| Taint {
         key: key.to_owned(),
         value: value.to_owned(),

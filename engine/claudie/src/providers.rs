@@ -66,7 +66,7 @@ pub(super) fn providers(
         origins.record(base.index(out.len()), first.pool.path());
         out.push(new_provider(&context.static_provider, ProviderKind::Static));
     }
-    let mut unlocated = static_pools.iter().filter(|instance| match &instance.pool {
+    let mut unlocated = static_pools.iter().filter(|pool_use| match &pool_use.pool {
         ClaudiePool::Static(pool, _) => labelled_location(pool)[0].is_none(),
         ClaudiePool::Dynamic(..) => false,
     });

@@ -34,34 +34,30 @@ impl ClaudiePool<'_> {
     }
 }
 
+/// The path of a field of `spec`.
+pub(super) fn spec_path(field: &str) -> Path {
+    Path::root().field("spec").field(field)
+}
+
 pub(super) fn providers_path() -> Path {
-    Path::root().field("spec").field("providers")
+    spec_path("providers")
 }
 
 pub(super) fn clusters_path() -> Path {
-    Path::root()
-        .field("spec")
-        .field("kubernetes")
-        .field("clusters")
+    spec_path("kubernetes").field("clusters")
 }
 
 pub(super) fn load_balancers_path() -> Path {
-    Path::root()
-        .field("spec")
-        .field("loadBalancers")
-        .field("clusters")
+    spec_path("loadBalancers").field("clusters")
 }
 
 pub(super) fn roles_path() -> Path {
-    Path::root()
-        .field("spec")
-        .field("loadBalancers")
-        .field("roles")
+    spec_path("loadBalancers").field("roles")
 }
 
 impl<'i> ClaudieIndex<'i> {
     pub(super) fn new(input: &'i InputManifest) -> Self {
-        let base = Path::root().field("spec").field("nodePools");
+        let base = spec_path("nodePools");
         let mut pools = BTreeMap::new();
         for (index, pool) in input.spec.node_pools.dynamic.iter().enumerate() {
             let path = base.field("dynamic").index(index);
@@ -76,13 +72,11 @@ impl<'i> ClaudieIndex<'i> {
                 .or_insert(ClaudiePool::Static(pool, path));
         }
         let clusters = input.spec.kubernetes.clusters.iter();
-        let control = clusters
-            .flat_map(|c| c.pools.control.iter().map(String::as_str))
-            .collect();
+        let control_pools = clusters.flat_map(|cluster| &cluster.pools.control);
         Self {
             input,
             pools,
-            control_pools: control,
+            control_pools: control_pools.map(String::as_str).collect(),
         }
     }
 

@@ -127,15 +127,10 @@ fn findings_after(from: &str, to: &str) -> Vec<String> {
     assert!(SMALL.contains(from), "{from}");
     let loaded = load(SMALL.replacen(from, to, 1).as_bytes(), None);
     assert_eq!(loaded.manifest.is_none(), loaded.has_errors());
-    let found = loaded.diagnostics.iter();
-    let found = found.filter(|d| d.finding.code != "claudie-backend-checks");
+    let found = loaded.diagnostics.iter().map(|d| &d.finding);
     found
-        .map(|d| {
-            format!(
-                "{:?} {}: {}",
-                d.finding.severity, d.finding.code, d.finding.message
-            )
-        })
+        .filter(|it| it.code != "claudie-backend-checks")
+        .map(|it| format!("{:?} {}: {}", it.severity, it.code, it.message))
         .collect()
 }
 
@@ -200,17 +195,12 @@ fn claudie_rules_apply_exactly_at_their_limits() {
             panic!("a row has three parts: {row}");
         };
         let found = findings_after(from, to);
-        if expected.is_empty() {
-            assert!(
-                found.iter().all(|d| d.starts_with("Note")),
-                "{row}: {found:?}"
-            );
+        let is_expected = if expected.is_empty() {
+            found.iter().all(|d| d.starts_with("Note"))
         } else {
-            assert!(
-                found.iter().any(|d| d.starts_with(expected)),
-                "{row}: {found:?}"
-            );
-        }
+            found.iter().any(|d| d.starts_with(expected))
+        };
+        assert!(is_expected, "{row}: {found:?}");
     }
 }
 
@@ -296,36 +286,22 @@ fn other_documents_are_refused_with_both_formats() {
 fn locate_points_into_the_claudie_document() {
     use quorate_manifest::diagnostic::{Finding, Path};
     let loaded = load(SMALL.as_bytes(), None);
-    let spec = Path::root().field("spec");
-    let text_at = |path: &Path| {
-        let span = loaded.locate(Finding::note("x", path, "m").fix("f")).span;
-        &SMALL[span.start..span.end]
-    };
-    let pools = spec.field("nodePools");
-    for (path, text) in [
-        (spec.field("kubernetes").field("version"), "1.35.0"),
-        (spec.field("mesh").field("cidr"), "10.0.0.0/24"),
-        (spec.field("providers").index(0).field("type"), "hetzner"),
-        (pools.index(0).field("count"), "3"),
-        (pools.index(0).field("roles").index(0), "ctl"),
-        (
-            pools.index(2).field("hosts").index(0).field("address"),
-            "192.0.2.1",
-        ),
-        (pools.index(3).field("machineType"), "t"),
-        (
-            spec.field("loadBalancers")
-                .index(0)
-                .field("roles")
-                .index(0)
-                .field("port"),
-            "80",
-        ),
-        (spec.field("dns").index(0).field("zone"), "example.com"),
-        (spec.field("dns").index(0).field("healthCheck"), "dns"),
-        (spec.field("storage"), "name"),
+    for (field, text) in [
+        ("kubernetes.version", "1.35.0"),
+        ("mesh.cidr", "10.0.0.0/24"),
+        ("providers[0].type", "hetzner"),
+        ("nodePools[0].count", "3"),
+        ("nodePools[0].roles[0]", "ctl"),
+        ("nodePools[2].hosts[0].address", "192.0.2.1"),
+        ("nodePools[3].machineType", "t"),
+        ("loadBalancers[0].roles[0].port", "80"),
+        ("dns[0].zone", "example.com"),
+        ("dns[0].healthCheck", "dns"),
+        ("storage", "name"),
     ] {
-        assert_eq!(text_at(&path), text, "{path}");
+        let path = Path::root().field("spec").field(field);
+        let span = loaded.locate(Finding::note("x", &path, "m").fix("f")).span;
+        assert_eq!(&SMALL[span.start..span.end], text, "{path}");
     }
 }
 

@@ -55,12 +55,8 @@ pub(super) fn translate(
     origins.record(spec.field("egress"), &proxy);
 
     let pools = context.pool_uses.iter().enumerate().map(|(n, pool_use)| {
-        node_pool(
-            &context,
-            pool_use,
-            &spec.field("nodePools").index(n),
-            &mut origins,
-        )
+        let path = spec.field("nodePools").index(n);
+        node_pool(&context, pool_use, &path, &mut origins)
     });
     let node_pools: Vec<_> = pools.collect();
     let storage = storage(&context, &node_pools, &source, report);
@@ -181,7 +177,7 @@ fn storage(
         .iter()
         .zip(pools)
         .filter(|(_, pool)| pool.takes_pods());
-    let nodes: u32 = workers.map(|(instance, _)| instance.nodes()).sum();
+    let nodes: u32 = workers.map(|(pool_use, _)| pool_use.nodes()).sum();
     if nodes < STORAGE_REPLICAS && !context.cluster.pools.compute.is_empty() {
         let message = format!(
             "Claudie's Longhorn keeps {STORAGE_REPLICAS} replicas of each volume, but the \
@@ -195,8 +191,8 @@ fn storage(
         let fix = format!(
             "use at least {STORAGE_REPLICAS} worker nodes without taints; until then {effect}"
         );
-        let place = path.field("pools").field("compute");
-        report.warning("claudie-storage-copies", &place, message, fix);
+        let path = path.field("pools").field("compute");
+        report.warning("claudie-storage-copies", &path, message, fix);
     }
     (nodes > 0).then_some(Storage {
         engine: StorageEngine::Longhorn,

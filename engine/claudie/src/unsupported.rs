@@ -4,7 +4,7 @@ use super::annotation::annotation;
 use super::collector::FindingCollector;
 use super::context::load_balancers_of;
 use super::hardware::can_have_gpus;
-use super::input::{DynamicPool, InputManifest, ProviderType};
+use super::input::{DynamicPool, InputManifest, LbCluster, ProviderType};
 use super::pools::LOCATION_LABELS;
 use super::rules::{ClaudieIndex, ClaudiePool, providers_path, roles_path};
 use quorate_manifest::diagnostic::Path;
@@ -49,19 +49,12 @@ pub(super) fn report_unsupported(
     }
     let balancers = &index.input.spec.load_balancers;
     for (number, role) in balancers.roles.iter().enumerate() {
-        if balancers
-            .clusters
-            .iter()
-            .all(|balancer| !balancer.roles.contains(&role.name))
-        {
+        let path = roles_path().index(number);
+        let has_role = |balancer: &LbCluster| balancer.roles.contains(&role.name);
+        if !balancers.clusters.iter().any(has_role) {
             let message = format!("the role {} is not used", quote(&role.name));
             let fix = "name it in a load balancer, or remove it";
-            report.note(
-                "claudie-unused-role",
-                &roles_path().index(number),
-                message,
-                fix,
-            );
+            report.note("claudie-unused-role", &path, message, fix);
         }
         if !role.is_forwarded() {
             let message = format!(
@@ -69,21 +62,14 @@ pub(super) fn report_unsupported(
                 quote(&role.name)
             );
             let fix = "write `protocol: tcp`";
-            let place = roles_path().index(number).field("protocol");
-            report.warning("claudie-ignored-udp", &place, message, fix);
-        } else if role.is_api()
-            && role
-                .settings
-                .is_some_and(|settings| settings.proxy_protocol)
-        {
+            let path = path.field("protocol");
+            report.warning("claudie-ignored-udp", &path, message, fix);
+        } else if role.is_api() && role.settings.is_some_and(|it| it.proxy_protocol) {
             let message = "API servers do not support the PROXY protocol, so `proxyProtocol` is \
                            ignored";
             let fix = "write `proxyProtocol: false`";
-            let place = roles_path()
-                .index(number)
-                .field("settings")
-                .field("proxyProtocol");
-            report.warning("claudie-ignored-proxy-protocol", &place, message, fix);
+            let path = path.field("settings").field("proxyProtocol");
+            report.warning("claudie-ignored-proxy-protocol", &path, message, fix);
         }
     }
 }
@@ -95,23 +81,15 @@ fn report_document(input: &InputManifest, report: &mut FindingCollector<'_>) {
         if input.metadata.contains_key(field) && !is_read {
             let message = format!("Quorate ignores `{field}` of the document");
             let fix = "no change is needed; it describes the resource, not the cluster";
-            report.note(
-                "claudie-ignored-metadata",
-                &metadata.field(field),
-                message,
-                fix,
-            );
+            let path = metadata.field(field);
+            report.note("claudie-ignored-metadata", &path, message, fix);
         }
     }
     if input.status.is_some() {
         let message = "Quorate ignores `status`, which Claudie writes";
         let fix = "remove it";
-        report.note(
-            "claudie-ignored-status",
-            &Path::root().field("status"),
-            message,
-            fix,
-        );
+        let path = Path::root().field("status");
+        report.note("claudie-ignored-status", &path, message, fix);
     }
 }
 
@@ -125,21 +103,13 @@ fn report_providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>)
             let name = quote(&templates.name);
             let message = format!("Quorate ignores the templates {name}");
             let fix = "check what they change: Quorate creates machines without templates";
-            report.warning(
-                "claudie-ignored-templates",
-                &path.field("templatesRef"),
-                message,
-                fix,
-            );
+            let path = path.field("templatesRef");
+            report.warning("claudie-ignored-templates", &path, message, fix);
         }
         if !spec.uses_provider(&provider.name) {
             let message = format!("the provider {} is not used", quote(&provider.name));
-            report.note(
-                "claudie-unused-provider",
-                &path,
-                message,
-                "use it, or remove it",
-            );
+            let fix = "use it, or remove it";
+            report.note("claudie-unused-provider", &path, message, fix);
         }
     }
 }
@@ -154,29 +124,21 @@ fn report_dynamic(
     if !is_worker && pool.storage_disk_size.is_some_and(|gb| gb > 0) {
         let message = "the size has no effect, because only worker nodes get an additional disk";
         let fix = "remove `storageDiskSize`";
-        report.warning(
-            "claudie-ignored-disk",
-            &path.field("storageDiskSize"),
-            message,
-            fix,
-        );
+        let path = path.field("storageDiskSize");
+        report.warning("claudie-ignored-disk", &path, message, fix);
     }
     if pool.provider_spec.external_network_name.is_some() {
-        let place = path.field("providerSpec").field("externalNetworkName");
+        let path = path.field("providerSpec").field("externalNetworkName");
         let message = "Quorate ignores `externalNetworkName`";
         let fix = "make sure that the project has one network with public addresses, or set its name in OS_EXTERNAL_NETWORK";
-        report.warning("claudie-ignored-external-network", &place, message, fix);
+        report.warning("claudie-ignored-external-network", &path, message, fix);
     }
     let wants_gpus = pool.machine_spec.as_ref().is_some_and(|it| it.gpus() > 0);
     if wants_gpus && vendor.is_some_and(|it| !can_have_gpus(it, &pool.server_type)) {
         let message = format!("GPUs cannot be attached to {}", quote(&pool.server_type));
         let fix = "choose a server type that has the GPU, or an N1 type";
-        report.warning(
-            "claudie-ignored-gpu",
-            &path.field("machineSpec"),
-            message,
-            fix,
-        );
+        let path = path.field("machineSpec");
+        report.warning("claudie-ignored-gpu", &path, message, fix);
     }
 }
 
@@ -187,9 +149,9 @@ fn report_taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
     };
     for (number, taint) in taints.iter().enumerate() {
         if taint.time_added.is_some() {
-            let place = path.field("taints").index(number).field("timeAdded");
+            let path = path.field("taints").index(number).field("timeAdded");
             let message = "Quorate ignores `timeAdded`, which Kubernetes sets";
-            report.warning("claudie-ignored-time", &place, message, "remove it");
+            report.warning("claudie-ignored-time", &path, message, "remove it");
         }
     }
 }
@@ -213,8 +175,8 @@ fn report_unused_labels(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_
             let message =
                 format!("`{field}` have no effect: these machines are not Kubernetes nodes");
             let fix = format!("remove `{field}`, or use the pool in a cluster");
-            let place = pool.path().field(field);
-            report.warning("claudie-ignored-marks", &place, message, fix);
+            let path = pool.path().field(field);
+            report.warning("claudie-ignored-marks", &path, message, fix);
         }
     }
 }

@@ -60,13 +60,9 @@ fn validate_cluster(
     }
     let pools = path.field("pools");
     if cluster.pools.control.is_empty() {
+        let message = "the cluster has no control plane nodes";
         let fix = "name at least one pool";
-        report.error(
-            "claudie-pools",
-            &pools.field("control"),
-            "the cluster has no control plane nodes",
-            fix,
-        );
+        report.error("claudie-pools", &pools.field("control"), message, fix);
     }
     for (name, list) in [
         ("control", &cluster.pools.control),

@@ -24,12 +24,8 @@ pub(super) fn check_roles(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
         for (name, port) in [("port", role.port), ("targetPort", role.target_port)] {
             if !(0..=65_535).contains(&port) {
                 let message = format!("{port} is not a port");
-                report.error(
-                    "claudie-port",
-                    &path.field(name),
-                    message,
-                    "write 1 to 65535",
-                );
+                let fix = "write 1 to 65535";
+                report.error("claudie-port", &path.field(name), message, fix);
             }
         }
         if RESERVED_PORTS.contains(&role.port) {
@@ -37,12 +33,8 @@ pub(super) fn check_roles(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
                 "Claudie reserves the ports from 64512, and {} is one of them",
                 role.port
             );
-            report.error(
-                "claudie-port",
-                &path.field("port"),
-                message,
-                "choose a port below 64512",
-            );
+            let fix = "choose a port below 64512";
+            report.error("claudie-port", &path.field("port"), message, fix);
         }
         if role.is_api() && role.port != API_PORT {
             let message = format!("the API server is reached at {API_PORT}, not {}", role.port);
@@ -51,12 +43,8 @@ pub(super) fn check_roles(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
         let targets = path.field("targetPools");
         if role.target_pools.is_empty() {
             let message = "the role has no target";
-            report.error(
-                "claudie-role",
-                &targets,
-                message,
-                "name the pools it forwards to",
-            );
+            let fix = "name the pools it forwards to";
+            report.error("claudie-role", &targets, message, fix);
         }
         index.validate_references(report, &targets, &role.target_pools);
     }
@@ -125,8 +113,8 @@ fn validate_load_balancer<'i>(
     let at = path.field("targetedK8s");
     match target {
         None => {
-            let in_cluster = clusters.iter().map(|cluster| cluster.name.as_str());
-            report.undefined("cluster", &at, &balancer.targeted_k8s, in_cluster);
+            let known = clusters.iter().map(|cluster| cluster.name.as_str());
+            report.undefined("cluster", &at, &balancer.targeted_k8s, known);
         }
         Some(target) => {
             if target.name.to_lowercase() != target.name {
@@ -142,12 +130,8 @@ fn validate_load_balancer<'i>(
             for role in &roles {
                 let control = &target.pools.control;
                 for pool in &role.target_pools {
-                    let in_cluster = control.contains(pool) || target.pools.compute.contains(pool);
-                    let fits = if role.is_api() {
-                        control.contains(pool)
-                    } else {
-                        in_cluster
-                    };
+                    let is_worker = target.pools.compute.contains(pool);
+                    let fits = control.contains(pool) || (is_worker && !role.is_api());
                     if !fits && index.pools.contains_key(pool.as_str()) {
                         let what = if role.is_api() { "a control" } else { "a" };
                         let message = format!(
@@ -182,12 +166,8 @@ fn defined_roles<'i>(
             "there are {} roles, and {ROLES_MAX} are allowed",
             balancer.roles.len()
         );
-        report.error(
-            "claudie-role",
-            path,
-            message,
-            "spread them over several load balancers",
-        );
+        let fix = "spread them over several load balancers";
+        report.error("claudie-role", path, message, fix);
     }
     if balancer.roles.is_empty() {
         let message = "the load balancer has no role, so it is left out";
@@ -199,12 +179,8 @@ fn defined_roles<'i>(
     for (number, name) in balancer.roles.iter().enumerate() {
         let path = path.index(number);
         let Some(role) = roles.iter().find(|role| role.name == *name) else {
-            report.undefined(
-                "role",
-                &path,
-                name,
-                roles.iter().map(|role| role.name.as_str()),
-            );
+            let known = roles.iter().map(|role| role.name.as_str());
+            report.undefined("role", &path, name, known);
             continue;
         };
         if !seen.insert(name) {

@@ -3,7 +3,7 @@
 use super::super::collector::FindingCollector;
 use super::super::input::{ClaudieTaint, DynamicPool, InputManifest, ProviderType, StaticPool};
 use super::super::names;
-use super::{ClaudieIndex, providers_path};
+use super::{ClaudieIndex, providers_path, spec_path};
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::yaml::quote;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub(super) fn check_providers(input: &InputManifest, report: &mut FindingCollect
 }
 
 pub(super) fn check_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
-    let base = Path::root().field("spec").field("nodePools");
+    let base = spec_path("nodePools");
     let spec = &index.input.spec;
     let dynamic = spec.node_pools.dynamic.iter().enumerate();
     let statics = spec.node_pools.fixed.iter().enumerate();
@@ -50,14 +50,10 @@ pub(super) fn check_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
         .map(|(name, path)| (name, path.field("name")))
         .collect();
     let clusters = spec.kubernetes.clusters.iter();
+    let balancers = spec.load_balancers.clusters.iter();
     let used: BTreeSet<&str> = clusters
         .flat_map(|cluster| cluster.pools.control.iter().chain(&cluster.pools.compute))
-        .chain(
-            spec.load_balancers
-                .clusters
-                .iter()
-                .flat_map(|balancer| &balancer.pools),
-        )
+        .chain(balancers.flat_map(|balancer| &balancer.pools))
         .map(String::as_str)
         .collect();
     for (name, path) in &names {
@@ -74,12 +70,8 @@ pub(super) fn check_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
     }
     let mut addresses = BTreeMap::new();
     for (number, pool) in spec.node_pools.fixed.iter().enumerate() {
-        check_static_pool(
-            pool,
-            &base.field("static").index(number),
-            &mut addresses,
-            report,
-        );
+        let path = base.field("static").index(number);
+        check_static_pool(pool, &path, &mut addresses, report);
     }
 }
 
@@ -94,12 +86,8 @@ fn check_dynamic_pool(
     let provider = providers.iter().find(|p| p.name == pool.provider_spec.name);
     if provider.is_none() {
         let known = providers.iter().map(|p| p.name.as_str());
-        report.undefined(
-            "provider",
-            &spec.field("name"),
-            &pool.provider_spec.name,
-            known,
-        );
+        let name = &pool.provider_spec.name;
+        report.undefined("provider", &spec.field("name"), name, known);
     }
     let kind = provider.map(|provider| provider.provider_type);
     report.require_text(&spec.field("region"), &pool.provider_spec.region);
@@ -167,12 +155,8 @@ fn check_size(pool: &DynamicPool, path: &Path, report: &mut FindingCollector<'_>
         }
         (None, None) => {
             let message = "neither `count` nor `autoscaler` says how many nodes there are";
-            report.error(
-                "claudie-size",
-                path,
-                message,
-                "add `count:` with at least 1",
-            );
+            let fix = "add `count:` with at least 1";
+            report.error("claudie-size", path, message, fix);
         }
         (Some(count), None) if !(1..=NODES_MAX).contains(&count) => {
             let message = format!("a pool cannot have {count} nodes");
@@ -206,12 +190,8 @@ fn check_machine_spec(
     let nonzero = |number: Option<i32>| number.filter(|n| *n != 0);
     if nonzero(spec.cpu_count).is_some() != nonzero(spec.memory).is_some() {
         let message = "`cpuCount` and `memory` must be given together";
-        report.error(
-            "claudie-machine-spec",
-            &path,
-            message,
-            "give both, or neither",
-        );
+        let fix = "give both, or neither";
+        report.error("claudie-machine-spec", &path, message, fix);
     }
     for (name, number) in [
         ("cpuCount", spec.cpu_count),
@@ -221,12 +201,8 @@ fn check_machine_spec(
     ] {
         if number.is_some_and(|number| number < 0) {
             let message = format!("`{name}` cannot be negative");
-            report.error(
-                "claudie-machine-spec",
-                &path.field(name),
-                message,
-                "write 0 or more",
-            );
+            let fix = "write 0 or more";
+            report.error("claudie-machine-spec", &path.field(name), message, fix);
         }
     }
     let has_type = spec
@@ -265,12 +241,8 @@ fn check_static_pool<'i>(
                 quote(&node.endpoint),
                 report.line_of(first)
             );
-            report.error(
-                "claudie-address",
-                &endpoint,
-                message,
-                "list each machine once",
-            );
+            let fix = "list each machine once";
+            report.error("claudie-address", &endpoint, message, fix);
         } else {
             seen.insert(&node.endpoint, endpoint);
         }
@@ -283,12 +255,8 @@ fn check_static_pool<'i>(
         .is_some_and(|port| !(1..=65_535).contains(&port))
     {
         let message = "a port is a number from 1 to 65535";
-        report.error(
-            "claudie-port",
-            &path.field("sshPort"),
-            message,
-            "write 22, or the port that sshd listens on",
-        );
+        let fix = "write 22, or the port that sshd listens on";
+        report.error("claudie-port", &path.field("sshPort"), message, fix);
     }
     check_labels_and_taints(&pool.labels, &pool.taints, path, report);
     let at = path.field("annotations");
@@ -298,12 +266,8 @@ fn check_static_pool<'i>(
                 "{} is not a valid key of an annotation: {error}",
                 quote(key)
             );
-            report.error(
-                "claudie-label",
-                &at.field(key),
-                message,
-                "rename the annotation",
-            );
+            let fix = "rename the annotation";
+            report.error("claudie-label", &at.field(key), message, fix);
         }
     }
     let size: usize = pool
