@@ -271,18 +271,13 @@ fn webhook_rules_match_as_in_the_api_server() {
 
 #[test]
 fn percentages_of_budgets_are_rounded_up() {
-    assert_eq!(
-        BudgetRule::MinAvailable(PodAmount::Percent(50)).desired_healthy(7),
-        4
-    );
-    assert_eq!(
-        BudgetRule::MaxUnavailable(PodAmount::Percent(10)).desired_healthy(3),
-        2
-    );
-    assert_eq!(
-        BudgetRule::MaxUnavailable(PodAmount::Count(5)).desired_healthy(3),
-        0
-    );
+    for (rule, pods, healthy) in [
+        (BudgetRule::MinAvailable(PodAmount::Percent(50)), 7, 4),
+        (BudgetRule::MaxUnavailable(PodAmount::Percent(10)), 3, 2),
+        (BudgetRule::MaxUnavailable(PodAmount::Count(5)), 3, 0),
+    ] {
+        assert_eq!(rule.desired_healthy(pods), healthy);
+    }
 }
 
 #[test]

@@ -31,12 +31,33 @@ fn imported(entries: &Value, more: &[Value]) -> (Manifest, Vec<&'static str>) {
     (manifest, found.iter().map(|it| it.code).collect())
 }
 
+/// Like `imported`, without additional entries.
+fn with_objects(objects: &[Value]) -> (Manifest, Vec<&'static str>) {
+    imported(&json!([]), objects)
+}
+
+/// Imports one object, without the objects of the example.
+fn import_only(manifest: &mut Manifest, name: &str, object: &Value) {
+    let text = object.to_string();
+    let file = ObjectFile {
+        name,
+        namespace: None,
+        bytes: text.as_bytes(),
+    };
+    import(manifest, &[file]);
+}
+
 fn controller(kind: &str, name: &str, spec: &Value, pod: &Value) -> Value {
     let group = if kind == "Job" { "batch/v1" } else { "apps/v1" };
     let mut object =
         json!({"apiVersion": group, "kind": kind, "metadata": {"name": name}, "spec": spec});
     object["spec"]["template"] = json!({"metadata": {"labels": {"app": name}}, "spec": pod});
     object
+}
+
+/// A controller whose spec and pod template have only default values.
+fn default_controller(kind: &str, name: &str) -> Value {
+    controller(kind, name, &json!({}), &json!({}))
 }
 
 fn named<'a>(manifest: &'a Manifest, name: &str) -> &'a Workload {
@@ -51,7 +72,7 @@ fn claim(class: Option<&str>) -> Value {
 
 #[test]
 fn entry_adds_to_its_object_and_the_others_follow() {
-    let (manifest, codes) = imported(&json!([]), &[]);
+    let (manifest, codes) = with_objects(&[]);
     assert_eq!(codes, [""; 0]);
     let [web, cart] = &manifest.spec.workloads[..] else {
         panic!("{:?}", manifest.spec.workloads)
@@ -73,17 +94,14 @@ fn entry_adds_to_its_object_and_the_others_follow() {
 fn request_of_ephemeral_storage_is_kept() {
     let requests = json!({"requests": {"ephemeral-storage": "1Gi"}});
     let pod = json!({"containers": [{"name": "c", "resources": requests}]});
-    let (manifest, _) = imported(
-        &json!([]),
-        &[controller("Deployment", "build", &json!({}), &pod)],
-    );
+    let (manifest, _) = with_objects(&[controller("Deployment", "build", &json!({}), &pod)]);
     let object = named(&manifest, "build").object.as_ref().unwrap();
     assert_eq!(object.pod.requests.get("ephemeral-storage"), 1 << 30);
 }
 
 #[test]
 fn manifest_with_its_objects_is_read_as_it_is_written() {
-    let (manifest, _) = imported(&json!([]), &[]);
+    let (manifest, _) = with_objects(&[]);
     let loaded = load(document_text(&shortest(&manifest)).as_bytes(), None);
     assert_eq!(loaded.diagnostics, []);
     assert_eq!(loaded.manifest, Some(manifest));
@@ -111,7 +129,7 @@ fn claims_are_data_if_each_pod_has_its_own_in_the_storage_of_the_manifest() {
     let set = |class| json!({"replicas": 3, "volumeClaimTemplates": [claim(class)]});
     let one = |kind, spec: Value, pod: &Value, claims: &[Value]| {
         let objects = [&[controller(kind, "db", &spec, pod)], claims].concat();
-        let (manifest, _) = imported(&json!([]), &objects);
+        let (manifest, _) = with_objects(&objects);
         let db = named(&manifest, "db");
         db.unknown_verdict()
             .map_or(Ok(db.data.map(|it| it.size.0 >> 30)), Err)
@@ -159,7 +177,7 @@ fn unknown_stateful_set_needs_more_than_half_of_its_pods_as_in_a_dump() {
                         "spec": {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "db"}}}});
     let objects = [set, budget];
     for (objects, needed) in [(&objects[..1], 4), (&objects[..], 4)] {
-        let (manifest, _) = imported(&json!([]), objects);
+        let (manifest, _) = with_objects(objects);
         assert_eq!(named(&manifest, "db").needed_pods(&[]), needed);
     }
 }
@@ -172,10 +190,7 @@ fn unknown_rules_are_reported_and_their_workloads_need_no_pod() {
         json!({"nodeName": "a"}),
         json!({"tolerations": [{"operator": "Exists"}]}),
     ] {
-        let (manifest, codes) = imported(
-            &json!([]),
-            &[controller("Deployment", "x", &json!({}), &pod)],
-        );
+        let (manifest, codes) = with_objects(&[controller("Deployment", "x", &json!({}), &pod)]);
         assert_eq!(codes, ["workload-not-judged"], "{pod}");
         assert_eq!(named(&manifest, "x").needed_pods(&[]), 0);
     }
@@ -185,7 +200,7 @@ fn unknown_rules_are_reported_and_their_workloads_need_no_pod() {
 fn errors_in_entries_and_services_are_reported() {
     let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s"},
                          "spec": {"selector": {"app": "crat"}}});
-    let job = controller("Job", "migrate", &json!({}), &json!({}));
+    let job = default_controller("Job", "migrate");
     for (entries, more, expected) in [
         (
             json!([{"name": "cart", "replicas": 2}]),
@@ -218,10 +233,9 @@ fn errors_in_entries_and_services_are_reported() {
 
 #[test]
 fn objects_with_one_name_get_their_namespace_or_their_kind() {
-    let more =
-        ["Deployment", "StatefulSet"].map(|kind| controller(kind, "a.b", &json!({}), &json!({})));
-    let cart = controller("Deployment", "cart", &json!({}), &json!({}));
-    let (manifest, _) = imported(&json!([]), &[&more[..], &[cart]].concat());
+    let more = ["Deployment", "StatefulSet"].map(|kind| default_controller(kind, "a.b"));
+    let cart = default_controller("Deployment", "cart");
+    let (manifest, _) = with_objects(&[&more[..], &[cart]].concat());
     let names: Vec<_> = manifest.spec.workloads.iter().map(|it| &it.name).collect();
     let expected = [
         "web",
@@ -236,7 +250,7 @@ fn objects_with_one_name_get_their_namespace_or_their_kind() {
 
 #[test]
 fn object_named_api_takes_precedence_over_the_kubernetes_api() {
-    let api = controller("Deployment", "api", &json!({}), &json!({}));
+    let api = default_controller("Deployment", "api");
     let entries =
         json!([{"name": "cart", "needs": ["api", "etcd"]}, {"name": "api", "needs": ["etcd"]}]);
     let (manifest, codes) = imported(&entries, &[api]);
@@ -249,30 +263,17 @@ fn object_named_api_takes_precedence_over_the_kubernetes_api() {
 fn daemon_set_with_clients_is_unknown_until_its_pool_has_a_node() {
     let pod =
         json!({"nodeSelector": {"edge": "yes"}, "containers": [{"ports": [{"hostPort": 443}]}]});
-    let text = controller("DaemonSet", "ingress", &json!({}), &pod).to_string();
+    let ingress = controller("DaemonSet", "ingress", &json!({}), &pod);
     for (min, is_unknown) in [(0, true), (1, false)] {
         let mut manifest = load(CLUSTER.as_bytes(), None).manifest.unwrap();
         let pool = json!({"name": "edge", "provider": manifest.spec.node_pools[0].provider, "roles": ["worker"],
                           "labels": {"edge": "yes"}, "autoscale": {"min": min, "max": 2}});
-        manifest
-            .spec
-            .node_pools
-            .push(serde_json::from_value(pool).unwrap());
-        let file = ObjectFile {
-            name: "ingress.json",
-            namespace: None,
-            bytes: text.as_bytes(),
-        };
-        let _ = import(&mut manifest, &[file]);
+        let pool = serde_json::from_value(pool).unwrap();
+        manifest.spec.node_pools.push(pool);
+        import_only(&mut manifest, "ingress.json", &ingress);
         let mut unknown = manifest.spec.unknown.iter();
         assert_eq!(unknown.any(|it| it.key.starts_with("nodes/")), is_unknown);
-        assert_eq!(
-            manifest
-                .spec
-                .workloads
-                .iter()
-                .any(|it| it.name == "ingress"),
-            !is_unknown
-        );
+        let mut workloads = manifest.spec.workloads.iter();
+        assert_eq!(workloads.any(|it| it.name == "ingress"), !is_unknown);
     }
 }

@@ -206,13 +206,8 @@ fn pod_security_names_the_refused_field() {
             "v1 Pod a spec: {{{}}}",
             hardened.replacen(from, to, 1)
         )));
-        let field = |level| {
-            Some(
-                objects
-                    .pod_security_violation(&first_pod(&objects), level)?
-                    .1,
-            )
-        };
+        let pod = first_pod(&objects);
+        let field = |level| Some(objects.pod_security_violation(&pod, level)?.1);
         assert_eq!(
             [PodSecurityLevel::Baseline, PodSecurityLevel::Restricted].map(field),
             expected,
@@ -233,13 +228,8 @@ fn rollout_takes_its_template_from_a_later_file() {
         objects
             .read_file(&file, &mut yaml(line).as_bytes())
             .unwrap();
-        objects
-            .controllers
-            .values()
-            .next_back()
-            .unwrap()
-            .pod
-            .clone()
+        let last = objects.controllers.values().next_back().unwrap();
+        last.pod.clone()
     };
     let alone = add(
         "a",

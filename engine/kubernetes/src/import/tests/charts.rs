@@ -7,21 +7,13 @@ fn object(api_version: &str, kind: &str, name: &str, spec: &Value) -> Value {
 }
 
 fn deployment(name: &str, spec: &Value) -> Value {
-    controller(
-        "Deployment",
-        name,
-        spec,
-        &json!({"containers": [{"name": "c"}]}),
-    )
+    let pod = json!({"containers": [{"name": "c"}]});
+    controller("Deployment", name, spec, &pod)
 }
 
 fn keys(manifest: &Manifest) -> Vec<String> {
-    manifest
-        .spec
-        .unknowns()
-        .into_iter()
-        .map(|it| it.key)
-        .collect()
+    let unknowns = manifest.spec.unknowns();
+    unknowns.into_iter().map(|it| it.key).collect()
 }
 
 #[test]
@@ -49,7 +41,7 @@ fn limit_ranges_rollouts_and_scalers_decide_on_the_pods() {
 fn known_software_and_annotations_say_how_many_pods_are_needed() {
     let pod = json!({"containers": [{"name": "rabbitmq", "image": "bitnami/rabbitmq:4.1", "readinessProbe": {"initialDelaySeconds": 90}}]});
     let mut set = controller("StatefulSet", "queue", &json!({"replicas": 5}), &pod);
-    let (manifest, _) = imported(&json!([]), &[set.clone()]);
+    let (manifest, _) = with_objects(&[set.clone()]);
     let queue = named(&manifest, "queue");
     assert_eq!(
         (queue.quorum(), queue.ready_delay().as_secs()),
@@ -63,7 +55,7 @@ fn known_software_and_annotations_say_how_many_pods_are_needed() {
         ("failover", "5m", 3, 1),
     ] {
         set["metadata"]["annotations"] = json!({format!("quorate.dev/{key}"): value});
-        let (manifest, _) = imported(&json!([]), &[set.clone()]);
+        let (manifest, _) = with_objects(&[set.clone()]);
         let found = (
             named(&manifest, "queue").needed_pods(&[]),
             keys(&manifest).len(),
@@ -84,7 +76,7 @@ fn shared_budget_keeps_its_name_and_counts_all_its_pods() {
             &json!({"minAvailable": 2, "selector": {}}),
         ),
     ];
-    let (manifest, _) = imported(&json!([]), &objects);
+    let (manifest, _) = with_objects(&objects);
     for (name, min_available) in [("stable", 1), ("canary", 0)] {
         let workload = named(&manifest, name);
         assert_eq!(workload.budgets()[0].name, "default/all");
@@ -123,7 +115,7 @@ fn webhook_is_a_dependency_or_is_reported_as_unknown() {
                               "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]});
         hook[field] = value;
         let objects = [
-            controller("DaemonSet", "policy", &json!({}), &json!({})),
+            default_controller("DaemonSet", "policy"),
             object(
                 "v1",
                 "Service",
@@ -133,7 +125,7 @@ fn webhook_is_a_dependency_or_is_reported_as_unknown() {
             json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
                    "metadata": {"name": "policy"}, "webhooks": [hook]}),
         ];
-        let (manifest, _) = imported(&json!([]), &objects);
+        let (manifest, _) = with_objects(&objects);
         let mut hooks = named(&manifest, "cart").webhooks().iter();
         assert_eq!(
             hooks.any(|it| named(&manifest, &it.backends[0]).is_daemon_set()),
@@ -190,7 +182,7 @@ fn services_may_select_labels_that_pods_get_at_run_time() {
             controller("StatefulSet", "db", &json!({"replicas": 3}), &json!({})),
             object("v1", "Service", "s", &json!({"selector": selector})),
         ];
-        let (_, codes) = imported(&json!([]), &objects);
+        let (_, codes) = with_objects(&objects);
         assert_eq!(
             codes.contains(&"service-without-pods"),
             !selects,
@@ -203,10 +195,7 @@ fn services_may_select_labels_that_pods_get_at_run_time() {
 fn class_of_the_provider_with_all_workers_is_evaluated() {
     for (class, is_evaluated) in [("longhorn-aws", true), ("longhorn-htz", false)] {
         let spec = json!({"volumeClaimTemplates": [claim(Some(class))]});
-        let (manifest, _) = imported(
-            &json!([]),
-            &[controller("StatefulSet", "db", &spec, &json!({}))],
-        );
+        let (manifest, _) = with_objects(&[controller("StatefulSet", "db", &spec, &json!({}))]);
         assert_eq!(keys(&manifest).is_empty(), is_evaluated, "{class}");
     }
 }
@@ -214,7 +203,7 @@ fn class_of_the_provider_with_all_workers_is_evaluated() {
 #[test]
 fn gateway_may_have_pods_that_are_not_simulated() {
     let gateway = json!({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": {"name": "a"}});
-    let (manifest, _) = imported(&json!([]), &[gateway]);
+    let (manifest, _) = with_objects(&[gateway]);
     assert_eq!(
         keys(&manifest),
         ["custom-resource/Gateway.gateway.networking.k8s.io"]

@@ -117,13 +117,8 @@ fn object_overrules_its_description() {
 
 #[test]
 fn failover_waits_for_the_operator_if_the_files_have_it() {
-    let operator = controller(
-        "Deployment",
-        "cnpg-controller-manager",
-        &json!({}),
-        &json!({}),
-    );
-    let (manifest, _) = imported(&json!([]), &[cluster(&json!({})), operator]);
+    let operator = default_controller("Deployment", "cnpg-controller-manager");
+    let (manifest, _) = with_objects(&[cluster(&json!({})), operator]);
     let db = named(&manifest, "db");
     assert_eq!(db.operator.as_deref(), Some("cnpg-controller-manager"));
     assert_eq!(replication(db).failover.0.as_secs(), 42);
@@ -163,15 +158,15 @@ fn settings_that_are_not_modeled_make_the_verdict_unknown() {
         assert!(db.unknown_verdict().unwrap().contains(why), "{db:?}");
         assert_eq!(db.operator.is_some(), db.is_database());
     }
-    let (_, codes) = imported(&json!([]), &[cluster(&json!({"instances": "many"}))]);
+    let (_, codes) = with_objects(&[cluster(&json!({"instances": "many"}))]);
     assert_eq!(codes, ["objects-unreadable"]);
     let twice = [cluster(&json!({})), cluster(&json!({"instances": 1}))];
-    assert_eq!(imported(&json!([]), &twice).1, ["input-not-understood"]);
+    assert_eq!(with_objects(&twice).1, ["input-not-understood"]);
 }
 
 #[test]
 fn cluster_renames_no_other_workload_and_takes_the_name_of_its_description() {
-    let app = controller("Deployment", "db", &json!({}), &json!({}));
+    let app = default_controller("Deployment", "db");
     let entries = json!([{"name": "default-db", "replicas": 3}]);
     let (manifest, codes) = imported(&entries, &[cluster(&json!({})), app]);
     assert_eq!(codes, [""; 0]);

@@ -1,6 +1,6 @@
 //! The settings of Services become the routing of their workloads.
 
-use super::{controller, imported, named};
+use super::{default_controller, named, with_objects};
 use quorate_manifest::manifest::ServiceRouting::{
     self, AnyPod, Local, PreferSameNode, PreferSameZone,
 };
@@ -13,8 +13,8 @@ fn service(name: &str, mut spec: Value) -> Value {
 
 /// The internal and external routing of a Deployment behind these Services.
 fn routing(services: &[Value]) -> [Option<ServiceRouting>; 2] {
-    let deployment = controller("Deployment", "pay", &json!({}), &json!({}));
-    let (manifest, _) = imported(&json!([]), &[&[deployment], services].concat());
+    let deployment = default_controller("Deployment", "pay");
+    let (manifest, _) = with_objects(&[&[deployment], services].concat());
     let object = named(&manifest, "pay").object.as_ref().unwrap();
     [object.internal_routing, object.external_routing]
 }

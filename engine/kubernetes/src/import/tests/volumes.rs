@@ -37,13 +37,7 @@ fn claims_of_local_storage_are_local_beside_replicated_storage() {
         manifest.spec.storage = serde_json::from_value(json!({"engine": "longhorn"})).unwrap();
         let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
         kubernetes.local_storage = serde_json::from_value(json!({})).unwrap();
-        let text = stateful_set(&claims).to_string();
-        let file = ObjectFile {
-            name: "db.json",
-            namespace: None,
-            bytes: text.as_bytes(),
-        };
-        import(&mut manifest, &[file]);
+        import_only(&mut manifest, "db.json", &stateful_set(&claims));
         let db = named(&manifest, "db");
         let is_evaluated = db.unknown_verdict().is_none();
         let found = is_evaluated.then(|| manifest.spec.has_local_volumes(db));
@@ -54,6 +48,6 @@ fn claims_of_local_storage_are_local_beside_replicated_storage() {
 #[test]
 fn assumptions_about_objects_stay_with_the_manifest() {
     let policy = json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"}});
-    let count = |more: &[Value]| imported(&json!([]), more).0.spec.assumptions.len();
+    let count = |more: &[Value]| with_objects(more).0.spec.assumptions.len();
     assert_eq!(count(&[policy]), count(&[]) + 1);
 }
