@@ -140,11 +140,8 @@ fn nodes_can_join_while_cas_are_replaced() {
 fn workloads_restart_once_and_are_given_up_after_a_quarter_of_an_hour() {
     let (manifest, new) = (manifest(VERSION), cas_pem(&["NEW"]));
     let restart = |it: &mut Machine| {
-        run(quorate_node::restart_workloads(
-            node(it, &manifest),
-            &new,
-            "00ff",
-        ))
+        let session = node(it, &manifest);
+        run(quorate_node::restart_workloads(session, &new, "00ff"))
     };
     let mut machine = control_plane(&manifest);
     machine.cluster.workloads = ["log", "web"]

@@ -12,11 +12,9 @@ const CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
 
 /// Renewal must work even if the desired release is not installed yet.
 fn renew(machine: &mut Machine) -> NodeResult {
-    run(quorate_node::renew_certificates(
-        node(machine, &manifest(NEXT)),
-        IdempotencyKey(1),
-    ))
-    .map(drop)
+    let next = manifest(NEXT);
+    let session = node(machine, &next);
+    run(quorate_node::renew_certificates(session, IdempotencyKey(1))).map(drop)
 }
 
 #[test]
@@ -41,10 +39,8 @@ fn a_renewal_restarts_every_pod_but_etcd_through_every_interruption() {
 #[test]
 fn expired_certificates_are_renewed_without_the_api() {
     let mut machine = control_plane(&manifest(VERSION));
-    (
-        machine.cluster.has_expired,
-        machine.cluster.has_other_servers,
-    ) = (true, false);
+    machine.cluster.has_expired = true;
+    machine.cluster.has_other_servers = false;
     renew(&mut machine).unwrap();
     machine.pass_time(Span::from_secs(25));
     assert_eq!(machine.problems(), [""; 0]);

@@ -30,18 +30,12 @@ fn init_survives_every_interruption() {
     );
     assert_eq!(machine.read(paths::MEMBER_MARKER), "0000000000000abc\n");
     assert!(machine.read(paths::KUBELET_CONF).contains(PROXY));
-    assert!(
-        machine
-            .cluster
-            .value("kube-proxy", "kubeconfig.conf")
-            .contains(PROXY)
-    );
-    assert!(
-        machine
-            .cluster
-            .value("cluster-info", "kubeconfig")
-            .contains(PROXY)
-    );
+    for (map, key) in [
+        ("kube-proxy", "kubeconfig.conf"),
+        ("cluster-info", "kubeconfig"),
+    ] {
+        assert!(machine.cluster.value(map, key).contains(PROXY), "{map}");
+    }
     assert!(
         machine.read(paths::KEYS).starts_with("name: key18000000")
             && !machine.read(paths::KEYS).contains('@')
@@ -104,8 +98,7 @@ fn an_update_finishes_an_init_or_a_join_that_had_started_everything() {
 #[test]
 fn a_machine_with_another_kubernetes_or_without_ours_is_left_alone() {
     let manifest = manifest(VERSION);
-    let (mut machine, credentials) =
-        invited(&mut control_plane(&manifest), &manifest, NodeRole::Worker);
+    let (mut machine, credentials) = invited_worker(&manifest);
     assert_fails(
         init(&mut machine, &self::manifest(NEXT)),
         Busy,
@@ -194,12 +187,8 @@ fn joins_survive_every_interruption() {
             Some(&credentials.token),
             credentials.certificate_key.as_ref(),
         ];
-        for text in machine
-            .files()
-            .texts
-            .values()
-            .chain(first.files().texts.values())
-        {
+        let texts = machine.files().texts.values();
+        for text in texts.chain(first.files().texts.values()) {
             assert!(
                 !secrets.iter().flatten().any(|it| text.contains(*it)),
                 "{text}"
@@ -239,18 +228,15 @@ fn a_failed_join_leaves_no_drop_in_and_starts_again() {
 #[test]
 fn a_worker_joins_again_only_if_the_cluster_says_that_it_does_not_know_it() {
     let manifest = manifest(VERSION);
-    let (mut machine, credentials) =
-        invited(&mut control_plane(&manifest), &manifest, NodeRole::Worker);
+    let (mut machine, credentials) = invited_worker(&manifest);
     join(&mut machine, &manifest, &credentials).unwrap();
     machine.take_actions();
     machine.cluster.has_other_servers = false;
     let cut_off = join(&mut machine, &manifest, &credentials);
     assert_fails(cut_off, Retryable, "reaches no API server");
     assert_eq!(machine.take_actions(), [""; 0], "its pods go on");
-    (
-        machine.cluster.has_other_servers,
-        machine.cluster.is_registered,
-    ) = (true, false);
+    machine.cluster.has_other_servers = true;
+    machine.cluster.is_registered = false;
     join(&mut machine, &manifest, &credentials).unwrap();
     assert!(machine.take_actions()[0].starts_with("kubeadm reset"));
 }
@@ -265,12 +251,10 @@ fn a_user_gets_a_certificate_and_nothing_is_stored() {
         groups: vec!["ops".to_owned()],
         validity: Span::from_secs(3_600),
     };
-    let issued = run(quorate_node::issue_certificate(
-        node(&mut machine, &manifest),
-        ann,
-    ))
-    .unwrap()
-    .value;
+    let session = node(&mut machine, &manifest);
+    let issued = run(quorate_node::issue_certificate(session, ann))
+        .unwrap()
+        .value;
     assert!(issued.certificate.starts_with("ann@example.com by OLD") && issued.key == " key");
     assert_eq!(*machine.files(), before);
 }
@@ -313,8 +297,7 @@ fn a_node_of_a_former_cluster_starts_a_new_one_after_kubeadm_reset() {
 #[test]
 fn failed_preflight_checks_are_ignored_as_the_message_lists_them() {
     let manifest = manifest(VERSION);
-    let (mut machine, credentials) =
-        invited(&mut control_plane(&manifest), &manifest, NodeRole::Worker);
+    let (mut machine, credentials) = invited_worker(&manifest);
     machine.failure = Some((KubeadmCommand::Join, "[ERROR NumCPU]: 1\n[ERROR Mem]: 1"));
     let advice = "list Mem,NumCPU under spec.kubernetes.ignorePreflightErrors";
     assert_fails(join(&mut machine, &manifest, &credentials), Invalid, advice);

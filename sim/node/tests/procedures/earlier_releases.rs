@@ -81,11 +81,8 @@ fn a_renewal_that_a_script_has_finished_is_not_repeated() {
     let mut machine = control_plane(&manifest);
     machine.put("/var/lib/quorate/renewed", &format!("{key}\n"));
     machine.put("/var/lib/quorate/renewing", "");
-    run(quorate_node::renew_certificates(
-        node(&mut machine, &manifest),
-        key,
-    ))
-    .unwrap();
+    let session = node(&mut machine, &manifest);
+    run(quorate_node::renew_certificates(session, key)).unwrap();
     assert!(
         machine.take_actions().is_empty() && !machine.files().exists("/var/lib/quorate/renewing")
     );

@@ -112,12 +112,8 @@ pub(crate) fn update_control_plane(machine: &mut Machine, manifest: &Manifest) -
 
 pub(crate) fn update_worker(machine: &mut Machine, manifest: &Manifest) -> NodeResult {
     run(quorate_node::update_worker(node(machine, manifest), None))?;
-    run(quorate_node::mark_node(
-        node(machine, manifest),
-        NodeRole::Worker,
-        0x77,
-    ))
-    .map(drop)
+    let session = node(machine, manifest);
+    run(quorate_node::mark_node(session, NodeRole::Worker, 0x77)).map(drop)
 }
 
 /// Joins a machine to the cluster, and updates it to its spec.
@@ -178,9 +174,13 @@ pub(crate) fn invited(
     )
 }
 
+/// A machine that can join a new cluster as a worker, and its credentials.
+pub(crate) fn invited_worker(manifest: &Manifest) -> (Machine, JoinCredentials) {
+    invited(&mut control_plane(manifest), manifest, NodeRole::Worker)
+}
+
 pub(crate) fn worker(manifest: &Manifest) -> Machine {
-    let (mut machine, credentials) =
-        invited(&mut control_plane(manifest), manifest, NodeRole::Worker);
+    let (mut machine, credentials) = invited_worker(manifest);
     join(&mut machine, manifest, &credentials).unwrap();
     machine.take_actions();
     machine

@@ -14,11 +14,8 @@ fn stage(machine: &mut Machine) -> MaintenanceStage {
 
 fn start_reboot(machine: &mut Machine) -> NodeResult {
     let manifest = manifest(VERSION);
-    run(quorate_node::start_maintenance(
-        node(machine, &manifest),
-        true,
-    ))
-    .map(drop)
+    let session = node(machine, &manifest);
+    run(quorate_node::start_maintenance(session, true)).map(drop)
 }
 
 #[test]
@@ -44,11 +41,8 @@ fn a_machine_reboots_once_through_every_interruption() {
             machine.has_boot("2") && !machine.requires_reboot(),
             "{case}"
         );
-        run(quorate_node::finish_maintenance(node(
-            &mut machine,
-            &manifest,
-        )))
-        .unwrap();
+        let session = node(&mut machine, &manifest);
+        run(quorate_node::finish_maintenance(session)).unwrap();
         assert_eq!(stage(&mut machine), MaintenanceStage::Idle, "{case}");
     }
 }

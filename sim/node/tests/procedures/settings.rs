@@ -88,24 +88,18 @@ fn assert_rolled_back(
     path: &str,
     words: &str,
 ) {
-    let mut machine = start.clone();
-    assert_fails(procedure(&mut machine), Invalid, words);
-    machine.pass_time(Span::from_secs(25));
-    assert_eq!(
-        (machine.read(path), machine.problems()),
-        (start.read(path), vec![])
-    );
-    for (case, mut machine) in interrupted(start, &procedure) {
+    let assert_restores = |mut machine: Machine, case: &str| {
+        assert_fails(procedure(&mut machine), Invalid, words);
+        machine.pass_time(Span::from_secs(25));
+        assert_eq!(machine.read(path), start.read(path), "{case}");
+        assert_eq!(machine.problems(), [""; 0], "{case}");
+    };
+    assert_restores(start.clone(), "undisturbed");
+    for (case, machine) in interrupted(start, &procedure) {
         if case.starts_with("Kill") {
             leave_alone(&mut machine.clone(), &case);
         }
-        assert_fails(procedure(&mut machine), Invalid, words);
-        machine.pass_time(Span::from_secs(25));
-        assert_eq!(
-            (machine.read(path), machine.problems()),
-            (start.read(path), vec![]),
-            "{case}"
-        );
+        assert_restores(machine, &case);
     }
 }
 
@@ -235,11 +229,8 @@ fn a_key_is_made_once_and_stays_until_secrets_are_in_clear() {
         "provider: identity",
     );
     assert_eq!(machine.take_actions(), ["rewrite Secrets"]);
-    run(quorate_node::mark_keys(
-        node(&mut machine, &encrypted),
-        "identity",
-    ))
-    .unwrap();
+    let session = node(&mut machine, &encrypted);
+    run(quorate_node::mark_keys(session, "identity")).unwrap();
     update_control_plane(&mut machine, &plain).unwrap();
     assert_eq!(read(&mut machine).source, KeySource::Nothing);
 }
@@ -255,12 +246,8 @@ fn the_keys_of_a_snapshot_clear_the_encryption_marker() {
         (false, "identity\n", "identity\n"),
     ] {
         machine.put(paths::ENCRYPTED, before);
-        run(quorate_node::restore_keys(
-            node(&mut machine, &manifest),
-            before,
-            is_encrypted,
-        ))
-        .unwrap();
+        let session = node(&mut machine, &manifest);
+        run(quorate_node::restore_keys(session, before, is_encrypted)).unwrap();
         assert_eq!(
             [paths::KEYS, paths::ENCRYPTED].map(|it| machine.read(it)),
             [before, after]

@@ -174,12 +174,9 @@ fn the_kubelet_gets_the_region_and_zone_of_its_node() {
     let labels = "a=b,topology.kubernetes.io/region=fsn1,topology.kubernetes.io/zone=fsn1-dc14";
     let before = format!("KUBELET_KUBEADM_ARGS=\"--node-labels={labels} --v=1\"\n");
     machine.put(paths::KUBELET_FLAGS, &before);
-    let place = Some(("r".to_owned(), "htz".to_owned()));
-    run(quorate_node::update_worker(
-        node(&mut machine, &manifest),
-        place,
-    ))
-    .unwrap();
+    let location = Some(("r".to_owned(), "htz".to_owned()));
+    let session = node(&mut machine, &manifest);
+    run(quorate_node::update_worker(session, location)).unwrap();
     assert_eq!(
         machine.read(paths::KUBELET_FLAGS),
         before.replace("fsn1-dc14", "htz").replace("fsn1", "r")
