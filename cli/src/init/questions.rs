@@ -50,11 +50,11 @@ pub(super) fn cluster(
     if let Some(unused) = unused_flag(args, &providers) {
         return Err(unused);
     }
-    let places = locations(args, &providers, ask)?;
+    let locations = locations(args, &providers, ask)?;
     let hosts = hosts(args, &providers, ask)?;
     let has_hardware = !hosts.is_empty() || providers.contains(&ProviderKind::Libvirt);
     let host_price = host_price(args.host_price, has_hardware, ask)?;
-    let (default, max) = match (places.is_empty(), hosts.len() as u32) {
+    let (default, max) = match (locations.is_empty(), hosts.len() as u32) {
         (true, hosts @ 0..=2) => (1, hosts),
         (true, hosts) => (3, hosts.min(7)),
         (false, _) => (3, 7),
@@ -69,11 +69,11 @@ pub(super) fn cluster(
     if control_planes > max {
         return Err(StarterError::TooFewHosts);
     }
-    let control_hosts = control_hosts(&places, hosts.len() as u32, control_planes);
+    let control_hosts = control_hosts(&locations, hosts.len() as u32, control_planes);
     let (mut workers, mut size, mut zone) = (0, StarterSize::Small, None);
-    if !places.is_empty() {
+    if !locations.is_empty() {
         // Each location gets at least one machine.
-        let total = places.len() as u32;
+        let total = locations.len() as u32;
         let default = if total > (control_planes - control_hosts).max(2) {
             total
         } else {
@@ -90,7 +90,7 @@ pub(super) fn cluster(
     let default = if zone.is_some() { LOAD_BALANCERS } else { 0 };
     Ok(StarterCluster {
         name,
-        locations: places,
+        locations,
         hosts,
         host_price,
         control_planes,

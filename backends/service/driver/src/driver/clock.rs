@@ -21,7 +21,7 @@ impl EngineClock {
     /// A clock that starts now, but no earlier than just after `latest`, the last timestamp of the previous run.
     pub(super) fn after(latest: u64) -> Self {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH);
-        let wall = since_epoch.map_or(0, |since_epoch| since_epoch.as_nanos() as u64);
+        let wall = since_epoch.map_or(0, |time| time.as_nanos() as u64);
         Self {
             base: Time(wall.max(latest + 1)),
             started: Instant::now(),

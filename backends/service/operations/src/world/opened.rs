@@ -119,7 +119,7 @@ impl StoredCluster {
         problems: &mut Vec<PreflightProblem>,
     ) -> MachineAdapter {
         let pins = store.map_or_else(PinnedKeys::default, StateStore::pins);
-        let ssh_destinations = ssh_access::destinations(
+        let destinations = ssh_access::destinations(
             manifest,
             &self.former,
             &self.inventory,
@@ -131,7 +131,7 @@ impl StoredCluster {
         let hosts = MachineAdapter::new(MachineSettings {
             cluster: manifest.metadata.name.clone(),
             uid: self.uid,
-            destinations: ssh_destinations,
+            destinations,
             host_keys: Arc::new(ssh_access::StoredHostKeys::new(
                 pins,
                 manifest,
