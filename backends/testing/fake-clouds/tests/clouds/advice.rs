@@ -1,13 +1,13 @@
 //! Follows the advice in the messages of the cloud adapters. After each mistake in `advice.txt`, a user does what
 //! the message says, and must then get a machine at the fake cloud. Scripts stand in for the vendors' programs.
 
+use crate::fixture;
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance};
-use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
 use quorate_manifest::manifest::Provider;
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, Call, IdempotencyKey, Verb};
+use quorate_model::call::Verb;
 use quorate_model::catalog::has_networks;
-use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_providers::host_key::HostKey;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
@@ -21,7 +21,6 @@ use std::fs;
 use std::process::Command;
 use std::sync::Arc;
 use tempfile::TempDir;
-use tokio::net::TcpListener;
 
 const TABLE: &str = include_str!("advice.txt");
 const TOKEN: &str = "hunter2";
@@ -48,8 +47,7 @@ async fn cloud(vendor: CloudVendor, machine_quota: Option<u32>) -> FakeCloud {
         machine_quota,
         ..FakeCloudSettings::new(vendor)
     };
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-    serve(listener, settings).await.unwrap()
+    fixture::cloud(settings).await
 }
 
 struct User {
@@ -212,17 +210,7 @@ impl User {
         verb: Verb,
         resource: &Arc<Resource>,
     ) -> Result<(), String> {
-        let call = Call {
-            adapter: AdapterId::Provider(Arc::from("p")),
-            verb,
-            target: resource.id.clone(),
-            kind: resource.spec.kind(),
-            resource: Some(Arc::clone(resource)),
-            key: IdempotencyKey(7),
-            addresses: Vec::new(),
-            peers: PeerTable::default(),
-            serial: None,
-        };
+        let call = fixture::call(verb, resource);
         adapter.call(&call).await.map_err(|error| error.detail)?;
         self.cloud.skip(Span::from_secs(600));
         Ok(())

@@ -2,7 +2,7 @@
 
 pub(crate) mod company;
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{self, VendorFixture, call, create_all, list, observe};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings};
 use quorate_manifest::time::Span;
@@ -78,8 +78,7 @@ async fn concurrent_machines_share_their_groups() {
 /// list shows the unfinished network, so the next plan has an update for it.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unfinished_network_is_absent_until_it_is_complete() {
-    let cloud = fixture::cloud(FIXTURE.fast(24)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(24).await;
     let network = FIXTURE.network();
     for completes in [Verb::Create, Verb::Update] {
         let mut lost = fault(VendorFaultVerb::LostReply);
@@ -90,15 +89,11 @@ async fn an_unfinished_network_is_absent_until_it_is_complete() {
         cloud.remove_fault(id);
         let seen = ours.call(&call(Verb::Await, &network)).await;
         assert_eq!(seen, Ok(Reply::Absent));
-        let Ok(Reply::List(listed)) = ours.call(&call(Verb::List, &network)).await else {
-            panic!("a list is answered by a list");
-        };
+        let listed = list(&ours, &network).await.unwrap();
         let listed: Vec<_> = listed.iter().map(|it| (&it.id, it.fingerprint)).collect();
         assert_eq!(listed, [(&network.id, 0)]);
         ours.call(&call(completes, &network)).await.unwrap();
-        let Ok(Reply::Exists(complete)) = ours.call(&call(Verb::Await, &network)).await else {
-            panic!("{completes} completes it");
-        };
+        let complete = observe(&ours, Verb::Await, &network).await;
         assert_eq!(complete.fingerprint, network.spec.fingerprint());
         ours.call(&call(Verb::Delete, &network)).await.unwrap();
     }
@@ -108,12 +103,13 @@ async fn an_unfinished_network_is_absent_until_it_is_complete() {
 /// Each request has a new host key, so a repeated request has different parameters.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repeated_creation_finds_the_instance_of_its_client_token() {
-    let cloud = fixture::cloud(FIXTURE.fast(23)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(23).await;
     let machine = FIXTURE.machine("shop/cp/1");
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    create_all(
+        &ours,
+        &[FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()],
+    )
+    .await;
     cloud.skip(Span::from_secs(600));
     // Simulate another process, which has no state.
     let later = FIXTURE.adapter(&cloud, 1);

@@ -3,14 +3,13 @@
 
 use crate::aws::{FIXTURE, company};
 use crate::by_hand;
-use crate::fixture::{self, call, call_each};
+use crate::fixture::{self, call, call_each, list, observe, with_spec};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
 use quorate_fake_clouds::FakeCloud;
-use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
-use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
+use quorate_model::call::{ErrorClass, MachineState, Verb};
 use quorate_model::drift::drift;
-use quorate_model::resource::{OpenPort, Resource, ResourceSpec, RolePorts};
+use quorate_model::resource::OpenPort;
 use quorate_providers::aws::AwsAdapter;
 use quorate_vendor_http::xml::XmlElement;
 use reqwest::Url;
@@ -152,10 +151,10 @@ impl Description {
     }
 
     /// Returns the elements of a response that the description does not have.
-    fn response_errors(&self, action: &str, response_errors: &XmlElement) -> Vec<String> {
+    fn response_errors(&self, action: &str, response: &XmlElement) -> Vec<String> {
         let output = self.shape(&self.0["operations"][action]["output"]["shape"]);
         let mut found = Vec::new();
-        for child in &response_errors.children {
+        for child in &response.children {
             // Responses without content report success in `return`.
             if child.name != "requestId" && child.name != "return" {
                 self.check_element(output, child, &mut found);
@@ -202,49 +201,23 @@ fn adapter(endpoint: String, key: String) -> AwsAdapter {
 /// Sends all kinds of requests. `parameter` names an image, and `wait` lets the cloud finish its work.
 async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
     let (network, firewall) = (FIXTURE.network(), FIXTURE.firewall(&[443]));
-    let mut machine = Resource::clone(&FIXTURE.machine("shop/lb/1"));
-    if let ResourceSpec::Machine {
-        image,
-        spot,
-        creation,
-        ..
-    } = &mut machine.spec
-    {
-        *image = format!("resolve:ssm:/aws/service/{parameter}");
-        *spot = true;
-        creation.disks_gib = vec![20];
-    }
-    let machine = Arc::new(machine);
+    let image = format!("resolve:ssm:/aws/service/{parameter}");
+    let fields = json!({"image": image, "spot": true, "creation": {"disks_gib": [20]}});
+    let machine = with_spec(&FIXTURE.machine("shop/lb/1"), fields);
     let desired = [network, firewall, machine];
     assert_eq!(ours.preflight(&desired).await.problems, []);
     for resource in &desired {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
         wait();
     }
-    let Ok(Reply::List(listed)) = ours.call(&call(Verb::List, &desired[0])).await else {
-        panic!("a list is answered by a list");
-    };
+    let listed = list(ours, &desired[0]).await.unwrap();
     assert_eq!(listed.len(), desired.len(), "{listed:?}");
     for (shown, desired) in listed.iter().zip(&desired) {
         assert_eq!(shown.fingerprint, desired.spec.fingerprint(), "{shown:?}");
         assert_eq!(shown.state, MachineState::Running, "{shown:?}");
         assert_eq!(drift(&desired.spec, shown), []);
     }
-    let mut with_roles = Resource::clone(&desired[1]);
-    if let ResourceSpec::Firewall {
-        roles,
-        public_ports,
-        ..
-    } = &mut with_roles.spec
-    {
-        public_ports.clear();
-        roles.push(RolePorts {
-            role: Role::LoadBalancer,
-            pools: vec!["lb".to_owned()],
-            ports: vec![OpenPort::ssh()],
-        });
-    }
-    let with_roles = Arc::new(with_roles);
+    let with_roles = FIXTURE.firewall_with_role(&[], "lb", OpenPort::ssh());
     for firewall in [&with_roles, &with_roles, &desired[1], &desired[1]] {
         match ours.call(&call(Verb::Update, firewall)).await {
             Err(error) if error.class == ErrorClass::Busy => {}
@@ -262,18 +235,12 @@ async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
 /// Stops and starts an on-demand machine. `address` is the API's address.
 async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn()) {
     let machine = FIXTURE.machine("shop/cp/1");
-    let desired = [
-        FIXTURE.network(),
-        FIXTURE.firewall(&[]),
-        Arc::clone(&machine),
-    ];
+    let desired = [FIXTURE.network(), FIXTURE.firewall(&[]), machine.clone()];
     for resource in &desired {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
         wait();
     }
-    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &machine)).await else {
-        panic!("it was made");
-    };
+    let shown = observe(ours, Verb::Await, &machine).await;
     let stop = by_hand::stop(address, FIXTURE.vendor, "StopInstances", &shown);
     stop.await.unwrap();
     wait();
@@ -287,7 +254,7 @@ async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn())
 /// Sends the requests for existing subnets, keys, Secure Boot and changes of tags.
 async fn use_company_account(cloud: &FakeCloud, address: SocketAddr) {
     let with = |provider: Value| {
-        let mut instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(fixture::TOKEN))));
+        let mut instance = FIXTURE.instance_with_token(1);
         instance.provider = serde_json::from_value(provider).unwrap();
         AwsAdapter::new(instance, Some(format!("http://{address}"))).unwrap()
     };
@@ -297,10 +264,8 @@ async fn use_company_account(cloud: &FakeCloud, address: SocketAddr) {
     let ours = with(company::compliant());
     assert_eq!(ours.preflight(&desired).await.problems, []);
     call_each(cloud, &ours, Verb::Create, &desired).await;
-    let ours = with(company::compliant_except(
-        "/tags",
-        json!({"cost-center": "18"}),
-    ));
+    let retagged = company::compliant_except("/tags", json!({"cost-center": "18"}));
+    let ours = with(retagged);
     call_each(cloud, &ours, Verb::Update, &desired).await;
     desired.reverse();
     call_each(cloud, &ours, Verb::Delete, &desired).await;
@@ -351,11 +316,8 @@ async fn ec2_requests_and_responses_match_the_service_description() {
             }
             let url = Url::parse(&format!("http://form/?{sent}")).unwrap();
             let form: Form = url.query_pairs().into_owned().collect();
-            assert_eq!(
-                description.request_errors(&form),
-                Vec::<String>::new(),
-                "{form:?}"
-            );
+            let errors = description.request_errors(&form);
+            assert_eq!(errors, Vec::<String>::new(), "{form:?}");
             let action = form["Action"].clone();
             // The response to a dry run is always an error, which the description does not cover.
             if form.contains_key("DryRun") {

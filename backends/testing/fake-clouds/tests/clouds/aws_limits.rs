@@ -1,25 +1,18 @@
 //! The vCPU quotas and the Free plan of an AWS account.
 
 use crate::aws::FIXTURE;
-use crate::fixture::{self, call};
+use crate::fixture::{call, call_error, create_all};
 use quorate_adapter_contract::{PreflightReport, ProviderAdapter};
-use quorate_fake_clouds::FakeCloudSettings;
 use quorate_model::call::{ErrorClass, Verb};
-use quorate_model::resource::{Resource, ResourceSpec};
-use std::sync::Arc;
 
 #[tokio::test]
 async fn preflight_counts_an_existing_machine_once() {
-    let cloud = fixture::cloud(FakeCloudSettings {
-        machine_quota: Some(2),
-        ..FIXTURE.fast(41)
-    })
-    .await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let mut settings = FIXTURE.fast(41);
+    settings.machine_quota = Some(2);
+    let (cloud, ours) = FIXTURE.start_with(settings).await;
     let machines = [1, 2, 3].map(|number| FIXTURE.machine(&format!("shop/cp/{number}")));
-    for desired in [&FIXTURE.network(), &FIXTURE.firewall(&[]), &machines[0]] {
-        ours.call(&call(Verb::Create, desired)).await.unwrap();
-    }
+    create_all(&ours, &FIXTURE.foundation(&[])).await;
+    create_all(&ours, &machines[..1]).await;
     cloud.skip(quorate_manifest::time::Span::from_secs(120));
     assert_eq!(
         ours.preflight(&machines[..2]).await,
@@ -33,29 +26,17 @@ async fn preflight_counts_an_existing_machine_once() {
 
 #[tokio::test]
 async fn preflight_and_creation_name_a_type_that_the_free_plan_allows() {
-    let cloud = fixture::cloud(FakeCloudSettings {
-        free_plan: true,
-        ..FIXTURE.fast(42)
-    })
-    .await;
-    let ours = FIXTURE.adapter(&cloud, 1);
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    let mut settings = FIXTURE.fast(42);
+    settings.free_plan = true;
+    let (_cloud, ours) = FIXTURE.start_with(settings).await;
+    create_all(&ours, &[FIXTURE.network(), FIXTURE.firewall(&[])]).await;
     let (paid, advised) = ([FIXTURE.machine("shop/cp/1")], "c7i-flex.large");
-    assert!(
-        ours.preflight(&paid).await.problems[0]
-            .fix
-            .contains(advised)
-    );
-    let error = ours.call(&call(Verb::Create, &paid[0])).await.unwrap_err();
+    let problems = ours.preflight(&paid).await.problems;
+    assert!(problems[0].fix.contains(advised));
+    let error = call_error(&ours, Verb::Create, &paid[0]).await;
     assert_eq!(error.class, ErrorClass::Invalid);
     assert!(error.detail.contains(advised), "{error}");
-    let mut free = Resource::clone(&paid[0]);
-    if let ResourceSpec::Machine { machine_type, .. } = &mut free.spec {
-        advised.clone_into(machine_type);
-    }
-    let free = [Arc::new(free)];
+    let free = [FIXTURE.machine_of("shop/cp/1", advised, FIXTURE.image)];
     assert_eq!(ours.preflight(&free).await, PreflightReport::default());
     ours.call(&call(Verb::Create, &free[0])).await.unwrap();
 }

@@ -1,18 +1,17 @@
 //! Tests the Azure adapter against its fake cloud.
 
-mod company_account;
+pub(crate) mod company_account;
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{self, VendorFixture, call, call_error, create_all, list, with_spec};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_model::resource::{Kind, Resource, ResourceSpec};
+use quorate_model::resource::Kind;
 use quorate_providers::azure::AzureApi;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::marker::PhantomData;
-use std::sync::Arc;
 
 /// The fake cloud's only subscription.
 const SUBSCRIPTION: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001";
@@ -85,15 +84,14 @@ async fn by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) ->
 /// Azure would delete the foreign object together with the resource group.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_with_a_foreign_object_is_kept() {
-    let cloud = fixture::cloud(FIXTURE.fast(26)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(26).await;
     let network = FIXTURE.network();
     ours.call(&call(Verb::Create, &network)).await.unwrap();
     let theirs = "/resourcegroups/shop-network-azure-westeurope/providers/Microsoft.Network/\
                   applicationSecurityGroups/theirs";
     let body = json!({"location": "westeurope"});
     by_hand(&cloud, Method::PUT, theirs, &body).await;
-    let refused = ours.call(&call(Verb::Delete, &network)).await.unwrap_err();
+    let refused = call_error(&ours, Verb::Delete, &network).await;
     assert_eq!(refused.class, ErrorClass::Busy);
     assert!(refused.detail.contains("theirs"), "{refused}");
     assert!(refused.detail.contains("move or delete it"), "{refused}");
@@ -107,14 +105,11 @@ async fn a_group_with_a_foreign_object_is_kept() {
 /// An earlier attempt created the resource group, but not the network.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_creation_is_completed_or_removed() {
-    let cloud = fixture::cloud(FIXTURE.fast(27)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(27).await;
     let (network, firewall) = (FIXTURE.network(), FIXTURE.firewall(&[443]));
     ours.call(&call(Verb::Create, &firewall)).await.unwrap();
     ours.call(&call(Verb::Delete, &firewall)).await.unwrap();
-    let Ok(Reply::List(left)) = ours.call(&call(Verb::List, &network)).await else {
-        panic!("a list is answered by a list");
-    };
+    let left = list(&ours, &network).await.unwrap();
     let left: Vec<_> = left.iter().map(|it| (&it.id, it.kind)).collect();
     assert_eq!(left, [(&network.id, Kind::Network)]);
     let created = ours.call(&call(Verb::Create, &network)).await;
@@ -126,16 +121,10 @@ async fn an_interrupted_creation_is_completed_or_removed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_have_their_zone_and_may_be_spot() {
-    let cloud = fixture::cloud(FIXTURE.fast(28)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
-    let mut machine = Resource::clone(&FIXTURE.machine("shop/cp/1"));
-    let ResourceSpec::Machine { zone, spot, .. } = &mut machine.spec else {
-        unreachable!("a machine");
-    };
-    (*zone, *spot) = ("2".to_owned(), true);
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[]), Arc::new(machine)] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    let (cloud, ours) = FIXTURE.start(28).await;
+    let fields = json!({"zone": "2", "spot": true});
+    let machine = with_spec(&FIXTURE.machine("shop/cp/1"), fields);
+    create_all(&ours, &[FIXTURE.network(), FIXTURE.firewall(&[]), machine]).await;
     let all = "/providers/Microsoft.Compute/virtualMachines";
     let shown = by_hand(&cloud, Method::GET, all, &Value::Null).await;
     let shown = &shown["value"][0];
@@ -147,11 +136,8 @@ async fn machines_have_their_zone_and_may_be_spot() {
 /// Azure creates the interface and the address before it detects that the type is sold out.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_machine_leaves_no_parts() {
-    let cloud = fixture::cloud(FIXTURE.fast(29)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    let (cloud, ours) = FIXTURE.start(29).await;
+    create_all(&ours, &[FIXTURE.network(), FIXTURE.firewall(&[])]).await;
     let before = cloud.objects().len();
     cloud.inject(fault(VendorFaultVerb::StockOut));
     let machine = FIXTURE.machine("shop/cp/1");
@@ -163,8 +149,7 @@ async fn a_refused_machine_leaves_no_parts() {
 /// The simulated subscription has 100 cores in each region.
 #[tokio::test(flavor = "multi_thread")]
 async fn preflight_counts_the_cores_of_new_machines() {
-    let cloud = fixture::cloud(FIXTURE.fast(30)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (_cloud, ours) = FIXTURE.start(30).await;
     let machines = |count: u32| {
         let ids = (1..=count).map(|number| format!("shop/cp/{number}"));
         ids.map(|id| FIXTURE.machine(&id)).collect::<Vec<_>>()

@@ -1,15 +1,13 @@
 //! Checks every request of the adapter, and every response of the fake Azure, against the models of the vendor's Python
 //! packages in `$QUORATE_SPECS/azure`. A proxy in front of the fake cloud records them.
 
-use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
-use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
-use quorate_manifest::manifest::Role;
+use crate::azure::company_account::{SWEDEN, compliant};
+use crate::fixture::{self, call, tcp_port, with_spec};
+use quorate_adapter_contract::ProviderAdapter;
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
-use quorate_model::mesh::PeerTable;
-use quorate_model::resource::{
-    CreationOptions, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
-};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_providers::azure::{AzureAdapter, AzureApi};
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, forward};
@@ -19,12 +17,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 use tokio::task::block_in_place;
-
-const SUBSCRIPTION: &str = "5ca1ab1e-0000-4000-8000-000000000001";
-const KEY_LINE: &str =
-    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
 
 /// A method, a path, and the body of a request or a response.
 type RecordedBody = (String, String, Value);
@@ -45,83 +38,28 @@ const MODELS: [(&str, &str); 8] = [
 ];
 
 fn adapter(endpoint: String, mut provider: Value) -> AzureAdapter {
-    let secret = json!({"tenantId": "t", "clientId": "c", "clientSecret": "s",
-        "subscriptionId": SUBSCRIPTION});
-    (provider["name"], provider["type"]) = (json!("azr"), json!("azure"));
-    let provider = serde_json::from_value(provider).unwrap();
-    let secret = Secret::new(secret.to_string());
-    let instance = ProviderInstance {
-        ssh_keys: vec![KEY_LINE.to_owned()],
-        ..ProviderInstance::new("shop", 1, provider, Some(secret))
-    };
+    (provider["name"], provider["type"]) = (json!("azure"), json!("azure"));
+    let mut instance = SWEDEN.instance_with_token(1);
+    instance.provider = serde_json::from_value(provider).unwrap();
     AzureAdapter::new(instance, Some(endpoint)).unwrap()
 }
 
-/// Returns a network, a firewall that opens an extra port for the load balancers in `pools`, and a machine.
-fn desired_resources(pools: &[&str]) -> [Arc<Resource>; 3] {
-    let region = "swedencentral".to_owned();
-    let part = RolePorts {
-        role: Role::LoadBalancer,
-        pools: pools.iter().map(|pool| (*pool).to_owned()).collect(),
-        ports: vec![OpenPort {
-            port: 443,
-            protocol: Default::default(),
-            from: vec!["192.0.2.0/24".parse().unwrap()],
-        }],
-    };
-    let network = ResourceSpec::Network {
-        region: region.clone(),
-        cidr: "10.0.0.0/24".parse().unwrap(),
-    };
-    let firewall = ResourceSpec::Firewall {
-        region: region.clone(),
-        mesh_port: 51_820,
-        public_ports: vec![80_u16.into()],
-        ssh: OpenPort::ssh(),
-        roles: if pools.is_empty() { vec![] } else { vec![part] },
-    };
-    let machine = ResourceSpec::Machine {
-        zone: "1".to_owned(),
-        region,
-        machine_type: "Standard_D2s_v5".to_owned(),
-        image: "Debian:debian-12:12-gen2:latest".to_owned(),
-        spot: true,
-        system_disk_gib: Some(100),
-        roles: vec![Role::ControlPlane],
-        existing: None,
-        creation: CreationOptions {
-            disks_gib: vec![20],
-            secure_boot: true,
-            ..CreationOptions::default()
-        },
-    };
-    let ids = [
-        "shop/network.azr/swedencentral",
-        "shop/firewall.azr/swedencentral",
-        "shop/cp/1",
-    ];
-    let mut specs = [network, firewall, machine].into_iter();
-    ids.map(|id| {
-        Arc::new(Resource {
-            id: ResourceId::new(id),
-            provider: "azr".to_owned(),
-            spec: specs.next().unwrap(),
-        })
-    })
+/// Returns a firewall that opens an extra port for the pool `cp`.
+fn firewall_with_role() -> Arc<Resource> {
+    let mut port = tcp_port(443);
+    port.from = vec!["192.0.2.0/24".parse().unwrap()];
+    SWEDEN.firewall_with_role(&[80], "cp", port)
+}
+
+fn machine(private: bool) -> Arc<Resource> {
+    let creation = json!({"disks_gib": [20], "secure_boot": true, "private": private});
+    let fields = json!({"zone": "1", "machine_type": "Standard_D2s_v5", "spot": true,
+        "system_disk_gib": 100, "roles": ["control-plane"], "creation": creation});
+    with_spec(&SWEDEN.machine("shop/cp/1"), fields)
 }
 
 async fn execute(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
-    let call = Call {
-        adapter: AdapterId::Provider(Arc::from("azr")),
-        verb,
-        target: resource.id.clone(),
-        kind: resource.spec.kind(),
-        resource: Some(Arc::clone(resource)),
-        key: IdempotencyKey(7),
-        addresses: Vec::new(),
-        peers: PeerTable::default(),
-        serial: None,
-    };
+    let call = call(verb, resource);
     for _ in 0..3 {
         match adapter.call(&call).await {
             // The adapter first changed a machine's role, so repeat the call.
@@ -137,23 +75,11 @@ async fn execute(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
 
 /// Creates and deletes a private machine with the company's subnet and key.
 async fn use_company_subnet(cloud: &FakeCloud, endpoint: &str) {
-    let groups = format!("/subscriptions/{SUBSCRIPTION}/resourceGroups");
-    let subnet = format!(
-        "{groups}/company-network/providers/Microsoft.Network/virtualNetworks/company/subnets/nodes"
-    );
-    let key =
-        format!("{groups}/company-keys/providers/Microsoft.Compute/diskEncryptionSets/company");
-    let region = json!({"subnets": [subnet], "diskEncryptionKey": key});
-    let adapter = adapter(
-        endpoint.to_owned(),
-        json!({"regions": {"swedencentral": region}}),
-    );
-    let [_, mut firewall, mut machine] = desired_resources(&["cp"]);
+    let provider = json!({"regions": compliant()["regions"]});
+    let adapter = adapter(endpoint.to_owned(), provider);
+    let (mut firewall, machine) = (firewall_with_role(), machine(true));
     if let ResourceSpec::Firewall { ssh, .. } = &mut Arc::make_mut(&mut firewall).spec {
         ssh.from = vec!["192.0.2.0/24".parse().unwrap()];
-    }
-    if let ResourceSpec::Machine { creation, .. } = &mut Arc::make_mut(&mut machine).spec {
-        creation.private = true;
     }
     for (verb, resource) in [
         (Verb::Create, &firewall),
@@ -175,13 +101,12 @@ fn evaluated_object((_, _, body): &RecordedBody) -> Option<RecordedBody> {
 
 /// Returns all requests that the adapter can send, and their responses.
 async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let settings = FakeCloudSettings {
         speed: 1_500.0,
         existing_network: true,
         ..FakeCloudSettings::new(CloudVendor::Azure)
     };
-    let cloud = serve(listener, settings).await.unwrap();
+    let cloud = fixture::cloud(settings).await;
     let to = cloud.address();
     let responses = Arc::new(Mutex::new(Vec::new()));
     let recorder = Arc::clone(&responses);
@@ -198,14 +123,14 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     use_company_subnet(&cloud, &fake.url()).await;
     let tagged = adapter(fake.url(), json!({"tags": {"team": "shop"}}));
     let adapter = adapter(fake.url(), json!({}));
-    let desired = desired_resources(&[]);
+    let desired = [SWEDEN.network(), SWEDEN.firewall(&[80]), machine(false)];
     assert_eq!(adapter.preflight(&desired).await.problems, []);
     for resource in &desired {
         execute(&adapter, Verb::Create, resource).await;
         execute(&adapter, Verb::Await, resource).await;
     }
     cloud.skip(Span::from_secs(600));
-    execute(&adapter, Verb::Update, &desired_resources(&["cp"])[1]).await;
+    execute(&adapter, Verb::Update, &firewall_with_role()).await;
     let machines = adapter
         .search(&AzureApi::MACHINES, ObjectFilter::Ours)
         .await;

@@ -1,16 +1,14 @@
 //! Tests the CloudRift adapter against its fake cloud.
 
-use crate::fixture::{self, TOKEN, VendorFixture, call};
+use crate::fixture::{self, TOKEN, VendorFixture, call, call_error, with_spec};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
 use quorate_fake_clouds::CloudVendor;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_model::resource::Resource;
 use quorate_providers::cloudrift::CloudRiftApi;
 use quorate_providers::prices::{MachineItem, PriceQuery, list_prices};
 use serde_json::json;
 use std::marker::PhantomData;
-use std::sync::Arc;
 
 pub(crate) const FIXTURE: VendorFixture<CloudRiftApi> = VendorFixture {
     vendor: CloudVendor::CloudRift,
@@ -69,10 +67,8 @@ async fn a_machine_that_is_listed_late_is_neither_rented_twice_nor_forgotten() {
     let listed = FIXTURE.adapter(&cloud, 1).call(&read).await;
     assert_eq!(listed, Ok(Reply::Absent));
     assert_eq!(ours.call(&create).await.unwrap(), first);
-    assert_eq!(
-        ours.call(&delete).await.unwrap_err().class,
-        ErrorClass::Busy
-    );
+    let refused = ours.call(&delete).await.unwrap_err();
+    assert_eq!(refused.class, ErrorClass::Busy);
     assert_eq!(cloud.objects().len(), 1);
 
     cloud.skip(Span::from_secs(1_000 * 3_600));
@@ -85,12 +81,8 @@ async fn a_machine_that_is_listed_late_is_neither_rented_twice_nor_forgotten() {
 async fn a_data_center_with_shared_addresses_is_refused() {
     let cloud = fixture::cloud(FIXTURE.fast(52)).await;
     let (ours, usable) = (FIXTURE.adapter(&cloud, 1), FIXTURE.machine("shop/w/1"));
-    let mut shared = serde_json::to_value(&*usable).unwrap();
-    shared["spec"]["region"] = json!("ap-east-tw-kn-2");
-    shared["spec"]["machine_type"] = json!("rtx49-7c-kn.1");
-    let shared = [Arc::new(
-        serde_json::from_value::<Resource>(shared).unwrap(),
-    )];
+    let fields = json!({"region": "ap-east-tw-kn-2", "machine_type": "rtx49-7c-kn.1"});
+    let shared = [with_spec(&usable, fields)];
     let problems = ours.preflight(&shared).await.problems;
     assert_eq!(problems.len(), 1, "{problems:?}");
     assert!(problems[0].what.contains("no dedicated public address"));
@@ -98,10 +90,7 @@ async fn a_data_center_with_shared_addresses_is_refused() {
         problems[0].fix,
         "use one of eu-west-uk-lo-2, us-east-nc-nr-1"
     );
-    let refused = ours
-        .call(&call(Verb::Create, &shared[0]))
-        .await
-        .unwrap_err();
+    let refused = call_error(&ours, Verb::Create, &shared[0]).await;
     assert!(refused.detail.contains("dedicated public"), "{refused}");
     assert_eq!(cloud.objects().len(), 0);
     assert_eq!(ours.preflight(&[usable]).await.problems, []);

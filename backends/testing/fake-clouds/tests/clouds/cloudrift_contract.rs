@@ -4,7 +4,7 @@
 use crate::by_hand;
 use crate::cloudrift::{FIXTURE, TEAM};
 use crate::fixture::{self, TOKEN, VendorFixture, call, fault};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloud, VendorFaultVerb};
 use quorate_manifest::time::Span;
 use quorate_model::call::{MachineState, Reply, Verb};
@@ -44,7 +44,7 @@ async fn record(
         FakeReaction::Respond(status, Vec::new(), body)
     })
     .await;
-    let instance = vendor.instance(1, Some(Secret::new((vendor.secret)(TOKEN))));
+    let instance = vendor.instance_with_token(1);
     let ours = CloudRiftAdapter::new(instance, Some(proxy.url())).unwrap();
     let execute = async |verb: Verb, id: &str| {
         cloud.skip(Span::from_secs(3_600));

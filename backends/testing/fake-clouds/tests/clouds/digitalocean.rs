@@ -1,6 +1,6 @@
 //! Tests the DigitalOcean adapter against its fake cloud.
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{self, VendorFixture, call, create_all, observe};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_manifest::time::Span;
@@ -44,12 +44,13 @@ async fn change_by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Va
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renamed_droplet_is_found_by_its_labels() {
-    let cloud = fixture::cloud(FIXTURE.fast(23)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(23).await;
     let machine = FIXTURE.machine("shop/cp/1");
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    create_all(
+        &ours,
+        &[FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()],
+    )
+    .await;
     cloud.skip(Span::from_secs(600));
     let droplet = cloud.objects().into_iter().find(|it| it.kind == "droplet");
     let path = format!("/droplets/{}/actions", droplet.unwrap().id);
@@ -62,21 +63,16 @@ async fn a_renamed_droplet_is_found_by_its_labels() {
         matches!(observed, Reply::Exists(_)) && observed == again,
         "{observed:?}"
     );
-    assert_eq!(
-        ours.call(&call(Verb::Delete, &machine)).await,
-        Ok(Reply::Done)
-    );
+    let deleted = ours.call(&call(Verb::Delete, &machine)).await;
+    assert_eq!(deleted, Ok(Reply::Done));
 }
 
 /// A user has restricted SSH, closed all other ports, and opened a new port.
 #[tokio::test(flavor = "multi_thread")]
 async fn update_closes_what_was_opened_by_hand_and_opens_nothing() {
-    let cloud = fixture::cloud(FIXTURE.fast(24)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(24).await;
     let desired = FIXTURE.firewall(&[443]);
-    let Ok(Reply::Exists(created)) = ours.call(&call(Verb::Create, &desired)).await else {
-        panic!("it is made");
-    };
+    let created = observe(&ours, Verb::Create, &desired).await;
     let objects = cloud.objects();
     let tags = objects.iter().filter(|it| it.kind == "tag");
     let rule = |port: &str, from: &str| json!({"protocol": "tcp", "ports": port, "sources": {"addresses": [from]}});
@@ -88,28 +84,19 @@ async fn update_closes_what_was_opened_by_hand_and_opens_nothing() {
     change_by_hand(&cloud, Method::POST, "/tags", &json!({"name": "theirs"})).await;
     let path = format!("/firewalls/{}", created.provider_id);
     change_by_hand(&cloud, Method::PUT, &path, &modified).await;
-    let shown = ours.call(&call(Verb::Await, &desired)).await;
-    let Ok(Reply::Exists(shown)) = shown else {
-        panic!("it is still ours, not {shown:?}");
-    };
+    let shown = observe(&ours, Verb::Await, &desired).await;
     assert_ne!(shown.fields, created.fields);
     for _ in 0..2 {
         let updated = ours.call(&call(Verb::Update, &desired)).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
-    let after = ours.call(&call(Verb::Await, &desired)).await;
-    let Ok(Reply::Exists(after)) = after else {
-        panic!("it is still there, not {after:?}");
-    };
+    let after = observe(&ours, Verb::Await, &desired).await;
     assert_eq!(after.fields["rules"], r#"{"tcp 22":["192.0.2.1"]}"#);
     // After a change of the manifest, its rules apply in full again.
     let other = FIXTURE.firewall(&[80]);
     let updated = ours.call(&call(Verb::Update, &other)).await;
     assert_eq!(updated, Ok(Reply::Done));
-    let after = ours.call(&call(Verb::Await, &other)).await;
-    let Ok(Reply::Exists(after)) = after else {
-        panic!("it is still there, not {after:?}");
-    };
+    let after = observe(&ours, Verb::Await, &other).await;
     let rules = FirewallRules::of(&other.spec).unwrap().to_text();
     assert_eq!(after.fields["rules"], rules);
     let changes = cloud.requests().into_iter().filter(|it| it.method == "PUT");

@@ -1,11 +1,10 @@
 //! Tests the Exoscale adapter against its fake cloud.
 
-use crate::fixture::{self, TOKEN, VendorFixture, call};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use crate::fixture::{self, TOKEN, VendorFixture, call, call_error, fault_once, observe};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, VendorFault};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
-use quorate_model::resource::{CreationOptions, Resource};
+use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
 use quorate_providers::exoscale::{ExoscaleAdapter, ExoscaleApi};
 use quorate_providers::prices::{MachineItem, PriceQuery, list_prices};
 use quorate_vendor_http::exoscale::{ExoscaleKey, run_operation};
@@ -13,7 +12,6 @@ use reqwest::{Client, Method, RequestBuilder, Url};
 use serde_json::{Value, json};
 use std::marker::PhantomData;
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 pub(crate) const FIXTURE: VendorFixture<ExoscaleApi> = VendorFixture {
     vendor: CloudVendor::Exoscale,
@@ -39,32 +37,10 @@ pub(crate) fn signed_put(client: &Client, address: SocketAddr, path: &str) -> Re
     client.put(url).header("authorization", header)
 }
 
-pub(crate) fn with_disks(disks_gib: &[u64]) -> Arc<Resource> {
-    FIXTURE.machine_with(CreationOptions {
-        disks_gib: disks_gib.to_vec(),
-        ..CreationOptions::default()
-    })
-}
-
-async fn observe(ours: &ExoscaleAdapter, verb: Verb, desired: &Arc<Resource>) -> ProviderResource {
-    match ours.call(&call(verb, desired)).await {
-        Ok(Reply::Exists(shown)) => shown,
-        other => panic!("{other:?}"),
-    }
-}
-
-async fn by_hand(ours: &ExoscaleAdapter, method: Method, path: String, body: Value) {
-    run_operation(ours.api(), method, &path, &body)
+async fn by_hand(ours: &ExoscaleAdapter, method: Method, path: &str, body: Value) {
+    run_operation(ours.api(), method, path, &body)
         .await
         .unwrap();
-}
-
-fn once(verb: VendorFaultVerb, method: &str, path: &str) -> VendorFault {
-    let mut once = fault(verb);
-    once.requests.method = Some(method.to_owned());
-    once.requests.path = Some(path.to_owned());
-    (once.times, once.done) = (Some(1), Some(true));
-    once
 }
 
 fn instances_and_volumes(cloud: &FakeCloud) -> [usize; 2] {
@@ -84,15 +60,11 @@ async fn pools_get_fallback_types_disks_and_a_quota_check() {
 #[tokio::test]
 async fn no_start_or_restart_sends_the_reset_that_erases_the_disk() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let machine = with_disks(&[]);
+    let machine = FIXTURE.machine_with_disks(&[]);
     let id = observe(&ours, Verb::Create, &machine).await.provider_id;
-    let act = |verb: &str| {
-        by_hand(
-            &ours,
-            Method::PUT,
-            format!("/instance/{id}:{verb}"),
-            Value::Null,
-        )
+    let act = async |verb: &str| {
+        let path = format!("/instance/{id}:{verb}");
+        by_hand(&ours, Method::PUT, &path, Value::Null).await;
     };
     let before = cloud.machines();
     for verb in [Verb::Start, Verb::Restart] {
@@ -119,7 +91,7 @@ async fn no_start_or_restart_sends_the_reset_that_erases_the_disk() {
 #[tokio::test]
 async fn a_creation_and_a_deletion_continue_after_each_lost_reply() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let machine = with_disks(&[200, 10]);
+    let machine = FIXTURE.machine_with_disks(&[200, 10]);
     let lost = [
         ("POST", "/block-storage"),
         ("POST", "/instance"),
@@ -129,8 +101,8 @@ async fn a_creation_and_a_deletion_continue_after_each_lost_reply() {
         ("DELETE", "/instance/*"),
         ("DELETE", "/block-storage/*"),
     ];
-    let lost =
-        lost.map(|(method, path)| cloud.inject(once(VendorFaultVerb::LostReply, method, path)));
+    let lost = lost
+        .map(|(method, path)| cloud.inject(fault_once(VendorFaultVerb::LostReply, method, path)));
     let retrying = crate::retrying::RetryingAdapter::new(FIXTURE.adapter(&cloud, 1), &cloud);
     retrying.call(&call(Verb::Create, &machine)).await.unwrap();
     cloud.skip(Span::from_secs(600));
@@ -146,35 +118,27 @@ async fn a_creation_and_a_deletion_continue_after_each_lost_reply() {
 #[tokio::test]
 async fn a_refused_attachment_leaves_nothing_that_costs_money() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let refused = ours.call(&call(Verb::Create, &with_disks(&[10; 6]))).await;
-    assert!(refused.unwrap_err().detail.contains("five volumes"));
+    let machine = FIXTURE.machine_with_disks(&[10; 6]);
+    let refused = call_error(&ours, Verb::Create, &machine).await;
+    assert!(refused.detail.contains("five volumes"));
     assert_eq!(instances_and_volumes(&cloud), [0, 0]);
 }
 
 #[tokio::test]
 async fn a_volume_that_outlives_its_instance_is_kept_until_the_user_decides() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let (machine, network) = (with_disks(&[20]), call(Verb::Delete, &FIXTURE.network()));
+    let machine = FIXTURE.machine_with_disks(&[20]);
+    let network = call(Verb::Delete, &FIXTURE.network());
     let id = observe(&ours, Verb::Create, &machine).await.provider_id;
-    by_hand(
-        &ours,
-        Method::DELETE,
-        format!("/instance/{id}"),
-        Value::Null,
-    )
-    .await;
+    let path = format!("/instance/{id}");
+    by_hand(&ours, Method::DELETE, &path, Value::Null).await;
     ours.call(&call(Verb::Delete, &machine)).await.unwrap();
     let refused = ours.call(&network).await.unwrap_err();
     assert!(refused.detail.contains("remove its label"), "{refused}");
     let volumes = ours.api().get("/block-storage", &[]).await.unwrap();
     let id = volumes["block-storage-volumes"][0]["id"].as_str().unwrap();
-    by_hand(
-        &ours,
-        Method::PUT,
-        format!("/block-storage/{id}"),
-        json!({"labels": {}}),
-    )
-    .await;
+    let path = format!("/block-storage/{id}");
+    by_hand(&ours, Method::PUT, &path, json!({"labels": {}})).await;
     assert_eq!(ours.call(&network).await, Ok(Reply::Done));
     assert_eq!(instances_and_volumes(&cloud), [0, 1]);
 }
@@ -184,7 +148,7 @@ async fn a_missing_operation_does_not_count_as_a_deletion() {
     let (cloud, ours) = FIXTURE.with_network().await;
     cloud.inject(VendorFault {
         status: Some(404),
-        ..once(VendorFaultVerb::Error, "GET", "/operation/*")
+        ..fault_once(VendorFaultVerb::Error, "GET", "/operation/*")
     });
     let outcome = ours.call(&call(Verb::Delete, &FIXTURE.network())).await;
     assert_eq!(outcome.unwrap_err().class, ErrorClass::Unknown);
@@ -197,7 +161,7 @@ async fn an_update_closes_a_port_that_was_opened_by_hand() {
     let before = observe(&ours, Verb::Await, &firewall).await;
     let rule = json!({"flow-direction": "ingress", "protocol": "all", "network": "0.0.0.0/0"});
     let path = format!("/security-group/{}/rules", before.provider_id);
-    by_hand(&ours, Method::POST, path, rule).await;
+    by_hand(&ours, Method::POST, &path, rule).await;
     assert_ne!(observe(&ours, Verb::Await, &firewall).await, before);
     ours.call(&call(Verb::Update, &firewall)).await.unwrap();
     assert_eq!(observe(&ours, Verb::Await, &firewall).await, before);
@@ -206,7 +170,7 @@ async fn an_update_closes_a_port_that_was_opened_by_hand() {
 #[tokio::test]
 async fn a_zone_outside_the_manifest_is_found_by_its_security_group() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let mut instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let mut instance = FIXTURE.instance_with_token(1);
     instance.regions = [FIXTURE.other_region.to_owned()].into();
     let moved = ExoscaleAdapter::new(instance, Some(cloud.endpoint())).unwrap();
     let list = call(Verb::List, &FIXTURE.network());

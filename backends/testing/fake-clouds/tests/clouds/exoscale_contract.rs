@@ -1,8 +1,8 @@
 //! Checks the requests of both adapters against Exoscale's OpenAPI document. A proxy records them.
 
-use crate::exoscale::{FIXTURE, with_disks};
-use crate::fixture::{self, TOKEN, call};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use crate::exoscale::FIXTURE;
+use crate::fixture::{self, call};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_dns::hosted::{ExoscaleDns, HostedRecordSet, HostedZoneApi as _};
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
@@ -14,7 +14,7 @@ use tokio::task::block_in_place;
 
 /// Creates, changes and deletes record sets, and checks each result.
 async fn change_records(endpoint: String) {
-    let instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let instance = FIXTURE.instance_with_token(1);
     let dns = ExoscaleDns::new(&instance, Some(endpoint)).unwrap();
     assert_eq!(dns.zone("example.test").await, Ok(None));
     dns.create_zone("example.test").await.unwrap();
@@ -68,12 +68,12 @@ async fn exoscale_requests_match_the_openapi_document() {
             .await;
     let endpoint = format!("http://{}/v2", proxy.address);
     change_records(endpoint.clone()).await;
-    let instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let instance = FIXTURE.instance_with_token(1);
     let ours = ExoscaleAdapter::new(instance, Some(endpoint)).unwrap();
     let desired = [
         FIXTURE.network(),
         FIXTURE.firewall(&[80]),
-        with_disks(&[10]),
+        FIXTURE.machine_with_disks(&[10]),
     ];
     assert_eq!(ours.preflight(&desired).await.problems, []);
     ours.account().await.unwrap();

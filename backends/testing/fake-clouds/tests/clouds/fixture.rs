@@ -11,6 +11,7 @@ mod suite;
 mod tags;
 
 pub(crate) use common_tests::conformance;
+pub(crate) use resources::{tcp_port, with_spec};
 pub(crate) use suite::MadeObjects;
 
 use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
@@ -34,7 +35,7 @@ use tokio::net::TcpListener;
 
 pub(crate) const TOKEN: &str = "hunter2-hunter2-hunter2";
 
-pub(crate) const SSH_KEY: &str =
+const SSH_KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
 
 /// A vendor's fake cloud, and the resources to create there.
@@ -86,6 +87,11 @@ impl<V: VendorApi> VendorFixture<V> {
         }
     }
 
+    /// Returns an instance with the credentials that the fake cloud accepts.
+    pub(crate) fn instance_with_token(&self, uid: u64) -> ProviderInstance {
+        self.instance(uid, Some(Secret::new((self.secret)(TOKEN))))
+    }
+
     fn adapter_with(&self, cloud: &FakeCloud, uid: u64, token: &str) -> CloudAdapter<V> {
         let instance = self.instance(uid, Some(Secret::new((self.secret)(token))));
         Self::adapter_of(cloud, instance)
@@ -104,6 +110,20 @@ impl<V: VendorApi> VendorFixture<V> {
 
     pub(crate) fn adapter(&self, cloud: &FakeCloud, uid: u64) -> CloudAdapter<V> {
         self.adapter_with(cloud, uid, TOKEN)
+    }
+
+    /// Starts a fast cloud, and returns it with an adapter for it.
+    pub(crate) async fn start(&self, seed: u64) -> (FakeCloud, CloudAdapter<V>) {
+        self.start_with(self.fast(seed)).await
+    }
+
+    pub(crate) async fn start_with(
+        &self,
+        settings: FakeCloudSettings,
+    ) -> (FakeCloud, CloudAdapter<V>) {
+        let cloud = cloud(settings).await;
+        let ours = self.adapter(&cloud, 1);
+        (cloud, ours)
     }
 
     fn leftovers(&self, cloud: &FakeCloud) -> Vec<String> {
@@ -150,20 +170,74 @@ pub(crate) async fn call_each(
     }
 }
 
-/// Lists all resources, in the order of their IDs.
-async fn list(
+/// Creates each resource in order, without waiting for the cloud.
+pub(crate) async fn create_all(ours: &dyn ProviderAdapter, resources: &[Arc<Resource>]) {
+    for resource in resources {
+        ours.call(&call(Verb::Create, resource)).await.unwrap();
+    }
+}
+
+/// Makes a call that must find or create the resource, and returns what the vendor shows.
+pub(crate) async fn observe(
+    ours: &dyn ProviderAdapter,
+    verb: Verb,
+    resource: &Arc<Resource>,
+) -> ProviderResource {
+    match ours.call(&call(verb, resource)).await {
+        Ok(Reply::Exists(shown)) => shown,
+        other => panic!("{verb} {}: {other:?}", resource.id),
+    }
+}
+
+/// Makes a call that must fail, and returns its error.
+pub(crate) async fn call_error(
+    ours: &dyn ProviderAdapter,
+    verb: Verb,
+    resource: &Arc<Resource>,
+) -> ApiError {
+    ours.call(&call(verb, resource)).await.unwrap_err()
+}
+
+/// Lists all resources of the provider of `any`.
+pub(crate) async fn list(
     ours: &dyn ProviderAdapter,
     any: &Arc<Resource>,
 ) -> Result<Vec<ProviderResource>, ApiError> {
-    let Reply::List(mut all) = ours.call(&call(Verb::List, any)).await? else {
-        panic!("the reply to a list is a list");
-    };
+    match ours.call(&call(Verb::List, any)).await? {
+        Reply::List(all) => Ok(all),
+        other => panic!("{other:?} is not a list"),
+    }
+}
+
+/// Lists all resources, in the order of their IDs.
+async fn sorted_list(
+    ours: &dyn ProviderAdapter,
+    any: &Arc<Resource>,
+) -> Result<Vec<ProviderResource>, ApiError> {
+    let mut all = list(ours, any).await?;
     all.sort_by(|one, other| one.id.cmp(&other.id));
     Ok(all)
 }
 
 pub(crate) fn fault(verb: VendorFaultVerb) -> VendorFault {
-    quorate_fake_clouds::VendorFault::new(verb)
+    VendorFault::new(verb)
+}
+
+/// A fault that affects the requests with this method and path.
+pub(crate) fn fault_at(verb: VendorFaultVerb, method: &str, path: &str) -> VendorFault {
+    let mut fault = fault(verb);
+    fault.requests.method = Some(method.to_owned());
+    fault.requests.path = Some(path.to_owned());
+    fault
+}
+
+/// A fault that affects only the first matching request. If it loses the reply, the request is executed.
+pub(crate) fn fault_once(verb: VendorFaultVerb, method: &str, path: &str) -> VendorFault {
+    VendorFault {
+        times: Some(1),
+        done: Some(true),
+        ..fault_at(verb, method, path)
+    }
 }
 
 /// A fault that affects this share of requests.

@@ -9,7 +9,7 @@ use quorate_model::resource::Kind;
 use quorate_providers::google::GoogleApi;
 use std::marker::PhantomData;
 
-const FIXTURE: VendorFixture<GoogleApi> = VendorFixture {
+pub(crate) const FIXTURE: VendorFixture<GoogleApi> = VendorFixture {
     vendor: CloudVendor::Google,
     kind: "gcp",
     region: "europe-west3",

@@ -1,15 +1,13 @@
 //! Checks the whole lifecycle of a machine against Google's discovery document. A proxy in front of the fake cloud
 //! records requests and responses.
 
-use crate::fixture::{self, SSH_KEY, call, call_each};
-use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
+use crate::fixture::{self, call, call_each, tcp_port, with_spec};
+use crate::google::FIXTURE;
+use quorate_adapter_contract::{ProviderAdapter, ProviderInstance};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
-use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Verb};
-use quorate_model::resource::{
-    CreationOptions, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
-};
+use quorate_model::resource::Resource;
 use quorate_providers::google::GoogleAdapter;
 use quorate_testing::discovery::{Discovery, Exchange};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
@@ -20,77 +18,17 @@ use std::sync::{Arc, Mutex};
 use tokio::task::block_in_place;
 
 fn instance(provider: Value) -> ProviderInstance {
-    let provider = serde_json::from_value(provider).unwrap();
-    let secret = json!({"type": "access_token", "token": "t", "project_id": "lab"});
-    let secret = Secret::new(secret.to_string());
-    ProviderInstance {
-        ssh_keys: vec![SSH_KEY.to_owned()],
-        ..ProviderInstance::new("shop", 1, provider, Some(secret))
-    }
+    let mut instance = FIXTURE.instance_with_token(1);
+    instance.provider = serde_json::from_value(provider).unwrap();
+    instance
 }
 
-fn desired_resources(
-    public_ports: &[u16],
-    balancers: &[u16],
-    in_company: bool,
-) -> [Arc<Resource>; 3] {
-    let region = "europe-west3".to_owned();
-    let open = |port: &u16| OpenPort {
-        port: *port,
-        protocol: Default::default(),
-        from: Vec::new(),
-    };
-    let roles = RolePorts {
-        role: Role::LoadBalancer,
-        pools: vec!["lb".to_owned()],
-        ports: balancers.iter().map(open).collect(),
-    };
-    let specs = [
-        ResourceSpec::Network {
-            region: region.clone(),
-            cidr: "10.0.0.0/24".parse().unwrap(),
-        },
-        ResourceSpec::Firewall {
-            region: region.clone(),
-            mesh_port: 51_820,
-            public_ports: public_ports.iter().map(|port| (*port).into()).collect(),
-            ssh: OpenPort::ssh(),
-            roles: if balancers.is_empty() {
-                Vec::new()
-            } else {
-                vec![roles]
-            },
-        },
-        ResourceSpec::Machine {
-            zone: "europe-west3-b".to_owned(),
-            region,
-            machine_type: "e2-standard-2".to_owned(),
-            image: "ubuntu-2404-lts-amd64".to_owned(),
-            spot: true,
-            system_disk_gib: Some(100),
-            roles: vec![Role::ControlPlane],
-            existing: None,
-            creation: CreationOptions {
-                disks_gib: vec![20],
-                private: in_company,
-                secure_boot: in_company,
-                ..CreationOptions::default()
-            },
-        },
-    ];
-    let ids = [
-        "shop/network.gcp/europe-west3",
-        "shop/firewall.gcp/europe-west3",
-        "shop/lb/1",
-    ];
-    let mut ids = ids.into_iter();
-    specs.map(|spec| {
-        Arc::new(Resource {
-            id: ResourceId::new(ids.next().unwrap()),
-            provider: "gcp".to_owned(),
-            spec,
-        })
-    })
+fn desired_resources(in_company: bool) -> [Arc<Resource>; 3] {
+    let creation = json!({"disks_gib": [20], "private": in_company, "secure_boot": in_company});
+    let fields = json!({"zone": "europe-west3-b", "image": "ubuntu-2404-lts-amd64", "spot": true,
+        "system_disk_gib": 100, "roles": ["control-plane"], "creation": creation});
+    let machine = with_spec(&FIXTURE.machine("shop/lb/1"), fields);
+    [FIXTURE.network(), FIXTURE.firewall(&[80]), machine]
 }
 
 type Exchanges = Vec<(ReceivedRequest, u16, Value)>;
@@ -110,10 +48,8 @@ async fn recorded_cloud(in_company: bool) -> (FakeCloud, FakeHttpServer, Arc<Mut
         let response = block_in_place(|| forward(request, to));
         if let FakeReaction::Respond(status, _, body) = &response {
             let body = serde_json::from_str(body).unwrap_or_default();
-            recorder
-                .lock()
-                .unwrap()
-                .push((request.clone(), *status, body));
+            let exchange = (request.clone(), *status, body);
+            recorder.lock().unwrap().push(exchange);
         }
         response
     })
@@ -141,18 +77,15 @@ async fn all_exchanges(in_company: bool) -> Exchanges {
         }
         panic!("{verb} {} is never done", resource.id);
     };
-    let all = desired_resources(&[80], &[], in_company);
+    let all = desired_resources(in_company);
     let (desired, machine) = (&all[usize::from(in_company)..], &all[2]);
     assert_eq!(adapter.preflight(desired).await.problems, []);
     for resource in desired {
         execute(Verb::Create, resource).await;
         execute(Verb::Await, resource).await;
     }
-    execute(
-        Verb::Update,
-        &desired_resources(&[443], &[6443], in_company)[1],
-    )
-    .await;
+    let with_role = FIXTURE.firewall_with_role(&[443], "lb", tcp_port(6443));
+    execute(Verb::Update, &with_role).await;
     provider["tags"] = json!({"team": "web"});
     let retagged = GoogleAdapter::new(instance(provider), Some(proxy.url())).unwrap();
     call_each(&cloud, &retagged, Verb::Update, &all[2..]).await;
@@ -204,11 +137,8 @@ async fn google_requests_and_responses_match_the_discovery_document() {
             assert_eq!(document.response_errors(received), Vec::<String>::new());
         }
         let words = path.split('/').skip(2).filter(|word| !word.contains('-'));
-        shapes.insert(format!(
-            "{} {}",
-            request.method,
-            words.collect::<Vec<_>>().join("/")
-        ));
+        let shape = words.collect::<Vec<_>>().join("/");
+        shapes.insert(format!("{} {shape}", request.method));
     }
     assert!(shapes.len() >= 30, "{shapes:#?}");
     // Check that the validation detects errors.

@@ -1,11 +1,11 @@
 //! Tests the Hetzner adapter against its fake cloud.
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{self, VendorFixture, call, fault_once};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::CloudVendor;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
-use quorate_model::resource::{CreationOptions, Kind};
+use quorate_model::resource::Kind;
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_providers::hetzner::HetznerApi;
 use std::marker::PhantomData;
@@ -35,10 +35,7 @@ async fn a_sold_out_type_falls_back() {
 #[tokio::test]
 async fn volumes_are_created_once_and_deleted_with_their_server_although_replies_are_lost() {
     let (cloud, _) = FIXTURE.with_network().await;
-    let machine = FIXTURE.machine_with(CreationOptions {
-        disks_gib: vec![200, 10, 10],
-        ..CreationOptions::default()
-    });
+    let machine = FIXTURE.machine_with_disks(&[200, 10, 10]);
     let lost = [
         ("POST", "/volumes"),
         ("POST", "/servers"),
@@ -46,13 +43,8 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
         ("DELETE", "/servers/*"),
         ("DELETE", "/volumes/*"),
     ];
-    let lost = lost.map(|(method, path)| {
-        let mut fault = fixture::fault(VendorFaultVerb::LostReply);
-        fault.requests.method = Some(method.to_owned());
-        fault.requests.path = Some(path.to_owned());
-        (fault.times, fault.done) = (Some(1), Some(true));
-        cloud.inject(fault)
-    });
+    let lost = lost
+        .map(|(method, path)| cloud.inject(fault_once(VendorFaultVerb::LostReply, method, path)));
     for (verb, expected) in [(Verb::Create, &[200, 10, 10][..]), (Verb::Delete, &[])] {
         let (call, mut attempts) = (call(verb, &machine), 0);
         // Each attempt has a new adapter, as after a crash.
@@ -73,10 +65,8 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
 
 #[tokio::test]
 async fn a_change_of_tags_does_not_restore_a_firewall_that_somebody_has_deleted() {
-    let (cloud, desired) = (
-        fixture::cloud(FIXTURE.fast(24)).await,
-        FIXTURE.small_cluster(),
-    );
+    let cloud = fixture::cloud(FIXTURE.fast(24)).await;
+    let desired = FIXTURE.small_cluster();
     let ours = FIXTURE.adapter_with_tags(&cloud, &[]);
     fixture::call_each(&cloud, &ours, Verb::Create, &desired[..2]).await;
     let firewalls = ours

@@ -1,6 +1,6 @@
 //! Tests OCI's adapters for machines, DNS records and prices against its fake cloud.
 
-use crate::fixture::{self, TOKEN, VendorFixture, call};
+use crate::fixture::{self, TOKEN, VendorFixture, call, fault_at, observe, with_spec};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, OciDns};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, VendorFaultId};
@@ -58,25 +58,19 @@ fn console(cloud: &FakeCloud, login: &Value) -> OciService {
     account.unwrap().open("iaas", None).unwrap()
 }
 
-fn machine(fields: &Value) -> Arc<Resource> {
-    let mut machine = json!(FIXTURE.machine("shop/w/1"));
-    json_patch::merge(&mut machine["spec"], fields);
-    serde_json::from_value(machine).unwrap()
+fn machine(fields: Value) -> Arc<Resource> {
+    with_spec(&FIXTURE.machine("shop/w/1"), fields)
 }
 
 async fn create(cloud: &FakeCloud, ours: &OciAdapter, desired: &Arc<Resource>) -> String {
-    let created = ours.call(&call(Verb::Create, desired)).await;
+    let created = observe(ours, Verb::Create, desired).await;
     cloud.skip(Span::from_secs(600));
-    match created {
-        Ok(Reply::Exists(it)) => it.provider_id,
-        other => panic!("{other:?}"),
-    }
+    created.provider_id
 }
 
 fn fail(cloud: &FakeCloud, status: u16, method: &str, path: &str) -> VendorFaultId {
-    let mut error = fault(VendorFaultVerb::Error);
+    let mut error = fault_at(VendorFaultVerb::Error, method, path);
     error.status = Some(status);
-    error.requests = serde_json::from_value(json!({"method": method, "path": path})).unwrap();
     cloud.inject(error)
 }
 
@@ -96,7 +90,7 @@ async fn the_shape_determines_the_ocpus_and_the_image() {
     let api = console(&cloud, &login(TOKEN));
     for (series, ocpus, image) in [("E4", 2.0, 2), ("A1", 4.0, 1)] {
         let name = format!("VM.Standard.{series}.Flex 4/12");
-        let desired = machine(&json!({"machine_type": name, "zone": DOMAINS[1], "spot": true}));
+        let desired = machine(json!({"machine_type": name, "zone": DOMAINS[1], "spot": true}));
         create(&cloud, &ours, &desired).await;
         let shown = api.list("/instances", &[]).await.unwrap().remove(0);
         assert_eq!(shown["shapeConfig"]["ocpus"], ocpus);
@@ -115,8 +109,7 @@ async fn the_shape_determines_the_ocpus_and_the_image() {
 async fn preflight_checks_sizes_and_limits() {
     let mut settings = FIXTURE.fast(2);
     settings.machine_quota = Some(2);
-    let cloud = fixture::cloud(settings).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start_with(settings).await;
     // Claudie's policies do not allow this request.
     fail(&cloud, 404, "GET", "/tenancies/*");
     for (size, expected) in [
@@ -126,7 +119,7 @@ async fn preflight_checks_sizes_and_limits() {
         (" 4/8", "[]"),
     ] {
         let name = format!("VM.Standard.E4.Flex{size}");
-        let desired = machine(&json!({"machine_type": name, "zone": DOMAINS[0]}));
+        let desired = machine(json!({"machine_type": name, "zone": DOMAINS[0]}));
         let problems = format!("{:?}", ours.preflight(&[desired]).await.problems);
         assert!(problems.contains(expected), "{problems}");
     }
@@ -136,7 +129,7 @@ async fn preflight_checks_sizes_and_limits() {
 async fn a_deletion_removes_the_machines_own_volumes_and_no_others() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let api = console(&cloud, &login(TOKEN));
-    let desired = machine(&json!({"creation": {"disks_gib": [200, 50]}}));
+    let desired = machine(json!({"creation": {"disks_gib": [200, 50]}}));
     let id = create(&cloud, &ours, &desired).await;
     assert_eq!(cloud.machines()[0].disks_gib, [200, 50]);
     let body = json!({"compartmentId": "shop", "displayName": "database", "sizeInGBs": 50});
@@ -159,7 +152,7 @@ async fn a_deletion_removes_the_machines_own_volumes_and_no_others() {
 async fn a_volume_that_outlives_its_machine_is_reported_and_kept() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let api = console(&cloud, &login(TOKEN));
-    let desired = machine(&json!({"creation": {"disks_gib": [50]}}));
+    let desired = machine(json!({"creation": {"disks_gib": [50]}}));
     let path = format!("/instances/{}", create(&cloud, &ours, &desired).await);
     let kept = async || match ours.call(&call(Verb::List, &desired)).await {
         Ok(Reply::List(all)) => all[0].fields.get(ProviderResource::KEPT_DISKS).cloned(),
@@ -191,10 +184,8 @@ async fn a_new_vcn_is_completed_with_a_route_and_no_open_port() {
     let (ours, network) = (FIXTURE.adapter(&cloud, 1), FIXTURE.network());
     let id = fail(&cloud, 500, "PUT", "/securityLists/*");
     ours.call(&call(Verb::Create, &network)).await.unwrap_err();
-    assert_eq!(
-        ours.call(&call(Verb::Await, &network)).await,
-        Ok(Reply::Absent)
-    );
+    let observed = ours.call(&call(Verb::Await, &network)).await;
+    assert_eq!(observed, Ok(Reply::Absent));
     cloud.remove_fault(id);
     ours.call(&call(Verb::Update, &network)).await.unwrap();
     let api = console(&cloud, &login(TOKEN));
@@ -218,9 +209,7 @@ async fn many_rules_take_several_requests_and_pages() {
     let (_cloud, ours) = FIXTURE.with_network().await;
     let desired = FIXTURE.firewall(&Vec::from_iter(80..90));
     ours.call(&call(Verb::Update, &desired)).await.unwrap();
-    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &desired)).await else {
-        panic!("the firewall exists");
-    };
+    let shown = observe(&ours, Verb::Await, &desired).await;
     assert_eq!(
         shown.fields["rules"],
         FirewallRules::of(&desired.spec).unwrap().to_text()
@@ -247,16 +236,13 @@ fn dns(cloud: &FakeCloud, uid: u64) -> HostedAdapter<OciDns> {
 }
 
 fn addresses() -> Vec<(ResourceId, Ipv4Addr)> {
-    let address = |n| {
-        (
-            ResourceId::new(format!("shop/lb/{n}")),
-            Ipv4Addr::new(192, 0, 2, n),
-        )
-    };
+    let machine = |n: u8| ResourceId::new(format!("shop/lb/{n}"));
+    let address = |n| (machine(n), Ipv4Addr::new(192, 0, 2, n));
     (1..=2).map(address).collect()
 }
 
 fn record(machines: usize) -> Arc<Resource> {
+    let addresses = addresses().into_iter().take(machines);
     Arc::new(Resource {
         id: ResourceId::new("shop/dns.oci/www.example.test"),
         provider: "oci".to_owned(),
@@ -264,11 +250,7 @@ fn record(machines: usize) -> Arc<Resource> {
             zone: "example.test".to_owned(),
             name: "www.example.test".to_owned(),
             ttl_s: 60,
-            machines: addresses()
-                .into_iter()
-                .take(machines)
-                .map(|it| it.0)
-                .collect(),
+            machines: addresses.map(|it| it.0).collect(),
             check: None,
         },
     })
@@ -315,11 +297,8 @@ async fn a_404_alone_never_counts_as_gone() {
             for (method, verb) in attempts {
                 let id = fail(&cloud, 404, method, path);
                 let outcome = adapter.call(&call(verb, &resource)).await;
-                assert_eq!(
-                    outcome.map_err(|it| it.class),
-                    Err(ErrorClass::Auth),
-                    "{method} {path}"
-                );
+                let class = outcome.map_err(|it| it.class);
+                assert_eq!(class, Err(ErrorClass::Auth), "{method} {path}");
                 cloud.remove_fault(id);
             }
         }

@@ -1,10 +1,10 @@
 //! Tests the OpenStack adapter against its fake cloud.
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{self, VendorFixture, call, create_all, observe};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, VendorFault};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_providers::credentials;
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
@@ -14,7 +14,7 @@ use serde_json::json;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-const FIXTURE: VendorFixture<OpenStackApi> = VendorFixture {
+pub(crate) const FIXTURE: VendorFixture<OpenStackApi> = VendorFixture {
     vendor: CloudVendor::OpenStack,
     kind: "openstack",
     region: "RegionOne",
@@ -69,11 +69,8 @@ async fn concurrent_machines_share_one_key_pair() {
 /// A floating address costs money even without a machine.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_machine_leaves_no_parts() {
-    let cloud = fixture::cloud(FIXTURE.fast(24)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
-    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &desired)).await.unwrap();
-    }
+    let (cloud, ours) = FIXTURE.start(24).await;
+    create_all(&ours, &[FIXTURE.network(), FIXTURE.firewall(&[])]).await;
     let parts = || {
         let mut objects = cloud.objects();
         // All machines of the region share the key pair.
@@ -101,17 +98,14 @@ async fn a_refused_machine_leaves_no_parts() {
 /// No ports, floating addresses, router or key pair remain.
 #[tokio::test(flavor = "multi_thread")]
 async fn deleting_a_network_deletes_its_parts() {
-    let cloud = fixture::cloud(FIXTURE.fast(23)).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start(23).await;
     let network = FIXTURE.network();
     let machine = FIXTURE.machine("shop/cp/1");
     for desired in [&network, &FIXTURE.firewall(&[443]), &machine] {
         ours.call(&call(Verb::Create, desired)).await.unwrap();
     }
     cloud.skip(Span::from_secs(600));
-    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &machine)).await else {
-        panic!("it is there");
-    };
+    let shown = observe(&ours, Verb::Await, &machine).await;
     assert!(
         shown.address.is_some() && shown.private.is_some(),
         "{shown:?}"

@@ -1,13 +1,14 @@
 //! Tests the creation options of a pool: fallback types and zones, and disks.
 
-use crate::fixture::{self, VendorFixture, call, fault};
+use crate::fixture::{VendorFixture, call, create_all, fault, observe, with_spec};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloud, VendorFaultId, VendorFaultVerb};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::drift::drift;
 use quorate_model::resource::{CreationOptions, Resource, ResourceSpec};
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
+use serde_json::json;
 use std::sync::Arc;
 
 fn owned(names: &[&str]) -> Vec<String> {
@@ -34,8 +35,7 @@ impl<V: VendorApi> VendorFixture<V> {
 
     /// Returns a cloud with a network and a firewall, and an adapter for it.
     pub(crate) async fn with_network(&self) -> (FakeCloud, CloudAdapter<V>) {
-        let cloud = fixture::cloud(self.fast(40)).await;
-        let ours = self.adapter(&cloud, 1);
+        let (cloud, ours) = self.start(40).await;
         for desired in self.foundation(&[]) {
             ours.call(&call(Verb::Create, &desired)).await.unwrap();
             cloud.skip(Span::from_secs(600));
@@ -66,10 +66,7 @@ impl<V: VendorApi> VendorFixture<V> {
         assert_eq!(cloud.hits(first), 2, "each attempt begins with the first");
         cloud.skip(Span::from_secs(600));
         assert_eq!(cloud.machines().len(), 1);
-        let shown = ours.call(&call(Verb::Await, &machine[0])).await;
-        let Ok(Reply::Exists(shown)) = shown else {
-            panic!("{shown:?}");
-        };
+        let shown = observe(&ours, Verb::Await, &machine[0]).await;
         let drift_from = |desired: &Resource| -> Vec<String> {
             let found = drift(&desired.spec, &shown).into_iter();
             found.map(|it| it.observed).collect()
@@ -79,18 +76,14 @@ impl<V: VendorApi> VendorFixture<V> {
     }
 
     pub(crate) async fn a_sold_out_zone_falls_back(&self, zones: [&str; 2]) {
-        let options = CreationOptions {
-            zones: owned(&zones),
+        let in_zones = |zones: &[&str]| CreationOptions {
+            zones: owned(zones),
             ..CreationOptions::default()
         };
         let (cloud, ours) = self.with_network().await;
-        let machine = [self.machine_with(options)];
+        let machine = [self.machine_with(in_zones(&zones))];
         assert_eq!(ours.preflight(&machine).await.problems, []);
-        let mistyped = CreationOptions {
-            zones: owned(&[zones[0], "9"]),
-            ..CreationOptions::default()
-        };
-        let mistyped = self.machine_with(mistyped);
+        let mistyped = self.machine_with(in_zones(&[zones[0], "9"]));
         let problems = ours.preflight(&[mistyped]).await.problems;
         assert!(problems[0].what.starts_with("zone 9:"), "{problems:?}");
 
@@ -117,16 +110,8 @@ impl<V: VendorApi> VendorFixture<V> {
             ..CreationOptions::default()
         };
         let (cloud, ours) = self.with_network().await;
-        let mut large = Resource::clone(&self.machine_with(options));
-        if let ResourceSpec::Machine {
-            system_disk_gib, ..
-        } = &mut large.spec
-        {
-            *system_disk_gib = Some(120);
-        }
-        for machine in [Arc::new(large), self.machine("shop/x/1")] {
-            ours.call(&call(Verb::Create, &machine)).await.unwrap();
-        }
+        let large = with_spec(&self.machine_with(options), json!({"system_disk_gib": 120}));
+        create_all(&ours, &[large, self.machine("shop/x/1")]).await;
         let mut machines = cloud.machines();
         machines.sort_by(|one, other| one.name.cmp(&other.name));
         assert_eq!(machines[0].system_disk_gib, Some(120));

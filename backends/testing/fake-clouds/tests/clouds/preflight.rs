@@ -1,23 +1,21 @@
 //! Tests the preflight's checks of regions and quotas, which run before anything is created.
 
-use crate::fixture::{self, VendorFixture, call};
+use crate::fixture::{VendorFixture, call, create_all, with_spec};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloudSettings, VendorFault, VendorFaultVerb};
 use quorate_model::call::Verb;
-use quorate_model::resource::{Resource, ResourceSpec};
+use quorate_model::resource::Resource;
 use quorate_providers::cloud::VendorApi;
+use serde_json::json;
 use std::sync::Arc;
 
 impl<V: VendorApi> VendorFixture<V> {
     /// The region's own API is not queried, because at some vendors each region has its own endpoint.
     pub(crate) async fn an_unknown_region_is_the_only_problem(&self) {
-        let cloud = fixture::cloud(self.fast(31)).await;
-        let mut machine = Resource::clone(&self.machine("shop/cp/1"));
-        if let ResourceSpec::Machine { region, zone, .. } = &mut machine.spec {
-            (*region, *zone) = ("mars-1".to_owned(), "mars-1".to_owned());
-        }
-        let ours = self.adapter(&cloud, 1);
-        let problems = ours.preflight(&[Arc::new(machine)]).await.problems;
+        let (_cloud, ours) = self.start(31).await;
+        let fields = json!({"region": "mars-1", "zone": "mars-1"});
+        let machine = with_spec(&self.machine("shop/cp/1"), fields);
+        let problems = ours.preflight(&[machine]).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         assert!(problems[0].what.contains("region mars-1"), "{problems:?}");
         assert!(problems[0].fix.contains(self.region), "{problems:?}");
@@ -25,14 +23,10 @@ impl<V: VendorApi> VendorFixture<V> {
 
     /// Follows the advice for a region, a machine type and an address range that the vendor does not have.
     pub(crate) async fn advice_of_the_preflight_helps(&self) {
-        let cloud = fixture::cloud(self.fast(34)).await;
-        let ours = self.adapter(&cloud, 1);
-        let problems =
-            async |resource: &Resource| ours.preflight(&[resource.clone().into()]).await.problems;
-        let with = |resource: &Resource, field: &str, value: &str| -> Resource {
-            let mut resource = serde_json::to_value(resource).unwrap();
-            resource["spec"][field] = value.into();
-            serde_json::from_value(resource).unwrap()
+        let (_cloud, ours) = self.start(34).await;
+        let problems = async |resource: Arc<Resource>| ours.preflight(&[resource]).await.problems;
+        let with = |resource: &Resource, field: &str, value: &str| {
+            with_spec(resource, json!({ field: value }))
         };
         let (machine, network) = (self.machine("shop/cp/1"), self.network());
         for (resource, field, invalid, advice, value) in [
@@ -47,14 +41,14 @@ impl<V: VendorApi> VendorFixture<V> {
             ),
         ] {
             let wrong = with(resource, field, invalid);
-            let found = problems(&wrong).await;
+            let found = problems(Arc::clone(&wrong)).await;
             let names_it = |fix: &str| !fix.contains("one of") || fix.contains(value);
             let mut fixes = found.iter().map(|it| it.fix.as_str());
             assert!(
                 fixes.any(|it| it.contains(advice) && names_it(it)),
                 "{found:?}"
             );
-            assert_eq!(problems(&with(&wrong, field, value)).await, [], "{field}");
+            assert_eq!(problems(with(&wrong, field, value)).await, [], "{field}");
         }
     }
 
@@ -65,20 +59,11 @@ impl<V: VendorApi> VendorFixture<V> {
         scarce_type: &str,
         third_zone: &str,
     ) {
-        let cloud = fixture::cloud(self.fast(33)).await;
-        let ours = self.adapter(&cloud, 1);
-        for desired in [self.network(), self.firewall(&[443])] {
-            ours.call(&call(Verb::Create, &desired)).await.unwrap();
-        }
+        let (_cloud, ours) = self.start(33).await;
+        create_all(&ours, &[self.network(), self.firewall(&[443])]).await;
         let machine = |id: &str| {
-            let mut machine = Resource::clone(&self.machine(id));
-            if let ResourceSpec::Machine {
-                zone, machine_type, ..
-            } = &mut machine.spec
-            {
-                (*machine_type, *zone) = (scarce_type.to_owned(), third_zone.to_owned());
-            }
-            [Arc::new(machine)]
+            let fields = json!({"machine_type": scarce_type, "zone": third_zone});
+            [with_spec(&self.machine(id), fields)]
         };
         // The third machine of a pool that names no zone.
         let spread = machine("shop/w/3");
@@ -101,12 +86,9 @@ impl<V: VendorApi> VendorFixture<V> {
         let mut denial = VendorFault::new(VendorFaultVerb::Error);
         denial.requests.path = Some(path.to_owned());
         (denial.status, denial.code) = (Some(403), Some("Forbidden".to_owned()));
-        let cloud = fixture::cloud(FakeCloudSettings {
-            faults: vec![denial],
-            ..self.fast(35)
-        })
-        .await;
-        let ours = self.adapter(&cloud, 1);
+        let mut settings = self.fast(35);
+        settings.faults = vec![denial];
+        let (_cloud, ours) = self.start_with(settings).await;
         let report = ours.preflight(&[self.machine("shop/cp/1")]).await;
         assert!(
             report.problems.is_empty() && !report.notes.is_empty(),
@@ -120,8 +102,7 @@ impl<V: VendorApi> VendorFixture<V> {
             machine_quota: Some(2),
             ..self.fast(32)
         };
-        let cloud = fixture::cloud(settings).await;
-        let ours = self.adapter(&cloud, 1);
+        let (_cloud, ours) = self.start_with(settings).await;
         let machines = [1, 2, 3].map(|number| self.machine(&format!("shop/cp/{number}")));
         assert_eq!(ours.preflight(&machines[..2]).await.problems, []);
         let problems = ours.preflight(&machines).await.problems;

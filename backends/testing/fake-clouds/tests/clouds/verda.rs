@@ -1,11 +1,11 @@
 //! Tests the Verda adapter against its fake cloud.
 
-use crate::fixture::{self, TOKEN, VendorFixture, call};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use crate::fixture::{self, VendorFixture, call, call_error, fault_at, observe, with_spec};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudObject};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ErrorClass, Reply, Verb};
-use quorate_model::resource::{CreationOptions, Resource, ResourceSpec};
+use quorate_model::call::{ErrorClass, Verb};
+use quorate_model::resource::Resource;
 use quorate_providers::prices::{DiskItem, MachineItem, PriceQuery, list_prices};
 use quorate_providers::verda::{VerdaAdapter, VerdaApi};
 use reqwest::Method;
@@ -40,17 +40,11 @@ fn count(cloud: &FakeCloud, kind: &str) -> usize {
 }
 
 fn with_disk() -> Arc<Resource> {
-    FIXTURE.machine_with(CreationOptions {
-        disks_gib: vec![100],
-        ..CreationOptions::default()
-    })
+    FIXTURE.machine_with_disks(&[100])
 }
 
 async fn create(ours: &VerdaAdapter, machine: &Arc<Resource>) -> String {
-    match ours.call(&call(Verb::Create, machine)).await {
-        Ok(Reply::Exists(shown)) => shown.provider_id,
-        other => panic!("{other:?}"),
-    }
+    observe(ours, Verb::Create, machine).await.provider_id
 }
 
 async fn by_hand(ours: &VerdaAdapter, method: Method, path: &str, body: Value) {
@@ -98,13 +92,10 @@ async fn a_deletion_leaves_only_what_the_user_has_added() {
 async fn a_forbidden_deletion_is_retried_only_while_the_instance_starts() {
     let mut settings = FIXTURE.fast(1);
     settings.speed = 1.0;
-    let cloud = fixture::cloud(settings).await;
-    let ours = FIXTURE.adapter(&cloud, 1);
+    let (cloud, ours) = FIXTURE.start_with(settings).await;
     create(&ours, &with_disk()).await;
-    let mut forbidden = fault(VendorFaultVerb::Error);
+    let mut forbidden = fault_at(VendorFaultVerb::Error, "PUT", "/instances");
     forbidden.status = Some(403);
-    forbidden.requests =
-        serde_json::from_value(json!({"method": "PUT", "path": "/instances"})).unwrap();
     cloud.inject(forbidden);
     cloud.skip(Span::from_secs(10));
     for class in [ErrorClass::Busy, ErrorClass::Auth] {
@@ -132,11 +123,7 @@ async fn volumes_that_outlive_their_instance_are_kept_and_reported() {
 async fn only_the_volumes_of_spot_instances_are_deleted_on_reclaim() {
     for is_spot in [true, false] {
         let (cloud, ours) = FIXTURE.with_network().await;
-        let mut machine = Resource::clone(&with_disk());
-        if let ResourceSpec::Machine { spot, .. } = &mut machine.spec {
-            *spot = is_spot;
-        }
-        let machine = Arc::new(machine);
+        let machine = with_spec(&with_disk(), json!({"spot": is_spot}));
         assert_eq!(ours.preflight(&[Arc::clone(&machine)]).await.problems, []);
         create(&ours, &machine).await;
         let listed = ours.api().get("/instances", &[]).await.unwrap();
@@ -158,13 +145,11 @@ async fn the_startup_script_is_removed_even_after_a_lost_response() {
     let script = cloud.machines().remove(0).user_data;
     assert!(script.starts_with("#!/bin/sh\n") && script.contains("PRIVATE KEY"));
 
-    let mut lost = fault(VendorFaultVerb::LostReply);
+    let mut lost = fault_at(VendorFaultVerb::LostReply, "POST", "/instances");
     lost.done = Some(true);
-    lost.requests =
-        serde_json::from_value(json!({"method": "POST", "path": "/instances"})).unwrap();
     cloud.inject(lost);
     let second = FIXTURE.machine("shop/w/2");
-    let error = ours.call(&call(Verb::Create, &second)).await.unwrap_err();
+    let error = call_error(&ours, Verb::Create, &second).await;
     assert_eq!(error.class, ErrorClass::Unknown);
     for (verb, scripts) in [(Verb::List, 1), (Verb::Await, 0)] {
         settled(&cloud);
@@ -180,10 +165,8 @@ async fn the_startup_script_is_removed_from_a_later_page() {
         let script = json!({"name": format!("other-{number}"), "script": "true"});
         by_hand(&ours, Method::POST, "/scripts", script).await;
     }
-    let mut lost = fault(VendorFaultVerb::LostReply);
+    let mut lost = fault_at(VendorFaultVerb::LostReply, "POST", "/instances");
     lost.done = Some(true);
-    lost.requests =
-        serde_json::from_value(json!({"method": "POST", "path": "/instances"})).unwrap();
     cloud.inject(lost);
     let machine = FIXTURE.machine("shop/w/1");
     ours.call(&call(Verb::Create, &machine)).await.unwrap_err();
@@ -198,11 +181,8 @@ async fn a_balance_for_less_than_three_days_is_reported() {
     let other_cluster = FIXTURE.adapter(&cloud, 2);
     for id in ["shop/w/1", "shop/w/2", "shop/w/3"] {
         assert_eq!(ours.warnings().await, Ok(Vec::new()));
-        create(
-            &other_cluster,
-            &FIXTURE.machine_of(id, "1B200.30V", FIXTURE.image),
-        )
-        .await;
+        let machine = FIXTURE.machine_of(id, "1B200.30V", FIXTURE.image);
+        create(&other_cluster, &machine).await;
     }
     let warnings = ours.warnings().await.unwrap();
     assert!(
@@ -214,7 +194,7 @@ async fn a_balance_for_less_than_three_days_is_reported() {
 #[tokio::test]
 async fn prices_are_read_from_strings_and_numbers() {
     let cloud = fixture::cloud(FIXTURE.fast(1)).await;
-    let instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let instance = FIXTURE.instance_with_token(1);
     let machine = MachineItem {
         region: FIXTURE.region.to_owned(),
         machine_type: "1b200.30v".to_owned(),

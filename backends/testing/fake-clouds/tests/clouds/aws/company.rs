@@ -1,13 +1,14 @@
 //! A company's AWS account: its policies, its subnets and its keys.
 
 use super::FIXTURE;
-use crate::fixture::{self, TOKEN, VendorFixture, call, call_each};
-use quorate_adapter_contract::{PreflightReport, ProviderAdapter, Secret};
+use crate::fixture::{self, TOKEN, VendorFixture, call, call_each, call_error, observe, with_spec};
+use quorate_adapter_contract::{PreflightReport, ProviderAdapter};
 use quorate_fake_clouds::{FakeCloud, FakeCloudSettings};
 use quorate_manifest::time::Span;
+use quorate_model::call::ErrorClass::{Busy, Invalid, Policy};
 use quorate_model::call::{ApiError, ErrorClass, MachineState, Reply, Verb};
 use quorate_model::drift::drift;
-use quorate_model::resource::{Resource, ResourceSpec};
+use quorate_model::resource::Resource;
 use quorate_providers::aws::AwsAdapter;
 use quorate_testing::fake_server::exchange;
 use serde_json::{Value, json};
@@ -49,19 +50,15 @@ pub(crate) fn compliant_except(pointer: &str, value: Value) -> Value {
 }
 
 fn adapter(cloud: &FakeCloud, provider: Value) -> AwsAdapter {
-    let mut instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let mut instance = FIXTURE.instance_with_token(1);
     instance.provider = serde_json::from_value(provider).unwrap();
     VendorFixture::adapter_of(cloud, instance)
 }
 
 /// Returns a machine in the first zone, with these fields in its spec.
 pub(crate) fn machine(id: &str, fields: Value) -> Arc<Resource> {
-    let mut resource = Resource::clone(&FIXTURE.machine(id));
-    let mut spec = json!(resource.spec);
-    spec["zone"] = json!("eu-central-1a");
-    json_patch::merge(&mut spec, &fields);
-    resource.spec = serde_json::from_value::<ResourceSpec>(spec).unwrap();
-    Arc::new(resource)
+    let machine = with_spec(&FIXTURE.machine(id), json!({"zone": "eu-central-1a"}));
+    with_spec(&machine, fields)
 }
 
 fn private_machine(id: &str) -> Arc<Resource> {
@@ -78,6 +75,13 @@ fn by_hand(cloud: &FakeCloud, form: &str) -> String {
     let (status, _, body) = exchange(&request, to);
     assert_eq!(status, 200, "{body}");
     body
+}
+
+fn replace_in_responses(cloud: &FakeCloud, old: &'static str, new: &'static str) {
+    cloud.edit_responses(move |_, body| {
+        let Some(text) = body.as_str() else { return };
+        *body = Value::String(text.replace(old, new));
+    });
 }
 
 /// Returns the IDs of all objects that have a tag with this key and this value.
@@ -102,8 +106,7 @@ async fn assert_refused(
     words: &[&str],
 ) {
     let found = format!("{:?}", ours.preflight(desired).await.problems);
-    let last = call(Verb::Create, desired.last().unwrap());
-    let error = ours.call(&last).await.unwrap_err();
+    let error = call_error(ours, Verb::Create, desired.last().unwrap()).await;
     assert_eq!(error.class, class, "{error}");
     for word in words {
         assert!(found.contains(word), "{word}: {found}");
@@ -117,30 +120,15 @@ async fn denials_name_the_policy_and_the_field_that_satisfies_it() {
     let cloud = account(true).await;
     let own_network = adapter(&cloud, compliant_except("/regions", json!({})));
     let words = ["/p-netsec02", "`regions.REGION.subnets`"];
-    assert_refused(
-        &own_network,
-        &[FIXTURE.network()],
-        ErrorClass::Policy,
-        &words,
-    )
-    .await;
+    assert_refused(&own_network, &[FIXTURE.network()], Policy, &words).await;
 
     let untagged = adapter(&cloud, compliant_except("/tags", json!({})));
     let desired = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
     let problems = untagged.preflight(&desired).await.problems;
-    assert_eq!(
-        (problems.len(), cloud.objects()),
-        (1, Vec::new()),
-        "{problems:?}"
-    );
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    assert_eq!(cloud.objects(), []);
     call_each(&cloud, &untagged, Verb::Create, &desired[..1]).await;
-    assert_refused(
-        &untagged,
-        &desired,
-        ErrorClass::Policy,
-        &["/p-netsec02", "`tags`"],
-    )
-    .await;
+    assert_refused(&untagged, &desired, Policy, &["/p-netsec02", "`tags`"]).await;
 
     let ours = adapter(&cloud, compliant());
     assert_eq!(ours.preflight(&desired).await, PreflightReport::default());
@@ -162,13 +150,9 @@ async fn life_of_a_cluster_in_a_landing_zone_changes_nothing_of_the_company() {
     assert_eq!(cloud.objects(), [], "a dry run creates nothing");
     call_each(&cloud, &ours, Verb::Create, &desired).await;
 
-    let Ok(Reply::Exists(worker)) = ours.call(&call(Verb::Await, &desired[2])).await else {
-        panic!("the worker exists");
-    };
-    assert_eq!(
-        (worker.state, worker.address),
-        (MachineState::Running, None)
-    );
+    let worker = observe(&ours, Verb::Await, &desired[2]).await;
+    assert_eq!(worker.state, MachineState::Running);
+    assert_eq!(worker.address, None);
     let addresses = cloud.machines().into_iter();
     let addresses = addresses.map(|it| (it.private[0].address.to_string(), it.public.is_some()));
     let expected = [
@@ -177,39 +161,29 @@ async fn life_of_a_cluster_in_a_landing_zone_changes_nothing_of_the_company() {
     ];
     assert_eq!(addresses.collect::<Vec<_>>(), expected);
 
-    let Ok(Reply::Exists(firewall)) = ours.call(&call(Verb::Await, &desired[0])).await else {
-        panic!("the firewall exists");
-    };
+    let firewall = observe(&ours, Verb::Await, &desired[0]).await;
     assert_eq!(drift(&desired[0].spec, &firewall), []);
     let id = &firewall.provider_id;
-    let group = by_hand(
-        &cloud,
-        &format!("Action=DescribeSecurityGroups&GroupId.1={id}"),
-    );
+    let describe = format!("Action=DescribeSecurityGroups&GroupId.1={id}");
+    let group = by_hand(&cloud, &describe);
     let mentions = group.matches(&format!("<groupId>{id}</groupId>")).count();
     assert_eq!(mentions, 2, "jump nodes may log in: {group}");
 
     let all = tagged(&cloud, "team", "shop");
     let kinds: Vec<_> = all.iter().filter_map(|id| id.split('-').next()).collect();
     assert_eq!(kinds.join(" "), "eni eni i i pg pg sg sg sir vol vol vol");
-    let ours = adapter(
-        &cloud,
-        compliant_except("/tags", json!({"cost-center": "18"})),
-    );
+    let retagged = compliant_except("/tags", json!({"cost-center": "18"}));
+    let ours = adapter(&cloud, retagged);
     call_each(&cloud, &ours, Verb::Update, &desired).await;
     assert_eq!(tagged(&cloud, "cost-center", "18"), all);
     assert_eq!(tagged(&cloud, "team", "shop"), BTreeSet::new());
 
     desired.reverse();
     call_each(&cloud, &ours, Verb::Delete, &desired).await;
-    assert_eq!(
-        (cloud.objects(), cloud.company_objects()),
-        (Vec::new(), before.clone())
-    );
-    by_hand(
-        &cloud,
-        &format!("Action=DeleteSubnet&SubnetId={}", PRIVATE[1]),
-    );
+    assert_eq!(cloud.objects(), []);
+    assert_eq!(cloud.company_objects(), before);
+    let delete = format!("Action=DeleteSubnet&SubnetId={}", PRIVATE[1]);
+    by_hand(&cloud, &delete);
     assert_ne!(
         cloud.company_objects(),
         before,
@@ -232,14 +206,8 @@ async fn instance_of_the_company_stays_in_a_group_that_is_no_longer_needed() {
         &format!("Action=ModifyInstanceAttribute&InstanceId=i-0c000000000000001&{both}"),
     );
     let before = cloud.company_objects();
-    let error = ours
-        .call(&call(Verb::Delete, &firewall[0]))
-        .await
-        .unwrap_err();
-    assert_eq!(
-        (error.class, cloud.company_objects()),
-        (ErrorClass::Busy, before)
-    );
+    let error = call_error(&ours, Verb::Delete, &firewall[0]).await;
+    assert_eq!((error.class, cloud.company_objects()), (Busy, before));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -252,65 +220,35 @@ async fn machine_needs_a_subnet_that_is_in_its_zone_and_fits_its_address() {
         "no subnet in the zone eu-central-1c",
         "eu-central-1a, eu-central-1b",
     ];
-    assert_refused(
-        &ours,
-        &[machine("shop/w/3", third)],
-        ErrorClass::Invalid,
-        &words,
-    )
-    .await;
+    assert_refused(&ours, &[machine("shop/w/3", third)], Invalid, &words).await;
 
     let public = [machine("shop/lb/1", json!({}))];
     let only_private = compliant_except("/regions/eu-central-1/publicSubnets", json!([]));
     let words = ["no route to an internet gateway", "publicSubnets`"];
-    assert_refused(
-        &adapter(&cloud, only_private),
-        &public,
-        ErrorClass::Invalid,
-        &words,
-    )
-    .await;
+    let ours = adapter(&cloud, only_private);
+    assert_refused(&ours, &public, Invalid, &words).await;
 
     let missing = compliant_except(
         "/regions/eu-central-1/publicSubnets",
         json!(["subnet-0f000000000000001"]),
     );
-    assert_refused(
-        &adapter(&cloud, missing),
-        &public,
-        ErrorClass::Invalid,
-        &["does not exist"],
-    )
-    .await;
+    let ours = adapter(&cloud, missing);
+    assert_refused(&ours, &public, Invalid, &["does not exist"]).await;
     assert_eq!(cloud.machines(), []);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn firewall_in_another_vpc_is_refused_in_both_directions() {
-    let (firewall, new) = (FIXTURE.firewall(&[]), [machine("shop/lb/1", json!({}))]);
+    let new = [machine("shop/lb/1", json!({}))];
     let (own, existing) = (compliant_except("/regions", json!({})), compliant());
     for (first, second) in [(&own, &existing), (&existing, &own)] {
         let cloud = account(false).await;
-        call_each(
-            &cloud,
-            &adapter(&cloud, own.clone()),
-            Verb::Create,
-            &[FIXTURE.network()],
-        )
-        .await;
-        let (first, second) = (
-            adapter(&cloud, first.clone()),
-            adapter(&cloud, second.clone()),
-        );
-        call_each(
-            &cloud,
-            &first,
-            Verb::Create,
-            std::slice::from_ref(&firewall),
-        )
-        .await;
+        let [creator, first, second] =
+            [&own, first, second].map(|provider| adapter(&cloud, provider.clone()));
+        call_each(&cloud, &creator, Verb::Create, &[FIXTURE.network()]).await;
+        call_each(&cloud, &first, Verb::Create, &[FIXTURE.firewall(&[])]).await;
         let words = ["restore the previous `regions.eu-central-1`"];
-        assert_refused(&second, &new, ErrorClass::Invalid, &words).await;
+        assert_refused(&second, &new, Invalid, &words).await;
         call_each(&cloud, &first, Verb::Create, &new).await;
     }
 }
@@ -318,11 +256,7 @@ async fn firewall_in_another_vpc_is_refused_in_both_directions() {
 #[tokio::test(flavor = "multi_thread")]
 async fn block_public_access_is_found_before_a_public_machine_is_created() {
     let cloud = account(false).await;
-    cloud.edit_responses(|_, body| {
-        let Some(text) = body.as_str() else { return };
-        let text = text.replace(">off<", ">block-ingress<");
-        *body = json!(text);
-    });
+    replace_in_responses(&cloud, ">off<", ">block-ingress<");
     let own = adapter(&cloud, compliant_except("/regions", json!({})));
     let problems = own.preflight(&[FIXTURE.network()]).await.problems;
     assert!(problems[0].what.contains("block-ingress"), "{problems:?}");
@@ -330,13 +264,8 @@ async fn block_public_access_is_found_before_a_public_machine_is_created() {
     let ours = adapter(&cloud, compliant());
     call_each(&cloud, &ours, Verb::Create, &[FIXTURE.firewall(&[])]).await;
     let words = ["Block Public Access", "`publicAddress: false`"];
-    assert_refused(
-        &ours,
-        &[machine("shop/lb/1", json!({}))],
-        ErrorClass::Policy,
-        &words,
-    )
-    .await;
+    let public = [machine("shop/lb/1", json!({}))];
+    assert_refused(&ours, &public, Policy, &words).await;
     call_each(&cloud, &ours, Verb::Create, &[private_machine("shop/lb/1")]).await;
 }
 
@@ -346,19 +275,11 @@ async fn secure_boot_needs_an_image_that_is_known_to_have_it() {
     let ours = adapter(&cloud, compliant());
     call_each(&cloud, &ours, Verb::Create, &[FIXTURE.firewall(&[])]).await;
     let with_image = |image: &str| {
-        [machine(
-            "shop/lb/1",
-            json!({"image": image, "creation": {"secure_boot": true}}),
-        )]
+        let fields = json!({"image": image, "creation": {"secure_boot": true}});
+        [machine("shop/lb/1", fields)]
     };
-    let (class, secure) = (ErrorClass::Invalid, with_image(SECURE_IMAGE));
-    assert_refused(
-        &ours,
-        &with_image(FIXTURE.image),
-        class,
-        &["does not require UEFI"],
-    )
-    .await;
+    let (plain, secure) = (with_image(FIXTURE.image), with_image(SECURE_IMAGE));
+    assert_refused(&ours, &plain, Invalid, &["does not require UEFI"]).await;
     for (old, new, words) in [
         (
             "<imageOwnerId>1",
@@ -367,12 +288,8 @@ async fn secure_boot_needs_an_image_that_is_known_to_have_it() {
         ),
         ("uefiData>", "other>", "has no UEFI data"),
     ] {
-        cloud.edit_responses(move |_, body| {
-            let Some(text) = body.as_str() else { return };
-            let text = text.replace(old, new);
-            *body = json!(text);
-        });
-        assert_refused(&ours, &secure, class, &[words]).await;
+        replace_in_responses(&cloud, old, new);
+        assert_refused(&ours, &secure, Invalid, &[words]).await;
     }
     cloud.edit_responses(|_, _| ());
     assert_eq!(ours.preflight(&secure).await, PreflightReport::default());
@@ -399,14 +316,12 @@ async fn instance_with_an_unusable_key_fails_with_the_reason() {
     })
     .await;
     let other = json!(KEY.replace("company", "other"));
-    let ours = adapter(
-        &cloud,
-        compliant_except("/regions/eu-central-1/diskEncryptionKey", other),
-    );
+    let provider = compliant_except("/regions/eu-central-1/diskEncryptionKey", other);
+    let ours = adapter(&cloud, provider);
     let desired = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
     call_each(&cloud, &ours, Verb::Create, &desired).await;
     let error = wait_for_start(&ours, &desired[1]).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Policy);
+    assert_eq!(error.class, Policy);
     for words in ["Client.InvalidKMSKey.InvalidState", "diskEncryptionKey"] {
         assert!(error.detail.contains(words), "{error}");
     }

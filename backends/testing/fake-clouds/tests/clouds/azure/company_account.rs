@@ -1,18 +1,18 @@
 //! A company's subscription: the policies of a landing zone, an existing subnet, tags and keys.
 
-use super::{FIXTURE, SUBSCRIPTION, by_hand, secret};
-use crate::fixture::{self, VendorFixture, call, fault};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use super::{FIXTURE, SUBSCRIPTION, by_hand};
+use crate::fixture::{self, VendorFixture, call, call_error, fault_at, with_spec};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloud, FakeCloudSettings, VendorFaultVerb};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ApiError, ErrorClass, ProviderResource, Reply, Verb};
+use quorate_model::call::{ApiError, ErrorClass, ProviderResource, Verb};
 use quorate_model::resource::{FirewallRules, Kind, Resource, ResourceSpec};
 use quorate_providers::azure::{AzureAdapter, AzureApi};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-const SWEDEN: VendorFixture<AzureApi> = VendorFixture {
+pub(crate) const SWEDEN: VendorFixture<AzureApi> = VendorFixture {
     region: "swedencentral",
     ..FIXTURE
 };
@@ -36,13 +36,13 @@ async fn company(landing_zone: bool) -> FakeCloud {
 /// Returns an adapter whose provider has these fields.
 fn adapter(cloud: &FakeCloud, mut provider: Value) -> AzureAdapter {
     (provider["name"], provider["type"]) = (json!("azure"), json!("azure"));
-    let mut instance = SWEDEN.instance(1, Some(Secret::new(secret(fixture::TOKEN))));
+    let mut instance = SWEDEN.instance_with_token(1);
     instance.provider = serde_json::from_value(provider).unwrap();
     AzureAdapter::new(instance, Some(cloud.endpoint())).unwrap()
 }
 
 /// Returns the provider's fields for the company's subnet and key.
-fn compliant() -> Value {
+pub(crate) fn compliant() -> Value {
     let region = json!({
         "subnets": [format!("{SUBSCRIPTION}{SUBNET}")],
         "diskEncryptionKey": format!("{SUBSCRIPTION}{KEY}"),
@@ -59,16 +59,12 @@ fn firewall(ssh_from: &str) -> Arc<Resource> {
 }
 
 fn private_machine() -> Arc<Resource> {
-    let mut machine = Resource::clone(&SWEDEN.machine("shop/cp/1"));
-    if let ResourceSpec::Machine { creation, .. } = &mut machine.spec {
-        (creation.private, creation.secure_boot) = (true, true);
-        creation.disks_gib = vec![20];
-    }
-    Arc::new(machine)
+    let creation = json!({"private": true, "secure_boot": true, "disks_gib": [20]});
+    with_spec(&SWEDEN.machine("shop/cp/1"), json!({"creation": creation}))
 }
 
 /// Makes one call for each resource, and lets each call finish.
-async fn call_all(
+async fn try_call_all(
     cloud: &FakeCloud,
     ours: &AzureAdapter,
     verb: Verb,
@@ -81,11 +77,12 @@ async fn call_all(
     Ok(())
 }
 
+async fn call_all(cloud: &FakeCloud, ours: &AzureAdapter, verb: Verb, all: &[&Arc<Resource>]) {
+    try_call_all(cloud, ours, verb, all).await.unwrap();
+}
+
 async fn list(ours: &AzureAdapter) -> Vec<ProviderResource> {
-    match ours.call(&call(Verb::List, &SWEDEN.network())).await {
-        Ok(Reply::List(all)) => all,
-        other => panic!("{other:?}"),
-    }
+    fixture::list(ours, &SWEDEN.network()).await.unwrap()
 }
 
 /// Returns the path of an object of `Microsoft.Network` in Quorate's group.
@@ -99,10 +96,8 @@ async fn get(cloud: &FakeCloud, path: &str) -> Value {
 
 async fn rules(cloud: &FakeCloud, group: &str) -> Vec<Value> {
     let group = get(cloud, &path(group)).await;
-    group["properties"]["securityRules"]
-        .as_array()
-        .unwrap()
-        .clone()
+    let rules = &group["properties"]["securityRules"];
+    rules.as_array().unwrap().clone()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -137,7 +132,7 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
             "{problem:?}"
         );
         assert_eq!(cloud.objects().len(), before);
-        let denied = call_all(&cloud, &ours, Verb::Create, &desired)
+        let denied = try_call_all(&cloud, &ours, Verb::Create, &desired)
             .await
             .unwrap_err();
         assert_eq!(denied.class, ErrorClass::Policy, "{denied}");
@@ -151,39 +146,27 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
         ours.preflight(&[Arc::clone(&private)]).await,
         Default::default()
     );
-    call_all(&cloud, &ours, Verb::Create, &[&private])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Create, &[&private]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forbidden_dry_run_is_a_note() {
     let cloud = company(true).await;
-    let mut forbidden = fault(VendorFaultVerb::Error);
+    let mut forbidden = fault_at(VendorFaultVerb::Error, "POST", "/subscriptions/*");
     forbidden.status = Some(403);
-    forbidden.requests =
-        serde_json::from_value(json!({"method": "POST", "path": "/subscriptions/*"})).unwrap();
     cloud.inject(forbidden);
-    let report = adapter(&cloud, json!({}))
-        .preflight(&[firewall(OFFICE)])
-        .await;
+    let ours = adapter(&cloud, json!({}));
+    let report = ours.preflight(&[firewall(OFFICE)]).await;
     assert_eq!(report.problems, []);
-    assert!(
-        report
-            .notes
-            .iter()
-            .any(|it| it.contains("checkPolicyRestrictions")),
-        "{report:?}"
-    );
+    let names_action = |note: &String| note.contains("checkPolicyRestrictions");
+    assert!(report.notes.iter().any(names_action), "{report:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn denial_after_the_machine_was_accepted_ends_the_wait() {
     let cloud = company(false).await;
     let (ours, machine) = (adapter(&cloud, compliant()), private_machine());
-    call_all(&cloud, &ours, Verb::Create, &[&firewall(OFFICE), &machine])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Create, &[&firewall(OFFICE), &machine]).await;
     cloud.edit_responses(|path, body| {
         let machines = body.get_mut("value").and_then(Value::as_array_mut);
         for machine in machines.into_iter().flatten().filter(|_| path.ends_with("/virtualMachines")) {
@@ -194,15 +177,13 @@ async fn denial_after_the_machine_was_accepted_ends_the_wait() {
             machine["properties"]["instanceView"] = json!({"statuses": [status]});
         }
     });
-    let denied = ours.call(&call(Verb::Await, &machine)).await.unwrap_err();
+    let denied = call_error(&ours, Verb::Await, &machine).await;
     assert_eq!(denied.class, ErrorClass::Policy);
     assert!(
         denied.detail.contains("Disk-Keys") && denied.detail.contains("diskEncryptionKey"),
         "{denied}"
     );
-    call_all(&cloud, &ours, Verb::Delete, &[&machine])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Delete, &[&machine]).await;
     assert_eq!(cloud.machines(), []);
 }
 
@@ -212,11 +193,8 @@ async fn assert_private_and_encrypted(cloud: &FakeCloud) {
         (created.public, created.private[0].address),
         (None, [10, 40, 1, 5].into())
     );
-    let shown = get(
-        cloud,
-        &format!("{GROUP}/providers/Microsoft.Compute/virtualMachines/shop-cp-1"),
-    )
-    .await;
+    let machine = format!("{GROUP}/providers/Microsoft.Compute/virtualMachines/shop-cp-1");
+    let shown = get(cloud, &machine).await;
     let storage = &shown["properties"]["storageProfile"];
     for disk in [&storage["osDisk"], &storage["dataDisks"][0]] {
         assert_eq!(
@@ -237,31 +215,20 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
     let (firewall, machine) = (firewall(OFFICE), private_machine());
     let mut provider = compliant();
     provider["tags"]["Team"] = json!("shop");
-    call_all(
-        &cloud,
-        &adapter(&cloud, provider),
-        Verb::Create,
-        &[&firewall, &machine],
-    )
-    .await
-    .unwrap();
+    let first = adapter(&cloud, provider);
+    call_all(&cloud, &first, Verb::Create, &[&firewall, &machine]).await;
     assert_private_and_encrypted(&cloud).await;
     // The resource group, the firewall, the application security group, the machine, its interface and two disks.
     let tagged = |name: &str| {
-        cloud
-            .objects()
-            .iter()
-            .filter(|it| it.labels.contains_key(name))
-            .count()
+        let objects = cloud.objects().into_iter();
+        objects.filter(|it| it.labels.contains_key(name)).count()
     };
     assert_eq!((cloud.objects().len(), tagged("Team")), (7, 7));
 
     let mut provider = compliant();
     provider["tags"]["team"] = json!("web");
     let ours = adapter(&cloud, provider);
-    call_all(&cloud, &ours, Verb::Update, &[&firewall, &machine])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Update, &[&firewall, &machine]).await;
     assert_eq!((tagged("Team"), tagged("team")), (0, 7));
     let all = list(&ours).await;
     assert_eq!(
@@ -275,19 +242,12 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
     );
     assert_eq!(cloud.company_objects(), before);
 
-    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall]).await;
     assert!(cloud.objects().is_empty());
     assert_eq!(cloud.company_objects(), before);
     // The comparison would notice a change.
-    by_hand(
-        &cloud,
-        Method::PATCH,
-        SUBNET.trim_end_matches("/subnets/nodes"),
-        &json!({"tags": {}}),
-    )
-    .await;
+    let network = SUBNET.trim_end_matches("/subnets/nodes");
+    by_hand(&cloud, Method::PATCH, network, &json!({"tags": {}})).await;
     assert_ne!(cloud.company_objects(), before);
 }
 
@@ -295,9 +255,7 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
 async fn company_network_is_kept_out_again_after_the_deny_rule_was_removed() {
     let cloud = company(false).await;
     let (ours, firewall) = (adapter(&cloud, compliant()), firewall(OFFICE));
-    call_all(&cloud, &ours, Verb::Create, &[&firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Create, &[&firewall]).await;
     let expected = FirewallRules::of(&firewall.spec).unwrap().to_text();
     assert_eq!(list(&ours).await[0].fields["rules"], expected);
     let written = rules(&cloud, FIREWALL).await;
@@ -308,42 +266,31 @@ async fn company_network_is_kept_out_again_after_the_deny_rule_was_removed() {
     remaining.retain(|it| it["properties"]["access"] != "Deny");
     by_hand(&cloud, Method::PUT, &path(FIREWALL), &changed).await;
     assert!(list(&ours).await[0].fields["rules"].contains("VirtualNetwork"));
-    call_all(&cloud, &ours, Verb::Update, &[&firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Update, &[&firewall]).await;
     assert_eq!(rules(&cloud, FIREWALL).await, written);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn own_subnet_has_the_rules_of_the_firewall_in_any_order_of_creation() {
-    let (network, old, new) = (
-        SWEDEN.network(),
-        firewall(OFFICE),
-        firewall("198.51.100.0/24"),
-    );
+    let network = SWEDEN.network();
+    let (old, new) = (firewall(OFFICE), firewall("198.51.100.0/24"));
     for order in [[&network, &old], [&old, &network]] {
         let cloud = company(true).await;
         let ours = adapter(&cloud, json!({"tags": {"cost-center": "17"}}));
-        call_all(&cloud, &ours, Verb::Create, &order).await.unwrap();
+        call_all(&cloud, &ours, Verb::Create, &order).await;
         let written = rules(&cloud, FIREWALL).await;
         assert_eq!(rules(&cloud, SUBNET_GROUP).await, written);
         // An update that is interrupted between the two groups is completed, even if the manifest is reverted.
-        let mut failure = fault(VendorFaultVerb::Error);
-        let request = json!({"method": "PUT", "path": super::firewall_path("shop-firewall-azure-swedencentral")});
-        failure.requests = serde_json::from_value(request).unwrap();
-        let failure = cloud.inject(failure);
-        call_all(&cloud, &ours, Verb::Update, &[&new])
+        let group = super::firewall_path("shop-firewall-azure-swedencentral");
+        let failure = cloud.inject(fault_at(VendorFaultVerb::Error, "PUT", &group));
+        try_call_all(&cloud, &ours, Verb::Update, &[&new])
             .await
             .unwrap_err();
         cloud.remove_fault(failure);
         assert_eq!(list(&ours).await[1].fingerprint, 0);
-        call_all(&cloud, &ours, Verb::Update, &[&old])
-            .await
-            .unwrap();
+        call_all(&cloud, &ours, Verb::Update, &[&old]).await;
         assert_eq!(rules(&cloud, SUBNET_GROUP).await, written);
-        call_all(&cloud, &ours, Verb::Update, &[&new])
-            .await
-            .unwrap();
+        call_all(&cloud, &ours, Verb::Update, &[&new]).await;
         assert_ne!(rules(&cloud, SUBNET_GROUP).await, written);
         assert_eq!(
             rules(&cloud, SUBNET_GROUP).await,
@@ -356,28 +303,15 @@ async fn own_subnet_has_the_rules_of_the_firewall_in_any_order_of_creation() {
 async fn subnet_of_an_earlier_release_gets_no_security_group() {
     let cloud = company(false).await;
     let (ours, network) = (adapter(&cloud, json!({})), SWEDEN.network());
-    call_all(
-        &cloud,
-        &ours,
-        Verb::Create,
-        &[&network, &SWEDEN.firewall(&[])],
-    )
-    .await
-    .unwrap();
+    let open = SWEDEN.firewall(&[]);
+    call_all(&cloud, &ours, Verb::Create, &[&network, &open]).await;
     let before = list(&ours).await;
     let subnet = path("virtualNetworks/shop-network-azure-swedencentral/subnets/machines");
-    by_hand(
-        &cloud,
-        Method::PUT,
-        &subnet,
-        &json!({"properties": {"addressPrefix": "10.0.0.0/24"}}),
-    )
-    .await;
+    let body = json!({"properties": {"addressPrefix": "10.0.0.0/24"}});
+    by_hand(&cloud, Method::PUT, &subnet, &body).await;
     by_hand(&cloud, Method::DELETE, &path(SUBNET_GROUP), &Value::Null).await;
     assert_eq!(list(&ours).await, before);
-    call_all(&cloud, &ours, Verb::Update, &[&network, &firewall(OFFICE)])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Update, &[&network, &firewall(OFFICE)]).await;
     assert_eq!(cloud.objects().len(), 3);
     assert!(get(&cloud, &subnet).await["properties"]["networkSecurityGroup"].is_null());
 }
@@ -386,46 +320,25 @@ async fn subnet_of_an_earlier_release_gets_no_security_group() {
 async fn change_to_an_existing_subnet_deletes_only_the_own_network() {
     let cloud = company(false).await;
     let (network, firewall, machine) = (SWEDEN.network(), firewall(OFFICE), private_machine());
-    call_all(
-        &cloud,
-        &adapter(&cloud, json!({})),
-        Verb::Create,
-        &[&network, &firewall],
-    )
-    .await
-    .unwrap();
+    let first = adapter(&cloud, json!({}));
+    call_all(&cloud, &first, Verb::Create, &[&network, &firewall]).await;
     let ours = adapter(&cloud, compliant());
-    call_all(&cloud, &ours, Verb::Create, &[&machine])
-        .await
-        .unwrap();
-    assert!(
-        rules(&cloud, FIREWALL)
-            .await
-            .iter()
-            .any(|it| it["properties"]["access"] == "Deny")
-    );
-    call_all(&cloud, &ours, Verb::Delete, &[&network])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Create, &[&machine]).await;
+    let written = rules(&cloud, FIREWALL).await;
+    let denies = |rule: &Value| rule["properties"]["access"] == "Deny";
+    assert!(written.iter().any(denies));
+    call_all(&cloud, &ours, Verb::Delete, &[&network]).await;
     let kinds: Vec<_> = list(&ours).await.iter().map(|it| it.kind).collect();
     assert_eq!(kinds, [Kind::Firewall, Kind::Machine]);
-    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall]).await;
     assert!(cloud.objects().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unusable_subnets_and_keys_are_problems() {
     let cloud = company(false).await;
-    call_all(
-        &cloud,
-        &adapter(&cloud, json!({})),
-        Verb::Create,
-        &[&SWEDEN.network()],
-    )
-    .await
-    .unwrap();
+    let first = adapter(&cloud, json!({}));
+    call_all(&cloud, &first, Verb::Create, &[&SWEDEN.network()]).await;
     let own = path("virtualNetworks/shop-network-azure-swedencentral/subnets/machines");
     for (field, value, why) in [
         (
@@ -451,10 +364,8 @@ async fn unusable_subnets_and_keys_are_problems() {
     ] {
         let mut provider = compliant();
         provider["regions"]["swedencentral"][field] = value;
-        let problems = adapter(&cloud, provider)
-            .preflight(&[private_machine()])
-            .await
-            .problems;
+        let ours = adapter(&cloud, provider);
+        let problems = ours.preflight(&[private_machine()]).await.problems;
         assert!(
             problems.len() == 1 && problems[0].what.contains(why),
             "{problems:?}"
@@ -463,10 +374,8 @@ async fn unusable_subnets_and_keys_are_problems() {
     let properties =
         json!({"properties": {"addressPrefix": "10.40.1.0/24", "defaultOutboundAccess": false}});
     by_hand(&cloud, Method::PUT, SUBNET, &properties).await;
-    let notes = adapter(&cloud, compliant())
-        .preflight(&[private_machine()])
-        .await
-        .notes;
+    let ours = adapter(&cloud, compliant());
+    let notes = ours.preflight(&[private_machine()]).await.notes;
     assert!(
         notes.iter().any(|it| it.contains("NAT gateway")),
         "{notes:?}"
@@ -477,18 +386,11 @@ async fn unusable_subnets_and_keys_are_problems() {
 async fn backup_vault_keeps_the_resource_group_until_it_is_removed() {
     let cloud = company(false).await;
     let (ours, firewall) = (adapter(&cloud, compliant()), firewall(OFFICE));
-    call_all(&cloud, &ours, Verb::Create, &[&firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Create, &[&firewall]).await;
     let vault = format!("{GROUP}/providers/Microsoft.RecoveryServices/vaults/backups");
-    by_hand(
-        &cloud,
-        Method::PUT,
-        &vault,
-        &json!({"location": "swedencentral"}),
-    )
-    .await;
-    let refused = call_all(&cloud, &ours, Verb::Delete, &[&firewall])
+    let body = json!({"location": "swedencentral"});
+    by_hand(&cloud, Method::PUT, &vault, &body).await;
+    let refused = try_call_all(&cloud, &ours, Verb::Delete, &[&firewall])
         .await
         .unwrap_err();
     assert_eq!(refused.class, ErrorClass::Invalid);
@@ -500,8 +402,6 @@ async fn backup_vault_keeps_the_resource_group_until_it_is_removed() {
     // Without its firewall, the group is still listed and deleted.
     by_hand(&cloud, Method::DELETE, &path(FIREWALL), &Value::Null).await;
     assert_eq!(list(&ours).await[0].id, firewall.id);
-    call_all(&cloud, &ours, Verb::Delete, &[&firewall])
-        .await
-        .unwrap();
+    call_all(&cloud, &ours, Verb::Delete, &[&firewall]).await;
     assert!(cloud.objects().is_empty());
 }

@@ -1,13 +1,12 @@
 //! A company's project at Google Cloud: organization policies, a Shared VPC, labels and a disk encryption key.
 
 use super::FIXTURE;
-use crate::fixture::{self, TOKEN, VendorFixture, call, call_each};
-use quorate_adapter_contract::{ProviderAdapter, Secret};
+use crate::fixture::{self, TOKEN, VendorFixture, call, call_each, call_error, with_spec};
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::{FakeCloud, FakeCloudSettings};
-use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass, MachineState, ProviderResource, Reply, Verb};
-use quorate_model::resource::{CreationOptions, FirewallRules, Resource, ResourceId, ResourceSpec};
+use quorate_model::resource::{FirewallRules, Resource, ResourceId, ResourceSpec};
 use quorate_providers::google::GoogleAdapter;
 use quorate_vendor_http::http::client_builder;
 use reqwest::{Method, Url};
@@ -46,31 +45,17 @@ async fn company_cloud(landing_zone: bool) -> FakeCloud {
 }
 
 fn adapter(cloud: &FakeCloud, uid: u64, provider: Value) -> GoogleAdapter {
-    let mut instance = FIXTURE.instance(uid, Some(Secret::new((FIXTURE.secret)(TOKEN))));
+    let mut instance = FIXTURE.instance_with_token(uid);
     instance.provider = from_value(provider).unwrap();
     VendorFixture::adapter_of(cloud, instance)
 }
 
 /// Returns a load balancer with an additional disk.
 fn machine(private: bool, secure_boot: bool) -> Arc<Resource> {
-    let mut machine = Resource::clone(&FIXTURE.machine("shop/lb/1"));
-    if let ResourceSpec::Machine {
-        zone,
-        roles,
-        creation,
-        ..
-    } = &mut machine.spec
-    {
-        *zone = "europe-west3-b".to_owned();
-        *roles = vec![Role::LoadBalancer];
-        *creation = CreationOptions {
-            disks_gib: vec![20],
-            private,
-            secure_boot,
-            ..CreationOptions::default()
-        };
-    }
-    Arc::new(machine)
+    let creation = json!({"disks_gib": [20], "private": private, "secure_boot": secure_boot});
+    let fields =
+        json!({"zone": "europe-west3-b", "roles": ["load-balancer"], "creation": creation});
+    with_spec(&FIXTURE.machine("shop/lb/1"), fields)
 }
 
 /// Returns a firewall with a port for load balancers, and a machine that satisfies the landing zone.
@@ -79,10 +64,7 @@ fn cluster() -> [Arc<Resource>; 2] {
 }
 
 async fn list(ours: &GoogleAdapter) -> Result<Vec<ProviderResource>, ApiError> {
-    match ours.call(&call(Verb::List, &FIXTURE.network())).await? {
-        Reply::List(all) => Ok(all),
-        other => panic!("{other:?} is not a list"),
-    }
+    fixture::list(ours, &FIXTURE.network()).await
 }
 
 async fn destroy(cloud: &FakeCloud, ours: &GoogleAdapter) {
@@ -136,10 +118,7 @@ async fn each_denial_names_its_constraint_and_the_field_that_satisfies_it() {
         let denied = adapter(&cloud, 1, provider);
         let problems = denied.preflight(&[Arc::clone(&machine)]).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
-        let error = denied
-            .call(&call(Verb::Create, &machine))
-            .await
-            .unwrap_err();
+        let error = call_error(&denied, Verb::Create, &machine).await;
         assert_eq!(error.class, ErrorClass::Policy, "{error}");
         for message in [format!("{problems:?}"), error.detail] {
             assert!(
@@ -165,7 +144,7 @@ async fn a_denial_in_a_finished_operation_names_the_field() {
             body["error"] = json!({"errors": [{"code": "CONDITION_NOT_MET", "message": message}]});
         }
     });
-    let error = ours.call(&call(Verb::Create, &machine)).await.unwrap_err();
+    let error = call_error(&ours, Verb::Create, &machine).await;
     assert_eq!(error.class, ErrorClass::Policy, "{error}");
     assert!(error.detail.contains("diskEncryptionKey"), "{error}");
 }
@@ -187,13 +166,8 @@ async fn unreadable_policies_are_a_note() {
 async fn an_unusable_subnet_or_key_names_its_field() {
     let cloud = company_cloud(false).await;
     let [firewall, machine] = cluster();
-    call_each(
-        &cloud,
-        &adapter(&cloud, 1, provider()),
-        Verb::Create,
-        &[firewall],
-    )
-    .await;
+    let first = adapter(&cloud, 1, provider());
+    call_each(&cloud, &first, Verb::Create, &[firewall]).await;
     let cases = [
         (
             json!({"subnets": [format!("{SUBNET}-2")]}),
@@ -212,10 +186,7 @@ async fn an_unusable_subnet_or_key_names_its_field() {
     for (settings, field) in cases {
         let mut wrong = provider();
         wrong["regions"]["europe-west3"] = settings;
-        let outcome = adapter(&cloud, 1, wrong)
-            .call(&call(Verb::Create, &machine))
-            .await;
-        let error = outcome.unwrap_err();
+        let error = call_error(&adapter(&cloud, 1, wrong), Verb::Create, &machine).await;
         assert_eq!(error.class, ErrorClass::Invalid, "{error}");
         assert!(error.detail.contains(field), "{error}");
     }
@@ -252,11 +223,8 @@ async fn a_cluster_is_created_retagged_and_destroyed_without_touching_the_compan
             "disks/shop-lb-1",
             "disks/shop-lb-1-1",
         ] {
-            let object = ours
-                .api()
-                .get(&format!("/zones/europe-west3-b/{path}"), &[])
-                .await
-                .unwrap();
+            let url = format!("/zones/europe-west3-b/{path}");
+            let object = ours.api().get(&url, &[]).await.unwrap();
             let labels = ["team", "cost_center"].map(|key| object["labels"][key].as_str());
             let is_changed = verb == Verb::Update;
             let expected = if is_changed {
@@ -287,13 +255,8 @@ async fn own_machines_may_use_ssh_without_that_counting_as_drift() {
         (ssh.port, ssh.from) = (2222, vec!["192.0.2.0/24".parse().unwrap()]);
     }
     let expected = FirewallRules::of(&firewall.spec).unwrap().to_text();
-    call_each(
-        &cloud,
-        &ours,
-        Verb::Create,
-        &[firewall, machine(true, false)],
-    )
-    .await;
+    let desired = [firewall, machine(true, false)];
+    call_each(&cloud, &ours, Verb::Create, &desired).await;
     assert_eq!(list(&ours).await.unwrap()[0].fields["rules"], expected);
     let listed = request(&cloud, Method::GET, HOST_RULES, &Value::Null).await;
     let rules = listed["items"].as_array().unwrap().iter();
@@ -309,13 +272,8 @@ async fn own_machines_may_use_ssh_without_that_counting_as_drift() {
 #[tokio::test]
 async fn rules_in_the_host_project_are_found_without_the_region_in_the_manifest() {
     let cloud = company_cloud(true).await;
-    call_each(
-        &cloud,
-        &adapter(&cloud, 1, provider()),
-        Verb::Create,
-        &cluster(),
-    )
-    .await;
+    let first = adapter(&cloud, 1, provider());
+    call_each(&cloud, &first, Verb::Create, &cluster()).await;
     let ours = adapter(&cloud, 1, provider_without("regions"));
     assert_eq!(list(&ours).await.unwrap().len(), 2);
     destroy(&cloud, &ours).await;
@@ -325,13 +283,8 @@ async fn rules_in_the_host_project_are_found_without_the_region_in_the_manifest(
 #[tokio::test]
 async fn an_unreadable_host_project_is_an_error_only_for_a_cluster_that_uses_it() {
     let cloud = company_cloud(true).await;
-    call_each(
-        &cloud,
-        &adapter(&cloud, 1, provider()),
-        Verb::Create,
-        &cluster(),
-    )
-    .await;
+    let first = adapter(&cloud, 1, provider());
+    call_each(&cloud, &first, Verb::Create, &cluster()).await;
     forbid(&cloud, "GET", HOST_RULES);
     let [user, other] = [1, 2].map(|uid| adapter(&cloud, uid, provider_without("regions")));
     let error = list(&user).await.unwrap_err();
@@ -359,13 +312,8 @@ async fn rules_of_an_unfinished_firewall_are_deleted_with_the_firewall() {
     let (ours, firewall) = (adapter(&cloud, 1, provider()), FIXTURE.firewall(&[]));
     call_each(&cloud, &ours, Verb::Create, &[Arc::clone(&firewall)]).await;
     let main = cloud.objects().pop().unwrap().name;
-    request(
-        &cloud,
-        Method::DELETE,
-        &format!("{HOST_RULES}/{main}"),
-        &Value::Null,
-    )
-    .await;
+    let path = format!("{HOST_RULES}/{main}");
+    request(&cloud, Method::DELETE, &path, &Value::Null).await;
     let left = list(&ours).await.unwrap();
     let left: Vec<_> = left.iter().map(|it| (&it.id, it.fingerprint)).collect();
     assert_eq!(left, [(&firewall.id, 0)]);
@@ -406,10 +354,8 @@ async fn machines_of_another_region_do_not_keep_a_firewall_in_use() {
     let ours = adapter(&cloud, 1, provider());
     call_each(&cloud, &ours, Verb::Create, &cluster()).await;
     let delete = call(Verb::Delete, &cluster()[0]);
-    assert_eq!(
-        ours.call(&delete).await.unwrap_err().class,
-        ErrorClass::Busy
-    );
+    let refused = ours.call(&delete).await.unwrap_err();
+    assert_eq!(refused.class, ErrorClass::Busy);
     cloud.edit_responses(|_, body| {
         if let Some(zone) = body.pointer_mut("/items/zones~1europe-west3-b/instances/0/zone") {
             *zone = json!("europe-west1-b");
@@ -433,12 +379,8 @@ async fn a_machine_without_the_new_fields_is_requested_as_before() {
     assert_eq!(instance["disks"][0]["initializeParams"].get("labels"), None);
     assert_eq!(instance.get("shieldedInstanceConfig"), None);
     let os_login = json!({"key": "enable-oslogin", "value": "FALSE"});
-    assert!(
-        instance["metadata"]["items"]
-            .as_array()
-            .unwrap()
-            .contains(&os_login)
-    );
+    let metadata = instance["metadata"]["items"].as_array().unwrap();
+    assert!(metadata.contains(&os_login));
     let ssh = "/global/firewalls/shop-firewall-gcp-europe-west3-tcp-22";
     assert_eq!(
         ours.api().get(ssh, &[]).await.unwrap().get("targetTags"),
