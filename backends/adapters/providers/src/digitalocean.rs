@@ -333,10 +333,8 @@ impl VendorApi for DigitalOceanApi {
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
         let selector = firewall_tag(cloud.owner(), &desired.resource.id);
-        let (old_labels, new_labels) = (
-            labels::encode_word(&firewall.all_labels),
-            labels::encode_word(desired.labels),
-        );
+        let old_labels = labels::encode_word(&firewall.all_labels);
+        let new_labels = labels::encode_word(desired.labels);
         let Firewall { tags, .. } = firewall.read()?;
         if tags.contains(&selector) && old_labels == new_labels && Self::rules(firewall)? == *rules
         {

@@ -259,6 +259,8 @@ impl ApiClient {
         field: &str,
         next_page: impl Fn(&ApiResponse) -> Option<QueryPairs>,
     ) -> Result<Vec<T>, ApiError> {
+        let invalid =
+            |message: String| ApiError::new(ErrorClass::Invalid, self.format_detail(&message));
         let initial_query = to_query_pairs(query);
         let (mut entries, mut query) = (Vec::new(), initial_query.clone());
         let mut seen_queries = BTreeSet::from([query.clone()]);
@@ -271,11 +273,9 @@ impl ApiClient {
             };
             let Some(items) = items.and_then(|items| self.dialect.response_format.entries(items))
             else {
-                let message = format!("the response to GET {path} has no `{field}`");
-                return Err(ApiError::new(
-                    ErrorClass::Invalid,
-                    self.format_detail(&message),
-                ));
+                return Err(invalid(format!(
+                    "the response to GET {path} has no `{field}`"
+                )));
             };
             for item in items {
                 entries.push(
@@ -288,11 +288,7 @@ impl ApiClient {
             query.retain(|(name, _)| next.iter().all(|(new, _)| new != name));
             query.extend(next);
             if seen_queries.len() >= PAGES_MAX || !seen_queries.insert(query.clone()) {
-                let message = format!("GET {path} returned too many pages");
-                return Err(ApiError::new(
-                    ErrorClass::Invalid,
-                    self.format_detail(&message),
-                ));
+                return Err(invalid(format!("GET {path} returned too many pages")));
             }
         }
     }

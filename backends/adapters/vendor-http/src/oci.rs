@@ -113,10 +113,8 @@ impl OciAccount {
             None => format!("{endpoint}/{region}/{version}"),
         };
         let api = ApiClient::authorized(&url, self.signer.clone(), DIALECT, self.timeouts)?;
-        let (api, compartment) = (
-            api.with_rate_limit(|_| Some(LIMIT)),
-            self.compartment.clone(),
-        );
+        let api = api.with_rate_limit(|_| Some(LIMIT));
+        let compartment = self.compartment.clone();
         Ok(OciService { api, compartment })
     }
 

@@ -76,10 +76,8 @@ impl<'a> ObjectDownload<'a> {
                 error @ ObjectError::Transient(_) => Err(error),
             };
         }
-        let (etag, range) = (
-            response.headers().get(ETAG),
-            response.headers().get(CONTENT_RANGE),
-        );
+        let etag = response.headers().get(ETAG);
+        let range = response.headers().get(CONTENT_RANGE);
         let start = format!("bytes {}-", self.received);
         let can_resume = etag.is_some()
             && etag == self.response.headers().get(ETAG)

@@ -42,12 +42,8 @@ pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
 pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, HealthCheck> {
     let templates = health_checks(manifest);
     let mut checks = BTreeMap::new();
-    for dns in manifest
-        .spec
-        .dns
-        .iter()
-        .filter(|dns| dns.provider == provider)
-    {
+    let spec = &manifest.spec;
+    for dns in spec.dns.iter().filter(|dns| dns.provider == provider) {
         let Some(timing) = dns.health_check else {
             continue;
         };

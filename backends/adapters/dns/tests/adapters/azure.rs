@@ -43,10 +43,8 @@ impl FakeZone {
     fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         if request.path == "/t-1/oauth2/v2.0/token" {
             return if request.text.contains(&format!("client_secret={SECRET}")) {
-                FakeReaction::json(
-                    200,
-                    &json!({"access_token": "token-1", "expires_in": 3_599}),
-                )
+                let token = json!({"access_token": "token-1", "expires_in": 3_599});
+                FakeReaction::json(200, &token)
             } else {
                 FakeReaction::json(401, &json!({"error": "invalid_client"}))
             };

@@ -72,10 +72,8 @@ async fn several_name_servers_pass_provider_conformance() {
 async fn all_name_servers_get_the_same_zone() {
     let (_root, dirs) = server_dirs();
     let provider = provider(1, &as_endpoints(&dirs));
-    let (www, api) = (
-        record("www.example.test", ZONE, 30, &[1, 2]),
-        record("api.example.test", ZONE, 30, &[1]),
-    );
+    let www = record("www.example.test", ZONE, 30, &[1, 2]);
+    let api = record("api.example.test", ZONE, 30, &[1]);
     for resource in [&www, &api] {
         create(&provider, resource).await;
     }

@@ -218,11 +218,9 @@ impl AwsApi {
     /// Adds an instance to a firewall's security group or removes it, and updates the instance's role label to match.
     pub(super) async fn move_instance(&self, body: &Value) -> Result<Value, ApiError> {
         let instance: Member = typed_field(body, "instance")?;
-        let (region, name, label) = (
-            &instance.region,
-            text(body, "firewall"),
-            text(body, "label"),
-        );
+        let region = &instance.region;
+        let name = text(body, "firewall");
+        let label = text(body, "label");
         let vpc = instance
             .vpc_id
             .clone()

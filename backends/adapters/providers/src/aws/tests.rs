@@ -21,10 +21,8 @@ fn xml_response(status: u16, inner: &str) -> FakeReaction {
 }
 
 fn refusal(code: &str) -> FakeReaction {
-    xml_response(
-        400,
-        &format!("<Errors><Error><Code>{code}</Code></Error></Errors>"),
-    )
+    let errors = format!("<Errors><Error><Code>{code}</Code></Error></Errors>");
+    xml_response(400, &errors)
 }
 
 /// Lists show a detached gateway as attached for some time. The gateway must not outlive its VPC.
@@ -61,11 +59,8 @@ async fn a_vpc_of_somebody_else_is_neither_deleted_nor_detached() {
     let detached = cloud.vendor().delete_gateway(&gateway).await;
     assert_eq!(detached.unwrap_err().class, ErrorClass::Invalid);
     let requests = fake.requests();
-    assert!(
-        requests
-            .iter()
-            .all(|it| it.text.contains("Action=Describe"))
-    );
+    let only_reads = |request: &ReceivedRequest| request.text.contains("Action=Describe");
+    assert!(requests.iter().all(only_reads));
 }
 
 /// Organizations deny access to some regions, and any region can have an outage.
@@ -92,14 +87,10 @@ async fn a_region_without_machines_may_fail() {
     })
     .await;
     let list = async |regions: &[&str], query: &str| {
-        let (cloud, query) = (
-            adapter(&fake, regions),
-            [(query.to_owned(), "1".to_owned())],
-        );
-        let found = cloud
-            .vendor()
-            .list_everywhere(&AwsApi::MACHINES, &query)
-            .await;
+        let cloud = adapter(&fake, regions);
+        let query = [(query.to_owned(), "1".to_owned())];
+        let vendor = cloud.vendor();
+        let found = vendor.list_everywhere(&AwsApi::MACHINES, &query).await;
         found.map_err(|error| error.class)
     };
     assert_eq!(

@@ -43,10 +43,8 @@ fn network_of(id: &ResourceId) -> ResourceId {
 
 /// Returns the path of a network or firewall, relative to the subscription.
 pub(super) fn path_of(collection: &ApiCollection, id: &ResourceId) -> String {
-    let (group, name) = (
-        labels::object_name(&network_of(id)),
-        labels::object_name(id),
-    );
+    let group = labels::object_name(&network_of(id));
+    let name = labels::object_name(id);
     let (groups, kind) = (GROUPS.path, collection.path);
     format!("{groups}/{group}/providers/Microsoft.Network{kind}/{name}")
 }

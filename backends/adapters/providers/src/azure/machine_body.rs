@@ -29,10 +29,8 @@ pub(super) async fn body(
     let ResourceSpec::Machine { roles, .. } = &order.machine.resource.spec else {
         panic!("{} is a machine", order.machine.name);
     };
-    let (firewall_id, firewall) = (
-        &order.firewall.id,
-        SecurityGroup::read(&order.firewall.body)?,
-    );
+    let firewall_id = &order.firewall.id;
+    let firewall = SecurityGroup::read(&order.firewall.body)?;
     let mut groups: Vec<_> = roles
         .iter()
         .filter_map(|role| role_group(firewall_id, *role))

@@ -219,10 +219,8 @@ async fn evaluate(
         if result == "Compliant" || effect.is_some_and(|it| !it.eq_ignore_ascii_case("Deny")) {
             continue;
         }
-        let (id, details) = (
-            &evaluation["policyInfo"]["policyAssignmentId"],
-            &evaluation["evaluationDetails"],
-        );
+        let id = &evaluation["policyInfo"]["policyAssignmentId"];
+        let details = &evaluation["evaluationDetails"];
         let assignment = describe_assignment(id, &Value::Null, details);
         if result == "NonCompliant" {
             report.problems.push(PreflightProblem {

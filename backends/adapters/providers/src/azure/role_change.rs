@@ -31,10 +31,8 @@ pub(super) fn role_change(
     else {
         return Ok(None);
     };
-    let (label, groups) = (
-        labels::role_label(role),
-        ip_configuration(&interface)?.groups,
-    );
+    let label = labels::role_label(role);
+    let groups = ip_configuration(&interface)?.groups;
     let is_in_group = groups.iter().any(|it| same_id(&it.id, &group_id));
     if is_in_group == is_member && machine.all_labels.contains_key(label) == is_member {
         return Ok(None);

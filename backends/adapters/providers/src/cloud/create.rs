@@ -31,10 +31,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         {
             return Ok(response);
         }
-        let (name, label_map) = (
-            labels::object_name(&resource.id),
-            self.new_labels(call, resource),
-        );
+        let name = labels::object_name(&resource.id);
+        let label_map = self.new_labels(call, resource);
         let desired = DesiredObject {
             resource,
             name: &name,

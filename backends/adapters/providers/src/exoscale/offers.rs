@@ -103,10 +103,8 @@ pub(super) async fn quota_problems(
     let problems = needs.into_iter().filter_map(|((quota, unit), needed)| {
         let found = quotas.iter().find(|it| it["resource"] == quota)?;
         // A limit of -1 means unlimited.
-        let (used, limit) = (
-            found["usage"].as_u64().unwrap_or(0),
-            found["limit"].as_u64()?,
-        );
+        let used = found["usage"].as_u64().unwrap_or(0);
+        let limit = found["limit"].as_u64()?;
         let need = QuotaNeed {
             region: None,
             quota,

@@ -199,10 +199,8 @@ mod tests {
             let names = found.iter().filter_map(|it| it.what.split('`').nth(1));
             names.map(str::to_owned).collect::<Vec<_>>()
         };
-        let (small, spot) = (
-            machine("e2-standard-2", false),
-            machine("e2-standard-2", true),
-        );
+        let small = machine("e2-standard-2", false);
+        let spot = machine("e2-standard-2", true);
         let none = Vec::<String>::new();
         assert_eq!(named(&quotas, &[small.clone(), spot.clone()]), none);
         let three = [small.clone(), small.clone(), spot];

@@ -190,10 +190,8 @@ pub(super) fn body(
     desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Value {
-    let (rules, region) = (
-        NormalizedRule::desired(rules),
-        region_of(&desired.resource.id),
-    );
+    let rules = NormalizedRule::desired(rules);
+    let region = region_of(&desired.resource.id);
     json!(NewGroup {
         name: desired.name.to_owned(),
         description: labels::encode_word(desired.labels),
@@ -205,10 +203,8 @@ pub(super) fn body(
 /// Creates a group with its rules. The final labels are set last.
 pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewGroup) -> Result<Value, ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let (collection, label_map) = (
-        &OpenStackApi::FIREWALLS,
-        description_labels(&new.description),
-    );
+    let collection = &OpenStackApi::FIREWALLS;
+    let label_map = description_labels(&new.description);
     let group: Group =
         match find_unfinished(api, collection, cloud.owner(), &new.name, &label_map).await? {
             Some(group) => group,

@@ -129,10 +129,8 @@ pub(super) fn description_update(
 pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewNetwork) -> Result<Value, ApiError> {
     let public = public_network(cloud).await?;
     let Services { network: api, .. } = services(cloud).await?;
-    let (collection, label_map) = (
-        &OpenStackApi::NETWORKS,
-        description_labels(&new.description),
-    );
+    let collection = &OpenStackApi::NETWORKS;
+    let label_map = description_labels(&new.description);
     let found = find_unfinished(api, collection, cloud.owner(), &new.name, &label_map).await?;
     let network: Network = match found {
         Some(network) => network,

@@ -45,10 +45,8 @@ pub(super) async fn problems(
     // Another check reports an unknown type.
     let desired = desired.filter_map(|name| flavors.iter().find(|flavor| flavor.name == name));
     let desired: Vec<_> = desired.collect();
-    let (cores, ram) = (
-        desired.iter().map(|it| it.vcpus),
-        desired.iter().map(|it| it.ram),
-    );
+    let cores = desired.iter().map(|it| it.vcpus);
+    let ram = desired.iter().map(|it| it.ram);
     let quotas = [
         (
             "instances",

@@ -20,6 +20,7 @@ fn meaning_reads_the_refusals_of_each_service() {
         |kind: &str| json!({"NeutronError": {"type": kind, "message": "x", "detail": ""}});
     let instances =
         "Quota exceeded for instances: Requested 1, but already used 10 of 10 instances";
+    let zero_disk = "Only volume-backed servers are allowed for flavors with zero disk.";
     let table = [
         (nova("forbidden", instances), Quota),
         (neutron("OverQuota"), Quota),
@@ -30,13 +31,7 @@ fn meaning_reads_the_refusals_of_each_service() {
             nova("conflictingRequest", "Key pair 'a' already exists."),
             Exists,
         ),
-        (
-            nova(
-                "forbidden",
-                "Only volume-backed servers are allowed for flavors with zero disk.",
-            ),
-            Invalid,
-        ),
+        (nova("forbidden", zero_disk), Invalid),
     ];
     for (body, class) in table {
         let parsed = refusal(&body).unwrap();
@@ -210,9 +205,8 @@ fn actions_match_novas_samples() {
     let mut server = sample(&dir, "v2.47/server-get-resp")["server"].take();
     let mut action_for = |status: &str| {
         server["status"] = json!(status);
-        match OpenStackApi::power(&CloudObject::parse::<OpenStackApi>(server.clone()).unwrap())
-            .unwrap()
-        {
+        let server = CloudObject::parse::<OpenStackApi>(server.clone()).unwrap();
+        match OpenStackApi::power(&server).unwrap() {
             PowerOptions::On(request) | PowerOptions::Off(request) => request.change.body,
             other => panic!("{status}: {other:?}"),
         }
@@ -247,13 +241,7 @@ fn novas_samples_are_read() {
     let path = "../nova-samples-flavors/flavors-detail-resp";
     let flavors = sample(&dir, path);
     let flavors = flavors["flavors"].as_array().unwrap();
-    let names: Vec<_> = flavors
-        .iter()
-        .map(|flavor| {
-            quorate_vendor_http::http::typed::<machines::Flavor>(flavor)
-                .unwrap()
-                .name
-        })
-        .collect();
+    let name_of = |flavor: &Value| typed::<machines::Flavor>(flavor).unwrap().name;
+    let names: Vec<_> = flavors.iter().map(name_of).collect();
     assert!(names[0] == "m1.tiny", "{names:?}");
 }

@@ -106,10 +106,8 @@ fn assignments(error: &Value, message: &str) -> Vec<String> {
     let described: Vec<_> = violations
         .filter(|it| it["policyAssignmentId"].is_string())
         .map(|it| {
-            let (id, name) = (
-                &it["policyAssignmentId"],
-                &it["policyAssignmentDisplayName"],
-            );
+            let id = &it["policyAssignmentId"];
+            let name = &it["policyAssignmentDisplayName"];
             describe_assignment(id, name, &it["evaluationDetails"])
         })
         .collect();

@@ -83,14 +83,9 @@ async fn only_a_successful_operation_counts_as_done() {
             FakeReaction::json(200, &json!({"id": "1", "state": state, "reason": reason}))
         });
         let server = server.await;
-        let api = ApiClient::new(
-            &server.url(),
-            Secret::new("key"),
-            DIALECT,
-            ApiTimeouts::default(),
-        );
-        let outcome =
-            run_operation(&api.unwrap(), Method::DELETE, "/instance/1", &Value::Null).await;
+        let timeouts = ApiTimeouts::default();
+        let api = ApiClient::new(&server.url(), Secret::new("key"), DIALECT, timeouts).unwrap();
+        let outcome = run_operation(&api, Method::DELETE, "/instance/1", &Value::Null).await;
         assert_eq!(outcome.err().map(|it| it.class), class, "{state} {reason}");
     }
 }

@@ -19,6 +19,10 @@ fn delete_servers_by_hand(project: &FakeProject) {
     });
 }
 
+async fn delete_first_server(adapter: &HetznerAdapter) {
+    send_call(adapter, Verb::Delete, &machine(1)).await.unwrap();
+}
+
 /// Returns the values of a field across all listed resources.
 async fn listed_values(adapter: &HetznerAdapter, field: &str) -> Vec<String> {
     let all = listed(adapter).await.into_iter();
@@ -51,17 +55,13 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
             store.insert("servers", json!({"id": 99, "name": "rescue", "labels": {}}));
             store.alter("volumes", |volume| volume[field] = value.clone());
         });
-        send_call(&adapter, Verb::Delete, &machine(1))
-            .await
-            .unwrap();
+        delete_first_server(&adapter).await;
         let delete = call(Verb::Delete, &network("10.0.0.0/24"));
         let refused = adapter.call(&delete).await.unwrap_err();
         assert!(refused.detail.contains(labels::UID), "{refused}");
         project.alter("volumes", |volume| {
-            volume["labels"]
-                .as_object_mut()
-                .unwrap()
-                .remove(labels::UID);
+            let volume_labels = volume["labels"].as_object_mut().unwrap();
+            volume_labels.remove(labels::UID);
         });
         adapter.call(&delete).await.unwrap();
         assert_eq!(project.count("volumes"), 1, "{field}");
@@ -85,9 +85,7 @@ async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     project.with(|store| store.objects.remove("networks"));
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     assert_eq!(class(&adapter.call(&delete).await), ErrorClass::Busy);
-    send_call(&adapter, Verb::Delete, &machine(1))
-        .await
-        .unwrap();
+    delete_first_server(&adapter).await;
     assert_eq!(project.objects_in("volumes"), old);
 }
 
@@ -95,9 +93,7 @@ async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
 async fn the_volume_of_a_server_deleted_by_hand_is_listed_until_the_user_deletes_it() {
     let (project, adapter) = with_volume().await;
     delete_servers_by_hand(&project);
-    send_call(&adapter, Verb::Delete, &machine(1))
-        .await
-        .unwrap();
+    delete_first_server(&adapter).await;
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     let refused = adapter.call(&delete).await.unwrap_err();
     let name = project.with(|store| parse_object(store.objects_in("volumes")[0].clone()).name);

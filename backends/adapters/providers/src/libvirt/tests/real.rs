@@ -123,14 +123,15 @@ async fn preflight_names_each_problem() {
         .map(|n| machine(&cluster, n, "1x1GiB", ""))
         .chain([network(&cluster, "10.219.6.0/29")])
         .collect();
+    let plain = || one("1x1GiB", "");
     let cases = [
         ("test:///default", vec![net], "192.168.122.0/24"),
         ("test:///default", one("cx22", ""), "2x4GiB"),
         ("test:///default", small, "addresses for 5 of 7"),
-        ("xen:///system", one("1x1GiB", ""), "invalid endpoint"),
+        ("xen:///system", plain(), "invalid endpoint"),
         (
             "qemu:///system?socket=/nowhere/sock",
-            one("1x1GiB", ""),
+            plain(),
             "/nowhere/sock",
         ),
         (
