@@ -1,10 +1,10 @@
 //! Runs a vendor's model without sockets, for unit tests. Each test sets the time.
 
-use crate::FakeCloudSettings;
 use crate::clock::ScaledCalendar;
 use crate::cloud::{VendorModel, new_vendor_model};
 use crate::faults::VendorFaults;
 use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::{FakeCloudObject, FakeCloudSettings, VendorFault, VendorFaultId};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 use serde_json::Value;
@@ -32,6 +32,14 @@ impl VendorTestAccount {
         self.now += Span::from_secs(secs);
     }
 
+    pub(crate) fn inject(&mut self, fault: VendorFault) -> VendorFaultId {
+        self.faults.inject(self.now, fault)
+    }
+
+    pub(crate) fn objects(&mut self) -> Vec<FakeCloudObject> {
+        self.cloud.at(self.now).cloud_objects()
+    }
+
     pub(crate) fn send(
         &mut self,
         method: &str,
@@ -51,9 +59,13 @@ impl VendorTestAccount {
                 .collect(),
             body,
         };
+        self.handle(&request)
+    }
+
+    pub(crate) fn handle(&mut self, request: &VendorRequest) -> VendorResponse {
         let no_faults = RequestFaults::default();
         self.cloud
-            .handle_request(self.now, &request, &mut self.faults, &no_faults)
+            .handle_request(self.now, request, &mut self.faults, &no_faults)
     }
 
     pub(crate) fn request(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
@@ -63,6 +75,11 @@ impl VendorTestAccount {
         };
         let response = self.send(method, path, Some("token"), body);
         (response.status, response.body.unwrap_or_default())
+    }
+
+    /// Sends a request without a body, and returns the status of the response.
+    pub(crate) fn status(&mut self, method: &str, path: &str) -> u16 {
+        self.request(method, path, &Value::Null).0
     }
 
     pub(crate) fn get(&mut self, path: &str) -> Value {

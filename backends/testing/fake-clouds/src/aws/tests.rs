@@ -1,36 +1,21 @@
 //! Tests the model without sockets. Each test sets the time.
 
-use crate::clock::ScaledCalendar;
-use crate::cloud::{VendorModel, new_vendor_model};
-use crate::faults::VendorFaults;
-use crate::wire::{RequestFaults, VendorRequest};
+use crate::test_account::VendorTestAccount;
+use crate::wire::VendorRequest;
 use crate::{CloudVendor, FakeCloudSettings};
-use quorate_manifest::time::{Span, Time};
-use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
-struct Account {
-    cloud: Box<dyn VendorModel>,
-    faults: VendorFaults,
-    now: Time,
-}
+/// An account that sends EC2's actions.
+struct Account(VendorTestAccount);
 
 impl Account {
     fn new() -> Self {
-        let calendar = ScaledCalendar {
-            zero_ns: 1_790_000_000_000_000_000,
-            speed: 1.0,
-        };
         let settings = FakeCloudSettings::new(CloudVendor::Aws);
-        Self {
-            cloud: new_vendor_model(&settings, calendar),
-            faults: VendorFaults::new(Seed(1)),
-            now: Time::ZERO,
-        }
+        Self(VendorTestAccount::with(&settings))
     }
 
     fn wait(&mut self, secs: u64) {
-        self.now += Span::from_secs(secs);
+        self.0.wait(secs);
     }
 
     /// Returns the status and the XML of the response. `parameters` are form-encoded.
@@ -45,16 +30,11 @@ impl Account {
             headers: BTreeMap::from([("authorization".to_owned(), authorization)]),
             body: format!("Action={action}&Version=2016-11-15&{parameters}").into_bytes(),
         };
-        request.path = self.cloud.path_of(&request).expect("it has an action");
-        let no_faults = RequestFaults::default();
-        let response = self
-            .cloud
-            .handle_request(self.now, &request, &mut self.faults, &no_faults);
+        request.path = self.0.cloud.path_of(&request).expect("it has an action");
+        let response = self.0.handle(&request);
         let body = response.body.unwrap_or_default();
-        (
-            response.status,
-            body.as_str().unwrap_or_default().to_owned(),
-        )
+        let xml = body.as_str().unwrap_or_default();
+        (response.status, xml.to_owned())
     }
 
     /// Sends a request that must succeed, and returns the text of the first element named `field`.
@@ -104,15 +84,12 @@ fn a_client_token_creates_one_instance_even_after_termination() {
     let other = format!("{parameters}&UserData=AA==");
     let code = account.error_code("RunInstances", &other);
     assert_eq!(code, "IdempotentParameterMismatch");
-    account.succeed(
-        "TerminateInstances",
-        &format!("InstanceId.1={first}"),
-        "name",
-    );
+    let instance = format!("InstanceId.1={first}");
+    account.succeed("TerminateInstances", &instance, "name");
     account.wait(600);
     let again = account.succeed("RunInstances", &parameters, "instanceState");
     assert!(again.contains("<code>48"), "{again}");
-    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 4);
+    assert_eq!(account.0.objects().len(), 4);
 }
 
 #[test]
@@ -160,15 +137,13 @@ fn objects_in_use_cannot_be_deleted() {
     let subnet = parameters.rsplit_once('=').unwrap().1.to_owned();
     let subnet = format!("SubnetId={subnet}");
     let id = account.succeed("RunInstances", &parameters, "instanceId");
-    assert_eq!(
-        account.error_code("DeleteSubnet", &subnet),
-        "DependencyViolation"
-    );
+    let code = account.error_code("DeleteSubnet", &subnet);
+    assert_eq!(code, "DependencyViolation");
     account.succeed("TerminateInstances", &format!("InstanceId.1={id}"), "name");
     account.wait(600);
     account.succeed("DeleteSubnet", &subnet, "return");
     account.succeed("DeleteVpc", &vpc, "return");
-    assert!(account.cloud.at(account.now).cloud_objects().is_empty());
+    assert!(account.0.objects().is_empty());
 }
 
 #[test]
@@ -200,11 +175,8 @@ fn wrong_requests_are_refused_with_the_codes_of_aws() {
         ("CreateMoon", String::new(), "InvalidAction"),
     ];
     for (action, parameters, code) in cases {
-        assert_eq!(
-            account.error_code(action, &parameters),
-            code,
-            "{parameters}"
-        );
+        let actual = account.error_code(action, &parameters);
+        assert_eq!(actual, code, "{parameters}");
     }
 }
 
@@ -259,14 +231,10 @@ fn a_permission_has_all_its_peers() {
     // A request with one wrong peer changes nothing.
     let second = format!("{permission}.IpRanges.1.CidrIp=10.0.0.0/8");
     let mixed = format!("{second}&IpPermissions.1.IpRanges.2.CidrIp=198.51.100.0/24");
-    assert_eq!(
-        account.error_code(undo, &mixed),
-        "InvalidPermission.NotFound"
-    );
-    assert_eq!(
-        account.error_code(action, &second),
-        "InvalidPermission.Duplicate"
-    );
+    let code = account.error_code(undo, &mixed);
+    assert_eq!(code, "InvalidPermission.NotFound");
+    let code = account.error_code(action, &second);
+    assert_eq!(code, "InvalidPermission.Duplicate");
     account.succeed(undo, &second, "return");
     let for_peer_group = format!("{permission}.Groups.1.GroupId={peer_group}");
     account.succeed(action, &for_peer_group, "return");

@@ -73,14 +73,14 @@ fn a_machine_is_created_and_deleted_with_its_parts() {
     let (status, created) = account.request("PUT", &path(MACHINE), &machine());
     assert_eq!(status, 201, "{created}");
     assert_eq!(created["properties"]["provisioningState"], "Creating");
-    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 6);
+    assert_eq!(account.objects().len(), 6);
     for rest in [NETWORK, FIREWALL] {
         let (status, code) = code(&mut account, "DELETE", rest, &Value::Null);
         assert_eq!(status, 400);
         assert!(code.starts_with("InUse"), "{code}");
     }
     account.wait(600);
-    let objects = account.cloud.at(account.now).cloud_objects();
+    let objects = account.objects();
     let running = objects.iter().find(|it| it.kind == "virtualMachine");
     let running = running.unwrap();
     assert_eq!(running.state, "Succeeded");
@@ -95,7 +95,7 @@ fn a_machine_is_created_and_deleted_with_its_parts() {
     let deleted = code(&mut account, "DELETE", MACHINE, &Value::Null);
     assert_eq!(deleted.0, 202);
     account.wait(600);
-    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 3);
+    assert_eq!(account.objects().len(), 3);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn refusals_have_the_vendors_codes() {
     );
     assert_eq!(other.1["error"]["code"], "SubscriptionNotFound");
     account.wait(600);
-    assert!(account.cloud.at(account.now).cloud_objects().is_empty());
+    assert!(account.objects().is_empty());
 }
 
 #[test]
@@ -198,9 +198,9 @@ fn the_deletion_of_a_group_can_be_polled() {
     let mut headers = started.headers.iter();
     let address = &headers.find(|it| it.0 == "location").unwrap().1;
     let result = address.split_once("management.azure.com").unwrap().1;
-    assert_eq!(account.request("GET", result, &Value::Null).0, 202);
+    assert_eq!(account.status("GET", result), 202);
     account.wait(600);
-    assert_eq!(account.request("GET", result, &Value::Null).0, 200);
+    assert_eq!(account.status("GET", result), 200);
 }
 
 #[test]
@@ -234,5 +234,5 @@ fn a_standalone_interface_outlives_the_machine() {
     for own in [&interface, &address] {
         assert_eq!(code(&mut account, "DELETE", own, &Value::Null).0, 200);
     }
-    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 3);
+    assert_eq!(account.objects().len(), 3);
 }

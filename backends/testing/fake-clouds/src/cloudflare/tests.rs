@@ -53,8 +53,8 @@ fn a_change_keeps_the_fields_that_it_does_not_name() {
         json!([shown["name"], shown["content"], shown["ttl"]]),
         expected
     );
-    assert_eq!(account.request("DELETE", &path, &Value::Null).0, 200);
-    assert_eq!(account.request("GET", &path, &Value::Null).0, 404);
+    assert_eq!(account.status("DELETE", &path), 200);
+    assert_eq!(account.status("GET", &path), 404);
 }
 
 #[test]

@@ -46,10 +46,10 @@ fn a_droplet_becomes_active_and_can_be_deleted() {
     assert_eq!(nets[0]["ip_address"], "10.0.0.2");
     let public = nets[1]["ip_address"].as_str().expect("an address");
     assert!(public.starts_with("127.17."), "{public} is on loopback");
-    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 204);
+    assert_eq!(project.status("DELETE", &path), 204);
     assert_eq!(project.get(&path)["droplet"]["locked"], true);
     project.wait(600);
-    assert_eq!(project.request("GET", &path, &Value::Null).0, 404);
+    assert_eq!(project.status("GET", &path), 404);
     // The droplet's tags remain.
     assert_eq!(project.get("/tags/web")["tag"]["resources"]["count"], 0);
 }
@@ -74,11 +74,11 @@ fn the_first_vpc_of_a_region_is_its_default() {
     let all = project.get("/vpcs");
     let first = format!("/vpcs/{}", all["vpcs"][0]["id"].as_str().unwrap());
     let net = format!("/vpcs/{}", net.as_str().unwrap());
-    assert_eq!(project.request("DELETE", &first, &Value::Null).0, 403);
+    assert_eq!(project.status("DELETE", &first), 403);
     let (status, _) = project.request("PATCH", &net, &json!({"default": true}));
     assert_eq!(status, 200);
-    assert_eq!(project.request("DELETE", &first, &Value::Null).0, 204);
-    assert_eq!(project.request("DELETE", &net, &Value::Null).0, 403);
+    assert_eq!(project.status("DELETE", &first), 204);
+    assert_eq!(project.status("DELETE", &net), 403);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn a_deleted_tag_is_removed_from_droplets_and_firewalls() {
     let fw = project.create("/firewalls", &fw);
     assert_eq!(fw["firewall"]["tags"], json!(["web"]));
     assert_eq!(project.get("/droplets?tag_name=Web")["meta"]["total"], 1);
-    assert_eq!(project.request("DELETE", "/tags/web", &Value::Null).0, 204);
+    assert_eq!(project.status("DELETE", "/tags/web"), 204);
     assert_eq!(project.get("/firewalls")["firewalls"][0]["tags"], json!([]));
     assert_eq!(project.get("/droplets")["droplets"][0]["tags"], json!([]));
 }
@@ -123,34 +123,19 @@ fn a_deleted_tag_is_removed_from_droplets_and_firewalls() {
 fn faults_are_reported_with_digitaloceans_messages() {
     let mut project = account();
     create_vpcs(&mut project);
-    let refused = |project: &mut VendorTestAccount, fault: VendorFault| {
-        let id = project.faults.inject(project.now, fault);
+    let quota = VendorFault {
+        limit: Some(0),
+        ..VendorFault::new(VendorFaultVerb::Quota)
+    };
+    let sold_out = VendorFault::new(VendorFaultVerb::StockOut);
+    for (fault, words) in [(quota, "droplet limit"), (sold_out, "not available")] {
+        let id = project.inject(fault);
         let (status, response) = project.request("POST", "/droplets", &droplet("a"));
         project.faults.remove(id);
-        (
-            status,
-            response["message"].as_str().unwrap_or_default().to_owned(),
-        )
-    };
-    let (status, message) = refused(
-        &mut project,
-        VendorFault {
-            limit: Some(0),
-            ..VendorFault::new(VendorFaultVerb::Quota)
-        },
-    );
-    assert!(
-        status == 422 && message.contains("droplet limit"),
-        "{message}"
-    );
-    let (status, message) = refused(&mut project, VendorFault::new(VendorFaultVerb::StockOut));
-    assert!(
-        status == 422 && message.contains("not available"),
-        "{message}"
-    );
-    project
-        .faults
-        .inject(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
+        let message = response["message"].as_str().unwrap_or_default();
+        assert!(status == 422 && message.contains(words), "{message}");
+    }
+    project.inject(VendorFault::new(VendorFaultVerb::FailedBuild));
     let created = project.create("/droplets", &droplet("a"));
     project.wait(600);
     let action = &created["links"]["actions"][0]["id"];
@@ -163,7 +148,7 @@ fn requests_are_limited_per_minute() {
     let mut project = account();
     let count_allowed = |project: &mut VendorTestAccount| {
         let mut count = 0;
-        while project.request("GET", "/regions", &Value::Null).0 == 200 {
+        while project.status("GET", "/regions") == 200 {
             count += 1;
         }
         count

@@ -85,16 +85,10 @@ fn a_request_id_makes_one_instance() {
     assert_eq!(shown["networkInterfaces"][0]["networkIP"], "10.0.0.2");
     let (status, _) = project.request("DELETE", &format!("{SUBNETS}/net"), &Value::Null);
     assert_eq!(status, 400, "it is in use");
-    assert_eq!(
-        project.request("DELETE", &instance_path, &Value::Null).0,
-        200
-    );
-    assert_eq!(
-        project.request("DELETE", &instance_path, &Value::Null).0,
-        400
-    );
+    assert_eq!(project.status("DELETE", &instance_path), 200);
+    assert_eq!(project.status("DELETE", &instance_path), 400);
     project.wait(600);
-    assert_eq!(project.request("GET", &instance_path, &Value::Null).0, 404);
+    assert_eq!(project.status("GET", &instance_path), 404);
     // A repeated request is not executed again, even after the deletion.
     assert_eq!(
         project.request("POST", &path, &instance("a")).1["id"],
@@ -121,7 +115,7 @@ fn a_shortage_fails_the_operation_after_the_response() {
         ),
     ];
     for (fault, code) in cases {
-        let id = project.faults.inject(project.now, fault);
+        let id = project.inject(fault);
         let operation = start_operation(&mut project, INSTANCES, &instance("a"));
         let finished = wait_for(&mut project, &operation);
         assert_eq!(finished["error"]["errors"][0]["code"], code);

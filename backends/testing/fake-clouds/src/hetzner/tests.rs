@@ -41,6 +41,13 @@ fn server(name: &str) -> Value {
     json!({"name": name, "server_type": "cx23", "image": "ubuntu-24.04", "location": "fsn1"})
 }
 
+/// Returns the request for the server `a`, with one field replaced.
+fn server_with(field: &str, value: Value) -> Value {
+    let mut body = server("a");
+    body[field] = value;
+    body
+}
+
 fn code(body: &Value) -> &str {
     body["error"]["code"].as_str().unwrap_or("no error")
 }
@@ -87,7 +94,7 @@ fn a_new_server_runs_after_its_actions() {
         (&actions[1]["progress"], actions.as_array().map(Vec::len)),
         (&json!(100), Some(2))
     );
-    let objects = project.cloud.at(project.now).cloud_objects();
+    let objects = project.objects();
     let object = objects
         .iter()
         .find(|object| object.kind == "server")
@@ -113,12 +120,11 @@ fn the_name_of_a_deleted_server_can_be_used_again() {
     let (status, body) = project.request("POST", "/servers", &server("a"));
     assert_eq!((status, code(&body)), (409, "uniqueness_error"));
     project.wait(300);
-    let (status, _) = project.request("GET", &path, &Value::Null);
-    assert_eq!(status, 404);
+    assert_eq!(project.status("GET", &path), 404);
     let actions = project.get(&format!("/servers/actions?id={deletion}"));
     assert_eq!(actions["actions"][0]["status"], "success");
     assert!(
-        project.cloud.at(project.now).cloud_objects().is_empty(),
+        project.objects().is_empty(),
         "its addresses are deleted, too"
     );
     let second = project.create_server("a");
@@ -161,14 +167,12 @@ fn power_commands_change_the_status() {
 fn delete_network_detaches_its_servers() {
     let mut project = VendorTestAccount::new();
     let network = project.create_network();
-    let mut body = server("a");
-    body["networks"] = json!([network]);
+    let body = server_with("networks", json!([network]));
     let server = id(&project.create("/servers", &body)["server"]);
     project.wait_until_running(server);
     let path = format!("/networks/{network}");
     assert_eq!(project.get(&path)["network"]["servers"], json!([server]));
-    let (status, _) = project.request("DELETE", &path, &Value::Null);
-    assert_eq!(status, 204);
+    assert_eq!(project.status("DELETE", &path), 204);
     let shown = project.get(&format!("/servers/{server}"));
     assert_eq!(shown["server"]["private_net"], json!([]));
 }
@@ -224,8 +228,7 @@ fn delete_refuses_a_firewall_in_use() {
     let remove = format!("{path}/actions/remove_from_resources");
     project.create(&remove, &json!({"remove_from": on}));
     assert_eq!(public(&mut project), json!([]));
-    let (status, _) = project.request("DELETE", &path, &Value::Null);
-    assert_eq!(status, 204);
+    assert_eq!(project.status("DELETE", &path), 204);
 }
 
 #[test]
@@ -234,8 +237,7 @@ fn label_selector_applies_a_firewall() {
     let on = json!([{"type": "label_selector", "label_selector": {"selector": "role=web"}}]);
     let created = project.create("/firewalls", &json!({"name": "fw", "apply_to": on}));
     let path = format!("/firewalls/{}", id(&created["firewall"]));
-    let mut body = server("a");
-    body["labels"] = json!({"role": "web"});
+    let body = server_with("labels", json!({"role": "web"}));
     let server = id(&project.create("/servers", &body)["server"]);
     let applied = project.get(&path)["firewall"]["applied_to"].clone();
     assert_eq!(

@@ -2,7 +2,7 @@
 
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse};
 use crate::{CloudVendor, FakeCloudSettings};
 use serde_json::{Value, json};
 
@@ -45,8 +45,7 @@ impl TestProject {
             headers: headers.into_iter().collect(),
             body: body.to_string().into_bytes(),
         };
-        let VendorTestAccount { cloud, faults, now } = &mut self.account;
-        cloud.handle_request(*now, &request, faults, &RequestFaults::default())
+        self.account.handle(&request)
     }
 
     fn log_in(&mut self, password: &str) -> (u16, Option<String>) {
@@ -72,6 +71,14 @@ impl TestProject {
         response[kind].take()
     }
 
+    /// Creates a server and returns its path.
+    fn create_server(&mut self, spec: &Value) -> String {
+        let (status, created) = self.request("POST", "/compute/v2.1/servers", spec);
+        assert_eq!(status, 202, "{created}");
+        let id = created["server"]["id"].as_str().unwrap();
+        format!("/compute/v2.1/servers/{id}")
+    }
+
     /// Creates a network with a subnet and a port. Returns the port, and the request for a server that uses it.
     fn prepare_server(&mut self) -> (Value, Value) {
         let network = self.create("networks", "network", &json!({"name": "inner"}))["id"].take();
@@ -95,12 +102,7 @@ impl TestProject {
 fn a_server_becomes_active_with_the_address_of_its_port() {
     let mut project = TestProject::new();
     let (port, spec) = project.prepare_server();
-    let (status, created) = project.request("POST", "/compute/v2.1/servers", &spec);
-    assert_eq!(status, 202, "{created}");
-    let path = format!(
-        "/compute/v2.1/servers/{}",
-        created["server"]["id"].as_str().unwrap()
-    );
+    let path = project.create_server(&spec);
     assert_eq!(
         project.request("GET", &path, &Value::Null).1["server"]["status"],
         "BUILD"
@@ -157,23 +159,17 @@ fn a_floating_address_needs_a_router() {
 fn a_sold_out_cloud_accepts_a_server_that_fails() {
     let mut project = TestProject::new();
     let (_, spec) = project.prepare_server();
-    let now = project.account.now;
     let quota = VendorFault {
         limit: Some(0),
         times: Some(1),
         ..VendorFault::new(VendorFaultVerb::Quota)
     };
-    project.account.faults.inject(now, quota);
+    project.account.inject(quota);
     let (status, refusal) = project.request("POST", "/compute/v2.1/servers", &spec);
     assert_eq!((status, &refusal["forbidden"]["code"]), (403, &json!(403)));
     let sold_out = VendorFault::new(VendorFaultVerb::StockOut);
-    project.account.faults.inject(now, sold_out);
-    let (status, created) = project.request("POST", "/compute/v2.1/servers", &spec);
-    assert_eq!(status, 202, "{created}");
-    let path = format!(
-        "/compute/v2.1/servers/{}",
-        created["server"]["id"].as_str().unwrap()
-    );
+    project.account.inject(sold_out);
+    let path = project.create_server(&spec);
     let (_, shown) = project.request("GET", &path, &Value::Null);
     let why = shown["server"]["fault"]["message"]
         .as_str()

@@ -105,11 +105,8 @@ async fn an_unfinished_network_is_absent_until_it_is_complete() {
 async fn a_repeated_creation_finds_the_instance_of_its_client_token() {
     let (cloud, ours) = FIXTURE.start(23).await;
     let machine = FIXTURE.machine("shop/cp/1");
-    create_all(
-        &ours,
-        &[FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()],
-    )
-    .await;
+    let desired = [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()];
+    create_all(&ours, &desired).await;
     cloud.skip(Span::from_secs(600));
     // Simulate another process, which has no state.
     let later = FIXTURE.adapter(&cloud, 1);

@@ -46,11 +46,8 @@ async fn change_by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Va
 async fn a_renamed_droplet_is_found_by_its_labels() {
     let (cloud, ours) = FIXTURE.start(23).await;
     let machine = FIXTURE.machine("shop/cp/1");
-    create_all(
-        &ours,
-        &[FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()],
-    )
-    .await;
+    let desired = [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()];
+    create_all(&ours, &desired).await;
     cloud.skip(Span::from_secs(600));
     let droplet = cloud.objects().into_iter().find(|it| it.kind == "droplet");
     let path = format!("/droplets/{}/actions", droplet.unwrap().id);

@@ -1,8 +1,7 @@
 //! Checks a request and the fake cloud's response against the samples of Nova's own tests. A proxy in front of the
 //! fake cloud records them.
 
-use crate::fixture;
-use crate::fixture::observe;
+use crate::fixture::{self, observe};
 use crate::openstack::FIXTURE;
 use quorate_fake_clouds::{CloudVendor, FakeCloudSettings};
 use quorate_manifest::time::Span;

@@ -23,6 +23,21 @@ impl VendorReply {
     }
 }
 
+/// Sends a request that must get a response.
+pub(crate) async fn request(
+    cloud: &FakeCloud,
+    method: &str,
+    path: &str,
+    body: &Value,
+) -> VendorReply {
+    let reply = send_request(cloud, method, path, body).await;
+    reply.expect("an answer")
+}
+
+pub(crate) async fn get(cloud: &FakeCloud, path: &str) -> VendorReply {
+    request(cloud, "GET", path, &Value::Null).await
+}
+
 /// Sends a request with a token. A connection that closes without a response is an error.
 pub(crate) async fn send_request(
     cloud: &FakeCloud,

@@ -1,11 +1,11 @@
 //! Checks the fake DigitalOcean's responses against the vendor's OpenAPI document.
 
-use crate::client::send_request;
+use crate::client::request;
 use crate::openapi::OpenApiContract;
-use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use crate::start;
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@here";
@@ -19,9 +19,7 @@ struct DigitalOceanWalk {
 impl DigitalOceanWalk {
     async fn send(&mut self, method: &str, path: &str, body: Value, status: u16) -> Value {
         let path = format!("/v2{path}");
-        let reply = send_request(&self.cloud, method, &path, &body)
-            .await
-            .expect("an answer");
+        let reply = request(&self.cloud, method, &path, &body).await;
         assert_eq!(reply.status, status, "{method} {path}: {:#}", reply.body);
         self.contract.check(method, &path, &reply);
         reply.body
@@ -103,13 +101,12 @@ async fn digitalocean_responses_match_the_openapi_document() {
     let Some(contract) = OpenApiContract::read("digitalocean/do-trimmed.json", None) else {
         return;
     };
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
     let settings = FakeCloudSettings {
         speed: 20.0,
         rate_limit: Some((1_000_000, Span::from_us(1))),
         ..FakeCloudSettings::new(CloudVendor::DigitalOcean)
     };
-    let cloud = serve(listener, settings).await.expect("it is on loopback");
+    let cloud = start(settings).await;
     let mut walk = DigitalOceanWalk { cloud, contract };
     for path in ["/regions", "/sizes", "/images", "/images/debian-12-x64"] {
         walk.get(path, 200).await;

@@ -1,13 +1,13 @@
 //! Checks the fake Hetzner Cloud's responses against the vendor's OpenAPI document.
 
-use crate::client::send_request;
+use crate::client::request;
 use crate::openapi::OpenApiContract;
+use crate::start;
 use quorate_fake_clouds::{
-    CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb, serve,
+    CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb,
 };
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
 
 /// Sends requests and validates each response.
 struct HetznerWalk {
@@ -17,12 +17,14 @@ struct HetznerWalk {
 
 impl HetznerWalk {
     async fn send(&mut self, method: &str, path: &str, body: Value, status: u16) -> Value {
-        let reply = send_request(&self.cloud, method, path, &body)
-            .await
-            .expect("an answer");
+        let reply = request(&self.cloud, method, path, &body).await;
         assert_eq!(reply.status, status, "{method} {path}: {:#}", reply.body);
         self.contract.check(method, path, &reply);
         reply.body
+    }
+
+    async fn get(&mut self, path: &str, status: u16) -> Value {
+        self.send("GET", path, Value::Null, status).await
     }
 
     fn finish_actions(&self) {
@@ -31,13 +33,10 @@ impl HetznerWalk {
 
     async fn check_offers(&mut self) {
         for plural in ["locations", "server_types", "images"] {
-            let all = self
-                .send("GET", &format!("/{plural}"), Value::Null, 200)
-                .await;
+            let all = self.get(&format!("/{plural}"), 200).await;
             let path = format!("/{plural}/{}", all[plural][0]["id"]);
-            self.send("GET", &path, Value::Null, 200).await;
-            self.send("GET", &format!("/{plural}/7777777"), Value::Null, 404)
-                .await;
+            self.get(&path, 200).await;
+            self.get(&format!("/{plural}/7777777"), 404).await;
         }
     }
 
@@ -49,16 +48,11 @@ impl HetznerWalk {
         self.send("POST", &path, json!({}), 422).await;
         let id = created[singular]["id"].clone();
         let url = format!("/{plural}/{id}");
-        self.send("GET", &url, Value::Null, 200).await;
+        self.get(&url, 200).await;
         self.send("PUT", &url, json!({"labels": {"a": "b"}}), 200)
             .await;
-        self.send(
-            "GET",
-            &format!("{path}?label_selector=a=b&sort=id:desc"),
-            Value::Null,
-            200,
-        )
-        .await;
+        self.get(&format!("{path}?label_selector=a=b&sort=id:desc"), 200)
+            .await;
         self.finish_actions();
         id
     }
@@ -67,8 +61,7 @@ impl HetznerWalk {
         let path = format!("{url}/actions/{command}");
         self.send("POST", &path, body, 201).await;
         self.finish_actions();
-        self.send("GET", &format!("{url}/actions"), Value::Null, 200)
-            .await;
+        self.get(&format!("{url}/actions"), 200).await;
     }
 }
 
@@ -114,8 +107,8 @@ impl HetznerWalk {
         self.finish_actions();
         self.send("PUT", &url, json!({"labels": {"a": "b"}}), 200)
             .await;
-        self.send("GET", "/volumes", Value::Null, 200).await;
-        self.send("GET", &url, Value::Null, 200).await;
+        self.get("/volumes", 200).await;
+        self.get(&url, 200).await;
         self.send("DELETE", &url, Value::Null, 204).await;
     }
 
@@ -139,19 +132,10 @@ impl HetznerWalk {
         let network = json!({"network": ids.network});
         self.act(&url, "detach_from_network", network.clone()).await;
         self.act(&url, "attach_to_network", network).await;
-        self.act(
-            &url,
-            "change_protection",
-            json!({"delete": true, "rebuild": true}),
-        )
-        .await;
+        let protection = |on: bool| json!({"delete": on, "rebuild": on});
+        self.act(&url, "change_protection", protection(true)).await;
         self.send("DELETE", &url, Value::Null, 423).await;
-        self.act(
-            &url,
-            "change_protection",
-            json!({"delete": false, "rebuild": false}),
-        )
-        .await;
+        self.act(&url, "change_protection", protection(false)).await;
         url
     }
 
@@ -175,7 +159,7 @@ impl HetznerWalk {
         self.act(url, "set_rules", json!({"rules": []})).await;
         self.act(url, "apply_to_resources", json!({"apply_to": on}))
             .await;
-        self.send("GET", url, Value::Null, 200).await;
+        self.get(url, 200).await;
         self.send("DELETE", url, Value::Null, 422).await;
         self.act(url, "remove_from_resources", json!({"remove_from": on}))
             .await;
@@ -189,15 +173,13 @@ impl HetznerWalk {
         });
         let deleted = self.send("DELETE", url, Value::Null, 200).await;
         let action = &deleted["action"]["id"];
-        self.send("GET", url, Value::Null, 200).await;
-        self.send("GET", &format!("/actions/{action}"), Value::Null, 200)
-            .await;
-        self.send("GET", &format!("/actions?id={action}"), Value::Null, 200)
-            .await;
-        self.send("GET", "/servers/actions", Value::Null, 200).await;
+        self.get(url, 200).await;
+        self.get(&format!("/actions/{action}"), 200).await;
+        self.get(&format!("/actions?id={action}"), 200).await;
+        self.get("/servers/actions", 200).await;
         self.cloud.remove_fault(slow);
         self.cloud.skip(Span::from_secs(10_000_000));
-        self.send("GET", url, Value::Null, 404).await;
+        self.get(url, 404).await;
     }
 }
 
@@ -208,13 +190,12 @@ async fn hetzner_responses_match_the_openapi_document() {
     let Some(contract) = OpenApiContract::read("hetzner/hcloud.json", drift) else {
         return;
     };
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
     let settings = FakeCloudSettings {
         speed: 100.0,
         rate_limit: Some((1_000_000, Span::from_us(1))),
         ..FakeCloudSettings::new(CloudVendor::Hetzner)
     };
-    let cloud = serve(listener, settings).await.expect("it is on loopback");
+    let cloud = start(settings).await;
     let mut walk = HetznerWalk { cloud, contract };
     walk.check_offers().await;
     walk.check_volumes().await;

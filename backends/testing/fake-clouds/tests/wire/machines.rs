@@ -1,6 +1,6 @@
 //! Tests the machines behind simulated servers, with a host that only reports the calls that it receives.
 
-use super::client::send_request;
+use super::client::request;
 use super::{fast, server};
 use ipnet::Ipv4Net;
 use quorate_fake_clouds::{MachineHost, MachineTask, SimulatedMachine, serve_with_machines};
@@ -56,8 +56,8 @@ async fn a_host_runs_one_machine_for_each_server() {
     for name in ["a", "b"] {
         let mut body = server(name);
         body["user_data"] = json!("#cloud-config\n");
-        let created = send_request(&cloud, "POST", "/v1/servers", &body).await;
-        let created = created.expect("an answer").body["server"].clone();
+        let created = request(&cloud, "POST", "/v1/servers", &body).await;
+        let created = created.body["server"].clone();
         let HostCall::Start(machine) = next(&mut calls).await else {
             panic!("the server was created");
         };
@@ -73,8 +73,8 @@ async fn a_host_runs_one_machine_for_each_server() {
     }
     cloud.skip(Span::from_secs(3_600));
     let path = format!("/v1/servers/{}", ids[0]);
-    let deleted = send_request(&cloud, "DELETE", &path, &Value::Null).await;
-    assert_eq!(deleted.expect("an answer").status, 200);
+    let deleted = request(&cloud, "DELETE", &path, &Value::Null).await;
+    assert_eq!(deleted.status, 200);
     cloud.skip(Span::from_secs(3_600));
     let stop = next(&mut calls).await;
     assert!(

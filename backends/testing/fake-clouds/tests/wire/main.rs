@@ -6,7 +6,7 @@ mod hetzner;
 mod machines;
 mod openapi;
 
-use client::send_request;
+use client::{get, request, send_request};
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, RequestOutcome, VendorFault, VendorFaultRequests,
     VendorFaultVerb, serve,
@@ -45,9 +45,7 @@ fn creations() -> VendorFaultRequests {
 async fn paths_work_with_and_without_the_version() {
     let cloud = start(fast()).await;
     for path in ["/v1/locations", "/locations"] {
-        let reply = send_request(&cloud, "GET", path, &Value::Null)
-            .await
-            .expect("an answer");
+        let reply = get(&cloud, path).await;
         assert_eq!(
             (reply.status, reply.header("content-type")),
             (200, "application/json")
@@ -55,9 +53,7 @@ async fn paths_work_with_and_without_the_version() {
         assert_eq!(reply.body["locations"][0]["name"], "fsn1");
         assert_eq!(reply.header("ratelimit-limit"), "3600");
     }
-    let reply = send_request(&cloud, "GET", "/v1x/locations", &Value::Null)
-        .await
-        .expect("an answer");
+    let reply = get(&cloud, "/v1x/locations").await;
     assert_eq!(reply.status, 404);
     cloud.stop().await.expect("it stops");
 }
@@ -84,9 +80,7 @@ async fn a_request_with_a_lost_reply_may_have_been_executed() {
         let exists = cloud.objects().iter().any(|object| object.name == name);
         assert_eq!(exists, done);
     }
-    let again = send_request(&cloud, "POST", "/v1/servers", &server("kept"))
-        .await
-        .expect("an answer");
+    let again = request(&cloud, "POST", "/v1/servers", &server("kept")).await;
     assert_eq!(again.status, 409);
     assert_eq!(
         cloud.creation_counts()[&("server".to_owned(), "kept".to_owned())],
@@ -116,9 +110,7 @@ async fn an_outage_hangs_or_returns_its_status() {
         status: Some(503),
         ..VendorFault::new(VendorFaultVerb::Outage)
     });
-    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
-        .await
-        .expect("an answer");
+    let reply = get(&cloud, "/v1/servers").await;
     assert_eq!(
         (reply.status, &reply.body["error"]["code"]),
         (503, &json!("unavailable"))
@@ -151,70 +143,45 @@ async fn faults_can_be_added_and_removed_over_http() {
         {"do": "provider.api-error", "status": 502, "requests": {"path": "/servers*"}},
         {"do": "provider.api-throttle", "rate": "1/h", "limit": 1, "requests": {"path": "/images"}},
     ]});
-    let added = send_request(&cloud, "POST", "/_quorate/faults", &fault)
-        .await
-        .expect("an answer");
+    let added = request(&cloud, "POST", "/_quorate/faults", &fault).await;
     assert_eq!((added.status, &added.body["ids"]), (201, &json!([0, 1])));
-    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
-        .await
-        .expect("an answer");
+    let reply = get(&cloud, "/v1/servers").await;
     assert_eq!(
         (reply.status, &reply.body["error"]["code"]),
         (502, &json!("bad_gateway"))
     );
     for (status, left) in [(200, "3598"), (429, "0")] {
-        let reply = send_request(&cloud, "GET", "/v1/images", &Value::Null)
-            .await
-            .expect("an answer");
+        let reply = get(&cloud, "/v1/images").await;
         assert_eq!(
             (reply.status, reply.header("ratelimit-remaining")),
             (status, left)
         );
     }
-    let listed = send_request(&cloud, "GET", "/_quorate/faults", &Value::Null)
-        .await
-        .expect("an answer");
+    let listed = get(&cloud, "/_quorate/faults").await;
     assert_eq!(listed.body["faults"][0]["hits"], 1);
-    let removed = send_request(&cloud, "DELETE", "/_quorate/faults/0", &Value::Null).await;
-    assert_eq!(removed.expect("an answer").status, 204);
-    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
-        .await
-        .expect("an answer");
+    let removed = request(&cloud, "DELETE", "/_quorate/faults/0", &Value::Null).await;
+    assert_eq!(removed.status, 204);
+    let reply = get(&cloud, "/v1/servers").await;
     assert_eq!(reply.status, 200);
-    send_request(&cloud, "DELETE", "/_quorate/faults", &Value::Null)
-        .await
-        .expect("an answer");
-    let reply = send_request(&cloud, "GET", "/v1/images", &Value::Null)
-        .await
-        .expect("an answer");
+    request(&cloud, "DELETE", "/_quorate/faults", &Value::Null).await;
+    let reply = get(&cloud, "/v1/images").await;
     assert_eq!(reply.status, 200);
     let wrong = json!({"faults": [{"do": "provider.outages"}]});
-    let wrong = send_request(&cloud, "POST", "/_quorate/faults", &wrong)
-        .await
-        .expect("an answer");
+    let wrong = request(&cloud, "POST", "/_quorate/faults", &wrong).await;
     assert_eq!(wrong.status, 422);
-    assert!(
-        wrong.body["mistakes"][0]
-            .as_str()
-            .is_some_and(|text| text.starts_with("1:"))
-    );
+    let mistake = wrong.body["mistakes"][0].as_str();
+    assert!(mistake.is_some_and(|text| text.starts_with("1:")));
     cloud.stop().await.expect("it stops");
 }
 
 #[tokio::test]
 async fn skip_completes_pending_actions() {
     let cloud = start(fast()).await;
-    send_request(&cloud, "POST", "/v1/servers", &server("a"))
-        .await
-        .expect("an answer");
+    request(&cloud, "POST", "/v1/servers", &server("a")).await;
     cloud.skip(Span::from_secs(600));
-    let objects = send_request(&cloud, "GET", "/_quorate/things", &Value::Null)
-        .await
-        .expect("an answer");
+    let objects = get(&cloud, "/_quorate/things").await;
     assert_eq!(objects.body["things"][0]["state"], "running");
-    let counted = send_request(&cloud, "GET", "/_quorate/requests", &Value::Null)
-        .await
-        .expect("an answer");
+    let counted = get(&cloud, "/_quorate/requests").await;
     assert_eq!(
         counted.body["requests"], 1,
         "those to the server itself do not count"

@@ -14,7 +14,7 @@ fn quota_and_stock_out_refuse_only_servers() {
         limit: Some(1),
         ..VendorFault::new(VendorFaultVerb::Quota)
     };
-    let quota_fault = project.faults.inject(project.now, quota_fault);
+    let quota_fault = project.inject(quota_fault);
     let refused = |project: &mut VendorTestAccount| {
         let (status, body) = project.request("POST", "/servers", &server("b"));
         (status, code(&body).to_owned())
@@ -31,7 +31,7 @@ fn quota_and_stock_out_refuse_only_servers() {
         },
         ..VendorFault::new(VendorFaultVerb::StockOut)
     };
-    project.faults.inject(project.now, sold_out.clone());
+    project.inject(sold_out.clone());
     let unavailable = (412, "resource_unavailable".to_owned());
     assert_eq!(refused(&mut project), unavailable);
     let types = project.get("/server_types?name=cx23");
@@ -49,7 +49,7 @@ fn quota_and_stock_out_refuse_only_servers() {
         code: Some("placement_error".to_owned()),
         ..sold_out
     };
-    let placement = project.faults.inject(project.now, placement);
+    let placement = project.inject(placement);
     assert_eq!(refused(&mut project), (422, "placement_error".to_owned()));
     assert_eq!(project.faults.hits(placement), 1);
     let mut elsewhere = server("b");
@@ -71,20 +71,14 @@ fn slow_actions_take_longer_and_failed_builds_never_run() {
         factor: Some(100.0),
         ..VendorFault::new(VendorFaultVerb::Slow)
     };
-    let slow = project.faults.inject(project.now, slow);
+    let slow = project.inject(slow);
     let a = project.create_server("a");
     project.faults.remove(slow);
-    project
-        .faults
-        .inject(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
+    project.inject(VendorFault::new(VendorFaultVerb::FailedBuild));
     let created = project.create("/servers", &server("b"));
     project.wait(300);
     let status = |project: &mut VendorTestAccount, id: u64| {
-        let shown = project.get(&format!("/servers/{id}"));
-        shown["server"]["status"]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned()
+        project.get(&format!("/servers/{id}"))["server"]["status"].clone()
     };
     assert_eq!(status(&mut project, a), "initializing");
     assert_eq!(status(&mut project, id(&created["server"])), "unknown");
@@ -102,7 +96,7 @@ fn stale_lists_miss_new_and_show_deleted_servers() {
         lag: Some(Duration(Span::from_secs(1_000))),
         ..VendorFault::new(VendorFaultVerb::StaleList)
     };
-    project.faults.inject(project.now, stale);
+    project.inject(stale);
     let mut ids = Vec::new();
     for nth in 0..10 {
         ids.push(project.create_server(&format!("s{nth}")));
@@ -123,12 +117,7 @@ fn stale_lists_miss_new_and_show_deleted_servers() {
         assert_eq!(status, 200);
     }
     project.wait(60);
-    assert_eq!(
-        project
-            .request("GET", &format!("/servers/{}", ids[0]), &Value::Null)
-            .0,
-        404
-    );
+    assert_eq!(project.status("GET", &format!("/servers/{}", ids[0])), 404);
     assert!(
         listed(&mut project, "/servers") > Some(5),
         "most are still listed"
@@ -144,12 +133,12 @@ fn a_share_of_builds_fails() {
         share: Some(Percent(300_000)),
         ..VendorFault::new(VendorFaultVerb::FailedBuild)
     };
-    project.faults.inject(project.now, fault);
+    project.inject(fault);
     for nth in 0..40 {
         project.create_server(&format!("s{nth}"));
     }
     project.wait(600);
-    let objects = project.cloud.at(project.now).cloud_objects();
+    let objects = project.objects();
     let failed = objects
         .iter()
         .filter(|object| object.state == "unknown")

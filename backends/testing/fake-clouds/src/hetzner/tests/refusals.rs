@@ -29,40 +29,26 @@ fn a_missing_or_wrong_token_is_refused() {
 
 #[test]
 fn create_server_names_the_invalid_field() {
-    let with = |field: &str, value: Value| {
-        let mut body = server("a");
-        body[field] = value;
-        body
-    };
+    let no_addresses = json!({"enable_ipv4": false, "enable_ipv6": false});
+    // The field to change, its value, and the field that the error names.
     let cases = [
-        (with("name", json!("a_b")), "name"),
-        (with("name", json!(null)), "name"),
-        (with("server_type", json!("cx22")), "server_type"),
-        (with("image", json!("minix-3")), "image"),
-        (with("image", json!(103_908_130)), "image"),
-        (with("location", json!("sin")), "server_type"),
-        (with("location", json!("mars")), "location"),
-        (
-            with("user_data", json!("x".repeat(32 * 1024 + 1))),
-            "user_data",
-        ),
-        (with("labels", json!({"a": "-"})), "labels"),
-        (with("labels", json!({"a": 1})), "labels"),
-        (with("networks", json!(["x"])), "networks"),
-        (
-            with("start_after_create", json!("yes")),
-            "start_after_create",
-        ),
-        (
-            with(
-                "public_net",
-                json!({"enable_ipv4": false, "enable_ipv6": false}),
-            ),
-            "public_net",
-        ),
+        ("name", json!("a_b"), "name"),
+        ("name", json!(null), "name"),
+        ("server_type", json!("cx22"), "server_type"),
+        ("image", json!("minix-3"), "image"),
+        ("image", json!(103_908_130), "image"),
+        ("location", json!("sin"), "server_type"),
+        ("location", json!("mars"), "location"),
+        ("user_data", json!("x".repeat(32 * 1024 + 1)), "user_data"),
+        ("labels", json!({"a": "-"}), "labels"),
+        ("labels", json!({"a": 1}), "labels"),
+        ("networks", json!(["x"]), "networks"),
+        ("start_after_create", json!("yes"), "start_after_create"),
+        ("public_net", no_addresses, "public_net"),
     ];
     let mut project = VendorTestAccount::new();
-    for (body, field) in cases {
+    for (changed, value, field) in cases {
+        let body = server_with(changed, value);
         let (status, response) = project.request("POST", "/servers", &body);
         assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
         assert_eq!(
@@ -70,7 +56,8 @@ fn create_server_names_the_invalid_field() {
             "{body}"
         );
     }
-    project.create("/servers", &with("user_data", json!("x".repeat(32 * 1024))));
+    let longest = server_with("user_data", json!("x".repeat(32 * 1024)));
+    project.create("/servers", &longest);
     let response = project.send("POST", "/servers", Some("t"), b"{".to_vec());
     let body = response.body.unwrap_or_default();
     assert_eq!((response.status, code(&body)), (400, "json_error"));
@@ -79,11 +66,6 @@ fn create_server_names_the_invalid_field() {
 #[test]
 fn missing_objects_are_not_found() {
     let mut project = VendorTestAccount::new();
-    let with = |field: &str, value: Value| {
-        let mut body = server("a");
-        body[field] = value;
-        body
-    };
     let cases = [
         ("GET", "/servers/1", Value::Null),
         ("PUT", "/networks/1", json!({})),
@@ -91,17 +73,17 @@ fn missing_objects_are_not_found() {
         ("GET", "/actions/1", Value::Null),
         ("GET", "/nonsense", Value::Null),
         ("POST", "/servers/1/actions/poweron", Value::Null),
-        ("POST", "/servers", with("networks", json!([1]))),
-        (
-            "POST",
-            "/servers",
-            with("firewalls", json!([{"firewall": 1}])),
-        ),
-        ("POST", "/servers", with("ssh_keys", json!(["me"]))),
-        ("POST", "/servers", with("placement_group", json!(1))),
-        ("POST", "/servers", with("volumes", json!([1]))),
     ];
-    for (method, path, body) in cases {
+    let references = [
+        ("networks", json!([1])),
+        ("firewalls", json!([{"firewall": 1}])),
+        ("ssh_keys", json!(["me"])),
+        ("placement_group", json!(1)),
+        ("volumes", json!([1])),
+    ];
+    let creations =
+        references.map(|(field, value)| ("POST", "/servers", server_with(field, value)));
+    for (method, path, body) in cases.into_iter().chain(creations) {
         let (status, response) = project.request(method, path, &body);
         assert_eq!(
             (status, code(&response)),
@@ -113,10 +95,7 @@ fn missing_objects_are_not_found() {
     assert_eq!((status, code(&response)), (405, "method_not_allowed"));
     let (status, response) = project.request("GET", "/actions", &Value::Null);
     assert_eq!((status, code(&response)), (410, "deprecated_api_endpoint"));
-    assert!(
-        project.cloud.at(project.now).cloud_objects().is_empty(),
-        "nothing was created"
-    );
+    assert!(project.objects().is_empty(), "nothing was created");
 }
 
 #[test]
@@ -166,11 +145,8 @@ fn key_fingerprints_match_ssh_keygen() {
         "ssh-ed25519 AAAA",
         "ssh-rsa AAAAC3NzaC1lZDI1NTE5AAAA",
     ] {
-        let (status, _) = project.request(
-            "POST",
-            "/ssh_keys",
-            &json!({"name": "z", "public_key": line}),
-        );
+        let body = json!({"name": "z", "public_key": line});
+        let (status, _) = project.request("POST", "/ssh_keys", &body);
         assert_eq!(status, 422, "{line}");
     }
 }
@@ -220,37 +196,17 @@ fn network_actions_run_one_at_a_time() {
         "the first free one"
     );
     let route = json!({"destination": "10.100.1.0/24", "gateway": "10.0.1.7"});
-    assert_eq!(act(&mut project, "add_route", route.clone()), 201);
-    assert_eq!(act(&mut project, "add_route", route.clone()), 422);
-    assert_eq!(act(&mut project, "delete_route", route), 201);
-    assert_eq!(
-        act(
-            &mut project,
-            "change_ip_range",
-            json!({"ip_range": "10.0.0.0/17"})
-        ),
-        422
-    );
-    assert_eq!(
-        act(
-            &mut project,
-            "change_ip_range",
-            json!({"ip_range": "10.0.0.0/15"})
-        ),
-        201
-    );
-    assert_eq!(
-        act(
-            &mut project,
-            "delete_subnet",
-            json!({"ip_range": "10.0.0.0/24"})
-        ),
-        201
-    );
-    assert_eq!(
-        act(&mut project, "change_protection", json!({"delete": true})),
-        201
-    );
+    for (command, body, status) in [
+        ("add_route", route.clone(), 201),
+        ("add_route", route.clone(), 422),
+        ("delete_route", route, 201),
+        ("change_ip_range", json!({"ip_range": "10.0.0.0/17"}), 422),
+        ("change_ip_range", json!({"ip_range": "10.0.0.0/15"}), 201),
+        ("delete_subnet", json!({"ip_range": "10.0.0.0/24"}), 201),
+        ("change_protection", json!({"delete": true}), 201),
+    ] {
+        assert_eq!(act(&mut project, command, body), status, "{command}");
+    }
     project.wait(5);
     let (status, response) =
         project.request("DELETE", &format!("/networks/{network}"), &Value::Null);
