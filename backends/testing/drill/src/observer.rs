@@ -88,20 +88,14 @@ impl DrillObservations {
     #[must_use]
     pub fn leader(&self, targets: &DrillTargets) -> Option<ResourceId> {
         let label = self.leader.last()?.1.as_ref()?;
-        let found = targets
-            .machines
-            .iter()
-            .find(|member| member.label == *label);
+        let found = targets.machines.iter().find(|it| it.label == *label);
         found.map(|member| member.id.clone())
     }
 
     /// Returns the machines whose member has responded at least once.
     #[must_use]
     pub fn known_members(&self) -> Vec<ResourceId> {
-        let responded = self
-            .members
-            .iter()
-            .filter(|(_, record)| record.id.is_some());
+        let responded = self.members.iter().filter(|(_, it)| it.id.is_some());
         responded.map(|(machine, _)| machine.clone()).collect()
     }
 
@@ -210,11 +204,8 @@ impl DrillObservations {
             self.leader.push((at, label));
         }
         let healthy = responses.len() as u32;
-        let it = self
-            .quorum
-            .last()
-            .map(|(_, voters, healthy)| (*voters, *healthy));
-        if it != Some((voters, healthy)) {
+        let last = self.quorum.last();
+        if last.map(|(_, voters, healthy)| (*voters, *healthy)) != Some((voters, healthy)) {
             self.quorum.push((at, voters, healthy));
         }
     }

@@ -126,46 +126,22 @@ impl TestEtcd {
         let log = fs::File::create(self.dir.path().join(format!("log{member}"))).unwrap();
         let mut etcd = Command::new("etcd");
         etcd.args(["--name", &format!("shop-cp-{member}")])
-            .arg("--data-dir")
-            .arg(self.dir.path().join(member.to_string()))
-            .args([
-                "--listen-client-urls",
-                &client,
-                "--advertise-client-urls",
-                &client,
-            ])
-            .args([
-                "--listen-peer-urls",
-                &peer,
-                "--initial-advertise-peer-urls",
-                &peer,
-            ])
-            .args([
-                "--initial-cluster",
-                &cluster,
-                "--initial-cluster-state",
-                state,
-            ])
-            .args([
-                "--cert-file",
-                &pki("node.crt"),
-                "--key-file",
-                &pki("node.key"),
-            ])
+            .args(["--data-dir", &self.data_dir(member)])
+            .args(["--listen-client-urls", &client])
+            .args(["--advertise-client-urls", &client])
+            .args(["--listen-peer-urls", &peer])
+            .args(["--initial-advertise-peer-urls", &peer])
+            .args(["--initial-cluster", &cluster])
+            .args(["--initial-cluster-state", state])
+            .args(["--cert-file", &pki("node.crt")])
+            .args(["--key-file", &pki("node.key")])
             .args(["--trusted-ca-file", &pki("ca.crt"), "--client-cert-auth"])
             // Three times the defaults: a busy machine must not lose its leader in the middle of a test.
             .args(["--heartbeat-interval", "300", "--election-timeout", "3000"])
-            .args([
-                "--peer-cert-file",
-                &pki("node.crt"),
-                "--peer-key-file",
-                &pki("node.key"),
-            ])
-            .args([
-                "--peer-trusted-ca-file",
-                &pki("ca.crt"),
-                "--peer-client-cert-auth",
-            ])
+            .args(["--peer-cert-file", &pki("node.crt")])
+            .args(["--peer-key-file", &pki("node.key")])
+            .args(["--peer-trusted-ca-file", &pki("ca.crt")])
+            .arg("--peer-client-cert-auth")
             .stdout(log.try_clone().unwrap())
             .stderr(log);
         self.processes

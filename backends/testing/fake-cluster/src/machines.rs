@@ -155,12 +155,8 @@ pub async fn serve_machines(
 
 /// Returns the output of the job that reads the credentials of a control plane node.
 pub fn credentials(pki: &TestPki) -> String {
-    let (ca, certificate, key) = (
-        pki.text("ca.crt"),
-        pki.text("node.crt"),
-        pki.text("node.key"),
-    );
-    let [ca, certificate, key] = [ca, certificate, key].map(|text| STANDARD.encode(text));
+    let [ca, certificate, key] =
+        ["ca.crt", "node.crt", "node.key"].map(|file| STANDARD.encode(pki.text(file)));
     format!(
         "ca {ca}\ncertificate {certificate}\nkey {key}\n\
          etcd-ca {ca}\netcd-certificate {certificate}\netcd-key {key}\n"

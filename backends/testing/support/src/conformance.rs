@@ -16,7 +16,7 @@ use quorate_model::call::{
     Verb,
 };
 use quorate_model::mesh::PeerTable;
-use quorate_model::resource::{Resource, ResourceId};
+use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -117,17 +117,26 @@ impl ConformanceRun<'_> {
         key: IdempotencyKey,
     ) -> CallResult {
         let call = Call {
-            adapter: self.sample.adapter_id.clone(),
-            verb,
-            target: resource.id.clone(),
             kind: resource.spec.kind(),
             resource: Some(Arc::clone(resource)),
-            key,
             addresses: self.sample.addresses.clone(),
-            peers: PeerTable::default(),
-            serial: None,
+            ..self.call_without_spec(verb, &resource.id, key)
         };
         self.send(provider, call).await
+    }
+
+    fn call_without_spec(&self, verb: Verb, target: &ResourceId, key: IdempotencyKey) -> Call {
+        Call {
+            adapter: self.sample.adapter_id.clone(),
+            verb,
+            target: target.clone(),
+            kind: Kind::Machine,
+            resource: None,
+            key,
+            addresses: Vec::new(),
+            peers: PeerTable::default(),
+            serial: None,
+        }
     }
 
     async fn send(&mut self, provider: &dyn ProviderAdapter, call: Call) -> CallResult {
@@ -151,17 +160,7 @@ impl ConformanceRun<'_> {
 
     async fn list(&mut self, provider: &dyn ProviderAdapter) -> Vec<ProviderResource> {
         let key = self.new_key();
-        let call = Call {
-            adapter: self.sample.adapter_id.clone(),
-            verb: Verb::List,
-            target: self.sample.cluster.clone(),
-            kind: quorate_model::resource::Kind::Machine,
-            resource: None,
-            key,
-            addresses: Vec::new(),
-            peers: PeerTable::default(),
-            serial: None,
-        };
+        let call = self.call_without_spec(Verb::List, &self.sample.cluster, key);
         match self.send(provider, call).await {
             Ok(Reply::List(list)) => list,
             other => {

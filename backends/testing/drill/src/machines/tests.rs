@@ -447,37 +447,26 @@ async fn process_scripts_pause_resume_and_kill() {
         let job = job(PAUSE_PROCESS).with("Q_KEY", key.to_owned());
         job.with("Q_SECONDS", "600".to_owned())
     };
+    let run = async |job: MachineJob<'static>| run_in_container(process.pid, true, &job).await;
     let [first, second] = ["p1", "p2"].map(key);
-    run_in_container(process.pid, true, &pause(&first))
-        .await
-        .unwrap();
+    run(pause(&first)).await.unwrap();
     process.await_state(Some('T'));
     wait_until("the guard is there", || guard_pid_file(&first).exists());
     let resume = job(RESUME_PROCESS).with("Q_KEY", first.clone());
-    run_in_container(process.pid, true, &resume).await.unwrap();
+    run(resume).await.unwrap();
     process.await_state(Some('S'));
     assert!(!guard_pid_file(&first).exists());
-    run_in_container(process.pid, true, &pause(&second))
-        .await
-        .unwrap();
+    run(pause(&second)).await.unwrap();
     process.await_state(Some('T'));
     let inside = format!("nsenter --target {} --pid --mount", process.pid);
     end_sleep(&second, &inside);
     process.await_state(Some('S'));
-    run_in_container(process.pid, true, &job(PROCESS_RUNS))
-        .await
-        .unwrap();
-    run_in_container(process.pid, true, &job(KILL_PROCESS))
-        .await
-        .unwrap();
+    run(job(PROCESS_RUNS)).await.unwrap();
+    run(job(KILL_PROCESS)).await.unwrap();
     process.await_state(None);
-    let again = run_in_container(process.pid, true, &job(PROCESS_RUNS))
-        .await
-        .unwrap_err();
+    let again = run(job(PROCESS_RUNS)).await.unwrap_err();
     assert!(matches!(again, InjectError::Failed(_)), "{again:?}");
-    let missing = run_in_container(process.pid, true, &job(KILL_PROCESS))
-        .await
-        .unwrap_err();
+    let missing = run(job(KILL_PROCESS)).await.unwrap_err();
     assert!(
         matches!(missing, InjectError::Unsupported(_)),
         "{missing:?}"

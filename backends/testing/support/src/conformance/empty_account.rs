@@ -18,22 +18,18 @@ impl ConformanceRun<'_> {
             format!("preflight reports problems of a valid manifest: {problems:?}")
         });
         for resource in self.sample.resources.clone() {
+            let id = &resource.id;
             let observed = self.read(provider, &resource).await;
             self.expect(observed == Ok(Reply::Absent), || {
-                format!(
-                    "{} was never created, but reads as {observed:?}",
-                    resource.id
-                )
+                format!("{id} was never created, but reads as {observed:?}")
             });
         }
         for resource in self.sample.updates.clone() {
+            let id = &resource.id;
             let key = self.new_key();
             let updated = self.request(provider, Verb::Update, &resource, key).await;
             self.expect(error_class(&updated) == Some(ErrorClass::NotFound), || {
-                format!(
-                    "{} does not exist, but its update answers {updated:?}",
-                    resource.id
-                )
+                format!("{id} does not exist, but its update answers {updated:?}")
             });
         }
     }

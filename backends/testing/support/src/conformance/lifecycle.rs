@@ -45,15 +45,13 @@ impl ConformanceRun<'_> {
     ) -> Vec<ProviderResource> {
         let mut created = Vec::new();
         for resource in self.sample.resources.clone() {
+            let id = &resource.id;
             let key = self.new_key();
             let first = self.request(provider, Verb::Create, &resource, key).await;
             let again = self.request(provider, Verb::Create, &resource, key).await;
             let same = provider_id(&first).is_some() && provider_id(&first) == provider_id(&again);
             self.expect(same, || {
-                format!(
-                    "{} was created twice with one key: {first:?}, then {again:?}",
-                    resource.id
-                )
+                format!("{id} was created twice with one key: {first:?}, then {again:?}")
             });
             let Some(observed) = self.until_running(provider, &resource).await else {
                 continue;
@@ -62,7 +60,7 @@ impl ConformanceRun<'_> {
             let is_stable = provider_id(&later) == Some(observed.provider_id.as_str());
             let is_stable = is_stable && provider_id(&first) == provider_id(&later);
             self.expect(!same || is_stable, || {
-                format!("{} changed its id: {observed:?}, {later:?}", resource.id)
+                format!("{id} changed its id: {observed:?}, {later:?}")
             });
             self.check_matches_spec(&resource, &observed);
             created.push(observed);
@@ -80,13 +78,9 @@ impl ConformanceRun<'_> {
         });
         let desired = fields(resource);
         for (name, value) in &observed.fields {
-            let same = desired.get(name) == Some(value);
-            self.expect(same, || {
-                format!(
-                    "{}: {name} is shown as {value}, not {:?}",
-                    resource.id,
-                    desired.get(name)
-                )
+            let (id, wanted) = (&resource.id, desired.get(name));
+            self.expect(wanted == Some(value), || {
+                format!("{id}: {name} is shown as {value}, not {wanted:?}")
             });
         }
         if observed.kind == Kind::Machine {
@@ -126,12 +120,13 @@ impl ConformanceRun<'_> {
         created: &[ProviderResource],
     ) {
         for resource in self.sample.updates.clone() {
+            let id = &resource.id;
             let key = self.new_key();
             for round in ["", " again"] {
                 let updated = self.request(provider, Verb::Update, &resource, key).await;
                 let good = matches!(updated, Ok(Reply::Done | Reply::Exists(_)));
                 self.expect(good, || {
-                    format!("{} cannot be updated{round}: {updated:?}", resource.id)
+                    format!("{id} cannot be updated{round}: {updated:?}")
                 });
             }
             let before = created.iter().find(|observed| observed.id == resource.id);
@@ -140,10 +135,7 @@ impl ConformanceRun<'_> {
                 continue;
             };
             self.expect(before.provider_id == after.provider_id, || {
-                format!(
-                    "{} was replaced by an update: {before:?}, {after:?}",
-                    resource.id
-                )
+                format!("{id} was replaced by an update: {before:?}, {after:?}")
             });
             self.check_matches_spec(&resource, &after);
         }
@@ -153,28 +145,24 @@ impl ConformanceRun<'_> {
     pub(super) async fn check_deletion(&mut self, provider: &dyn ProviderAdapter) {
         let resources = self.sample.resources.clone();
         for resource in &resources {
-            if !self.sample.in_use.contains(&resource.id) {
+            let id = &resource.id;
+            if !self.sample.in_use.contains(id) {
                 continue;
             }
             let key = self.new_key();
             let deleted = self.request(provider, Verb::Delete, resource, key).await;
             self.expect(error_class(&deleted) == Some(ErrorClass::Busy), || {
-                format!(
-                    "{} is in use, but its deletion answers {deleted:?}",
-                    resource.id
-                )
+                format!("{id} is in use, but its deletion answers {deleted:?}")
             });
             self.until_running(provider, resource).await;
         }
         for resource in resources.iter().rev() {
+            let id = &resource.id;
             self.delete_and_wait(provider, resource).await;
             let key = self.new_key();
             let again = self.request(provider, Verb::Delete, resource, key).await;
             self.expect(again == Ok(Reply::Done), || {
-                format!(
-                    "{} is gone, but a second deletion answers {again:?}",
-                    resource.id
-                )
+                format!("{id} is gone, but a second deletion answers {again:?}")
             });
         }
     }

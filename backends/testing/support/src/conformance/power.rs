@@ -2,10 +2,7 @@
 
 use super::{ConformanceRun, error_class};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_model::call::{
-    Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
-};
-use quorate_model::mesh::PeerTable;
+use quorate_model::call::{CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb};
 use quorate_model::resource::{Kind, Resource};
 use std::sync::Arc;
 use std::time::Instant;
@@ -24,17 +21,8 @@ impl ConformanceRun<'_> {
         verb: Verb,
         machine: &Resource,
     ) -> CallResult {
-        let call = Call {
-            adapter: self.sample.adapter_id.clone(),
-            verb,
-            target: machine.id.clone(),
-            kind: Kind::Machine,
-            resource: None,
-            key: self.new_key(),
-            addresses: Vec::new(),
-            peers: PeerTable::default(),
-            serial: None,
-        };
+        let key = self.new_key();
+        let call = self.call_without_spec(verb, &machine.id, key);
         let start = Instant::now();
         loop {
             let outcome = self.send(provider, call.clone()).await;

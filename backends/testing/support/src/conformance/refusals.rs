@@ -12,10 +12,11 @@ impl ConformanceRun<'_> {
         };
         let mut before = Vec::new();
         for resource in &theirs {
+            let id = &resource.id;
             let key = self.new_key();
             let created = self.request(other, Verb::Create, resource, key).await;
             self.expect(created.is_ok(), || {
-                format!("another owner cannot create {}: {created:?}", resource.id)
+                format!("another owner cannot create {id}: {created:?}")
             });
             before.push(self.until_running(other, resource).await);
         }
@@ -24,20 +25,15 @@ impl ConformanceRun<'_> {
             "preflight does not find taken names".to_owned()
         });
         for resource in &theirs {
+            let id = &resource.id;
             let key = self.new_key();
             let created = self.request(provider, Verb::Create, resource, key).await;
             self.expect(error_class(&created) == Some(ErrorClass::Exists), || {
-                format!(
-                    "the name of {} is taken, but its creation answers {created:?}",
-                    resource.id
-                )
+                format!("the name of {id} is taken, but its creation answers {created:?}")
             });
             let observed = self.read(provider, resource).await;
             self.expect(observed == Ok(Reply::Absent), || {
-                format!(
-                    "{} belongs to another owner, but is shown: {observed:?}",
-                    resource.id
-                )
+                format!("{id} belongs to another owner, but is shown: {observed:?}")
             });
         }
         self.check_cannot_start(provider, "belongs to another owner")
@@ -47,13 +43,11 @@ impl ConformanceRun<'_> {
             format!("resources of another owner are listed: {list:?}")
         });
         for resource in theirs.iter().rev() {
+            let id = &resource.id;
             let key = self.new_key();
             let deleted = self.request(provider, Verb::Delete, resource, key).await;
             self.expect(deleted == Ok(Reply::Done), || {
-                format!(
-                    "{} is not ours, but its deletion answers {deleted:?}",
-                    resource.id
-                )
+                format!("{id} is not ours, but its deletion answers {deleted:?}")
             });
         }
         for (resource, before) in theirs.iter().zip(before) {
