@@ -72,7 +72,7 @@ struct AgentProcess {
 }
 
 impl AgentProcess {
-    fn spawn_role(netns: &str, spawn_role: &str) -> Child {
+    fn spawn_role(netns: &str, role: &str) -> Child {
         let program = std::env::current_exe().expect("this program");
         let mut command = Command::new("ip");
         command.args(["netns", "exec", netns]).arg(program);
@@ -83,7 +83,7 @@ impl AgentProcess {
             "--nocapture",
         ]);
         let piped = command
-            .env(ROLE, spawn_role)
+            .env(ROLE, role)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         piped.spawn().expect("a process")
@@ -250,6 +250,16 @@ fn a_process_in_a_namespace() {
     }
 }
 
+/// Sends a TCP stream to the agent with the address 10.88.0.2, and returns the output of the receiver.
+fn send_stream(from: &AgentProcess, to: &AgentProcess) -> Output {
+    let sink = AgentProcess::spawn_role(&to.netns, "sink 10.88.0.2:7000");
+    wait_until("the stream is sent", || {
+        let source = AgentProcess::spawn_role(&from.netns, "source 10.88.0.2:7000");
+        source.wait_with_output().expect("its end").status.success()
+    });
+    sink.wait_with_output().expect("its end")
+}
+
 /// Bytes whose period is not the size of a segment.
 fn stream_bytes() -> Vec<u8> {
     let mut state = 1_u64;
@@ -267,13 +277,8 @@ fn stream_bytes() -> Vec<u8> {
 fn two_agents_carry_packets_and_clean_up() {
     in_lab("p", |lab| {
         let [a, b] = lab.agents();
-        let mode = a
-            .socket()
-            .metadata()
-            .expect("a socket")
-            .permissions()
-            .mode();
-        assert_eq!(mode & 0o777, 0o600);
+        let metadata = a.socket().metadata().expect("a socket");
+        assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
         a.configure(&b, "10.88.0.1/24", "10.88.0.2/32,fd88::2/128", "192.0.2.2");
         b.configure(&a, "10.88.0.2/24", "10.88.0.1/32,fd88::1/128", "192.0.2.1");
         assert!(a.ping("56", "10.88.0.2"));
@@ -286,12 +291,7 @@ fn two_agents_carry_packets_and_clean_up() {
         let port = wg(&["show", &a.interface, "listen-port"]);
         assert_eq!(port.trim(), PORT);
 
-        let sink = AgentProcess::spawn_role(&b.netns, "sink 10.88.0.2:7000");
-        wait_until("the stream is sent", || {
-            let source = AgentProcess::spawn_role(&a.netns, "source 10.88.0.2:7000");
-            source.wait_with_output().expect("its end").status.success()
-        });
-        let sunk = sink.wait_with_output().expect("its end");
+        let sunk = send_stream(&a, &b);
         let printed = String::from_utf8_lossy(&sunk.stdout).into_owned();
         assert!(sunk.status.success(), "{printed}");
 
@@ -325,12 +325,7 @@ fn packets_above_the_wire_mtu_arrive_in_fragments() {
             assert!(a.ping("56", "10.88.0.2"), "{underlay:?}");
             assert!(a.ping("1392", "10.88.0.2"), "{underlay:?}");
             // Trains of segments must arrive too.
-            let sink = AgentProcess::spawn_role(&b.netns, "sink 10.88.0.2:7000");
-            wait_until("the stream is sent", || {
-                let source = AgentProcess::spawn_role(&a.netns, "source 10.88.0.2:7000");
-                source.wait_with_output().expect("its end").status.success()
-            });
-            let sunk = sink.wait_with_output().expect("its end");
+            let sunk = send_stream(&a, &b);
             assert!(sunk.status.success(), "{underlay:?}: the stream");
             assert!(a.stop().status.success() && b.stop().status.success());
         }

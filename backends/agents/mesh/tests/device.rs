@@ -184,10 +184,7 @@ fn configure_ignores_the_devices_own_key_as_peer() {
     // The peer is also removed if the device gets its key later.
     let other = PrivateKey::from_bytes([9; 32]);
     a.change_peer(PeerChange::new(other.public()));
-    a.change(&DeviceChange {
-        private_key: Some(Some(other)),
-        ..DeviceChange::default()
-    });
+    a.set_private_key(Some(other));
     assert!(a.device.view().peers.is_empty());
 }
 
@@ -215,11 +212,7 @@ fn configure_adds_replaces_and_moves_allowed_ips() {
 fn unchanged_configuration_keeps_sessions() {
     let (mut a, b) = connected_pair();
     a.add_peer(&b);
-    let private_key = Some(Some(a.key.clone()));
-    a.change(&DeviceChange {
-        private_key,
-        ..DeviceChange::default()
-    });
+    a.set_private_key(Some(a.key.clone()));
     let sent = a.send(2, b"as before").sent;
     assert_eq!(b.receive(a.address, &sent[0].1).packets.len(), 1);
 }
@@ -229,11 +222,7 @@ fn new_private_key_needs_a_new_handshake() {
     let (mut a, mut b) = connected_pair();
     let old = a.public();
     a.key = PrivateKey::from_bytes([77; 32]);
-    let private_key = Some(Some(a.key.clone()));
-    a.change(&DeviceChange {
-        private_key,
-        ..DeviceChange::default()
-    });
+    a.set_private_key(Some(a.key.clone()));
     let sent = a.send(2, b"as another").sent;
     assert_eq!(sent[0].1.len(), 148);
     assert!(
@@ -245,36 +234,31 @@ fn new_private_key_needs_a_new_handshake() {
         ..PeerChange::new(old)
     });
     b.add_peer(&a);
-    let private_key = Some(None);
-    b.change(&DeviceChange {
-        private_key,
-        ..DeviceChange::default()
-    });
+    b.set_private_key(None);
     assert!(
         b.receive(a.address, &sent[0].1).sent.is_empty(),
         "b has no key"
     );
-    let private_key = Some(Some(b.key.clone()));
-    b.change(&DeviceChange {
-        private_key,
-        ..DeviceChange::default()
-    });
+    b.set_private_key(Some(b.key.clone()));
     assert_eq!(b.receive(a.address, &sent[0].1).sent.len(), 1);
+}
+
+fn preshared_key_for(node: &TestNode, byte: u8) -> PeerChange {
+    PeerChange {
+        preshared_key: Some(Some(PresharedKey([byte; 32]))),
+        ..PeerChange::new(node.public())
+    }
 }
 
 #[test]
 fn handshake_needs_equal_preshared_keys() {
     let (mut a, mut b) = peer_pair();
-    let shared = |node: &TestNode, byte| PeerChange {
-        preshared_key: Some(Some(PresharedKey([byte; 32]))),
-        ..PeerChange::new(node.public())
-    };
-    a.change_peer(shared(&b, 1));
-    b.change_peer(shared(&a, 2));
+    a.change_peer(preshared_key_for(&b, 1));
+    b.change_peer(preshared_key_for(&a, 2));
     assert!(settle(&[&a, &b], &a, a.send(2, b"secret")).is_empty());
-    b.change_peer(shared(&a, 1));
-    a.change_peer(shared(&b, 3));
-    a.change_peer(shared(&b, 1));
+    b.change_peer(preshared_key_for(&a, 1));
+    a.change_peer(preshared_key_for(&b, 3));
+    a.change_peer(preshared_key_for(&b, 1));
     assert_eq!(settle(&[&a, &b], &a, a.send(2, b"secret")).len(), 1);
 }
 
@@ -286,10 +270,6 @@ fn initiations(sent: &[(SocketAddr, Vec<u8>)]) -> usize {
 #[test]
 fn new_preshared_key_keeps_the_session_until_the_next_handshake() {
     let (mut a, mut b) = connected_pair();
-    let shared = |node: &TestNode, byte| PeerChange {
-        preshared_key: Some(Some(PresharedKey([byte; 32]))),
-        ..PeerChange::new(node.public())
-    };
     let both_ways = |a: &TestNode, b: &TestNode| {
         for (from, to) in [(a, b), (b, a)] {
             let output = from.send(to.number, b"data");
@@ -300,7 +280,7 @@ fn new_preshared_key_keeps_the_session_until_the_next_handshake() {
     };
     // One side has the new key before the other, and changes it back.
     for byte in [9, 1] {
-        assert!(a.change_peer(shared(&b, byte)).sent.is_empty());
+        assert!(a.change_peer(preshared_key_for(&b, byte)).sent.is_empty());
         both_ways(&a, &b);
     }
     // b starts a handshake with the old key, and cannot verify a's response.
@@ -311,7 +291,7 @@ fn new_preshared_key_keeps_the_session_until_the_next_handshake() {
     assert!(settle(&[&a, &b], &b, handshake).is_empty());
     both_ways(&a, &b);
     // With the same key on both sides, a handshake succeeds and replaces the old session.
-    b.change_peer(shared(&a, 1));
+    b.change_peer(preshared_key_for(&a, 1));
     both_ways(&a, &b);
     let before = a.send(2, b"by the old session").sent.remove(0).1;
     a.send(2, b"nothing comes back");
@@ -343,11 +323,7 @@ fn persistent_keepalive_starts_at_once_and_repeats_when_idle() {
     assert!(a.tick(&at_s(1019)).sent.is_empty());
     assert_eq!(a.tick(&at_s(1020)).sent.len(), 1);
     // Without a session it starts a handshake.
-    let private_key = Some(Some(PrivateKey::from_bytes([77; 32])));
-    a.change(&DeviceChange {
-        private_key,
-        ..DeviceChange::default()
-    });
+    a.set_private_key(Some(PrivateKey::from_bytes([77; 32])));
     assert_eq!(a.tick(&at_s(1030)).sent[0].1.len(), 148);
 }
 

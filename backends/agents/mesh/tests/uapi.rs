@@ -33,51 +33,24 @@ fn parse_reads_get() {
 
 #[test]
 fn parse_reads_every_device_key() {
-    let none = DeviceChange::default();
+    let with = |change: fn(&mut DeviceChange)| {
+        let mut device = DeviceChange::default();
+        change(&mut device);
+        device
+    };
+    let key = format!("private_key={ONE}");
+    let no_key = format!("private_key={ZERO}");
     let cases = [
-        ("", none.clone()),
+        ("", DeviceChange::default()),
         (
-            &format!("private_key={ONE}"),
-            DeviceChange {
-                private_key: Some(Some(PrivateKey::from_bytes([1; 32]))),
-                ..none.clone()
-            },
+            &key,
+            with(|d| d.private_key = Some(Some(PrivateKey::from_bytes([1; 32])))),
         ),
-        (
-            &format!("private_key={ZERO}"),
-            DeviceChange {
-                private_key: Some(None),
-                ..none.clone()
-            },
-        ),
-        (
-            "listen_port=51820",
-            DeviceChange {
-                listen_port: Some(51820),
-                ..none.clone()
-            },
-        ),
-        (
-            "fwmark=0",
-            DeviceChange {
-                fwmark: Some(0),
-                ..none.clone()
-            },
-        ),
-        (
-            "fwmark=0x1F",
-            DeviceChange {
-                fwmark: Some(31),
-                ..none.clone()
-            },
-        ),
-        (
-            "replace_peers=true",
-            DeviceChange {
-                replace_peers: true,
-                ..none
-            },
-        ),
+        (&no_key, with(|d| d.private_key = Some(None))),
+        ("listen_port=51820", with(|d| d.listen_port = Some(51820))),
+        ("fwmark=0", with(|d| d.fwmark = Some(0))),
+        ("fwmark=0x1F", with(|d| d.fwmark = Some(31))),
+        ("replace_peers=true", with(|d| d.replace_peers = true)),
     ];
     for (line, expected) in cases {
         assert_eq!(change(line), expected, "{line}");

@@ -71,6 +71,14 @@ fn start(version: u8) -> usize {
     if version == 4 { 20 } else { 40 }
 }
 
+pub(crate) fn segmented(protocol: u8, start: usize, size: usize) -> Offload {
+    Offload::Segments {
+        protocol,
+        start,
+        size,
+    }
+}
+
 fn split_all(mut packet: Vec<u8>, offload: Offload) -> Vec<Vec<u8>> {
     let mut segments = Vec::new();
     split(&mut packet, offload, |segment| {
@@ -86,15 +94,8 @@ fn split_makes_valid_tcp_segments() {
     for version in [4, 6] {
         let flags = TCP_ACK | TCP_PSH | TCP_FIN | TCP_CWR;
         let packet = tcp(version, u32::MAX - 2000, flags, &payload);
-        let (protocol, start, size) = (PROTOCOL_TCP, start(version), 1368);
-        let segments = split_all(
-            packet,
-            Offload::Segments {
-                protocol,
-                start,
-                size,
-            },
-        );
+        let start = start(version);
+        let segments = split_all(packet, segmented(PROTOCOL_TCP, start, 1368));
         assert_eq!(segments.len(), 8);
         let mut gathered: Vec<u8> = Vec::new();
         for (index, segment) in segments.iter().enumerate() {
@@ -127,13 +128,8 @@ fn split_makes_valid_tcp_segments() {
 fn split_makes_valid_udp_datagrams() {
     let payload = bytes(3000);
     for version in [4, 6] {
-        let (protocol, start, size) = (PROTOCOL_UDP, start(version), 1200);
-        let offload = Offload::Segments {
-            protocol,
-            start,
-            size,
-        };
-        let segments = split_all(udp(version, &payload), offload);
+        let start = start(version);
+        let segments = split_all(udp(version, &payload), segmented(PROTOCOL_UDP, start, 1200));
         let lens: Vec<_> = segments
             .iter()
             .map(|segment| segment.len() - start)
@@ -196,14 +192,7 @@ fn offload_reads_virtio_headers() {
         header.encode(&mut bytes).unwrap();
         Offload::read(&bytes)
     };
-    let segments = |protocol| {
-        let (start, size) = (20, 1368);
-        Ok(Offload::Segments {
-            protocol,
-            start,
-            size,
-        })
-    };
+    let segments = |protocol| Ok(segmented(protocol, 20, 1368));
     let (start, offset) = (20, 16);
     let cases = [
         (header(0, GSO_NONE, 0), Ok(Offload::None)),
@@ -239,22 +228,8 @@ fn split_refuses_a_packet_that_contradicts_its_header() {
     short_header[32] = 0x10;
     let mut long_header = good[..48].to_vec();
     long_header[32] = 0xf0;
-    let segments = |start| {
-        let (protocol, size) = (PROTOCOL_TCP, 1000);
-        Offload::Segments {
-            protocol,
-            start,
-            size,
-        }
-    };
-    let huge = {
-        let (protocol, start, size) = (PROTOCOL_TCP, 20, 65_535);
-        Offload::Segments {
-            protocol,
-            start,
-            size,
-        }
-    };
+    let segments = |start| segmented(PROTOCOL_TCP, start, 1000);
+    let huge = segmented(PROTOCOL_TCP, 20, 65_535);
     let cases = [
         (vec![], segments(20)),
         (vec![0x15; 60], segments(20)),

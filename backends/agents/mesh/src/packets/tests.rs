@@ -1,7 +1,7 @@
 //! Joining segments, and splitting them again.
 
 use super::*;
-use crate::offload::tests::{bytes, has_valid_checksums, tcp};
+use crate::offload::tests::{bytes, has_valid_checksums, segmented, tcp};
 use crate::offload::{Offload, TCP_FIN, split};
 use proptest::prelude::*;
 
@@ -58,13 +58,8 @@ fn fill_checksums(packet: &mut Vec<u8>) {
     if packet.len() == start + 32 {
         return;
     }
-    let (protocol, size) = (PROTOCOL_TCP, 2000);
     let mut sealed = Vec::new();
-    let offload = Offload::Segments {
-        protocol,
-        start,
-        size,
-    };
+    let offload = segmented(PROTOCOL_TCP, start, 2000);
     split(packet, offload, |segment| sealed = segment.to_vec()).unwrap();
     *packet = sealed;
 }

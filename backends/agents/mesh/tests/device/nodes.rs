@@ -24,6 +24,15 @@ pub(crate) struct DeviceOutput {
     pub(crate) packets: Vec<Vec<u8>>,
 }
 
+impl DeviceOutput {
+    fn sending(out: &DatagramBatch) -> Self {
+        Self {
+            sent: datagrams(out),
+            packets: vec![],
+        }
+    }
+}
+
 pub(crate) fn now() -> ClockReading {
     at_s(1000)
 }
@@ -54,11 +63,7 @@ impl TestNode {
             number,
             key: key.clone(),
         };
-        let private_key = Some(Some(key));
-        node.change(&DeviceChange {
-            private_key,
-            ..DeviceChange::default()
-        });
+        node.set_private_key(Some(key));
         node
     }
 
@@ -69,10 +74,14 @@ impl TestNode {
     pub(crate) fn change(&mut self, change: &DeviceChange) -> DeviceOutput {
         let mut out = DatagramBatch::default();
         self.device.configure(change, &now(), &mut out);
-        DeviceOutput {
-            sent: datagrams(&out),
-            packets: vec![],
-        }
+        DeviceOutput::sending(&out)
+    }
+
+    pub(crate) fn set_private_key(&mut self, key: Option<PrivateKey>) {
+        self.change(&DeviceChange {
+            private_key: Some(key),
+            ..DeviceChange::default()
+        });
     }
 
     pub(crate) fn change_peer(&mut self, peer: PeerChange) -> DeviceOutput {
@@ -101,10 +110,7 @@ impl TestNode {
             .device
             .outbound(&mut packet, Offload::None, &now(), &mut out);
         taken.unwrap();
-        DeviceOutput {
-            sent: datagrams(&out),
-            packets: vec![],
-        }
+        DeviceOutput::sending(&out)
     }
 
     pub(crate) fn receive(&self, from: SocketAddr, datagram: &[u8]) -> DeviceOutput {
@@ -123,10 +129,7 @@ impl TestNode {
     pub(crate) fn tick(&self, now: &ClockReading) -> DeviceOutput {
         let mut out = DatagramBatch::default();
         self.device.tick(now, &mut out);
-        DeviceOutput {
-            sent: datagrams(&out),
-            packets: vec![],
-        }
+        DeviceOutput::sending(&out)
     }
 
     pub(crate) fn view_of(&self, other: &Self) -> PeerView {

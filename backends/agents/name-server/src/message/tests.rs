@@ -131,52 +131,18 @@ fn response_keeps_the_case_of_the_question() {
 
 #[test]
 fn negative_answers_are_nxdomain_nodata_or_refused() {
+    use ResponseCode::{NXDomain, NoError, Refused};
     let cases = [
-        (
-            "nope.example.test.",
-            RecordType::A,
-            ResponseCode::NXDomain,
-            true,
-        ),
-        (
-            "www.example.test.",
-            RecordType::TXT,
-            ResponseCode::NoError,
-            true,
-        ),
+        ("nope.example.test.", RecordType::A, NXDomain, true),
+        ("www.example.test.", RecordType::TXT, NoError, true),
         // Only its subdomains have records.
-        (
-            "below.example.test.",
-            RecordType::A,
-            ResponseCode::NoError,
-            true,
-        ),
-        (
-            "below.example.test.",
-            RecordType::ANY,
-            ResponseCode::NoError,
-            true,
-        ),
-        (
-            "www.elsewhere.example.",
-            RecordType::A,
-            ResponseCode::Refused,
-            false,
-        ),
-        ("test.", RecordType::SOA, ResponseCode::Refused, false),
-        (".", RecordType::NS, ResponseCode::Refused, false),
-        (
-            "example.test.",
-            RecordType::AXFR,
-            ResponseCode::Refused,
-            false,
-        ),
-        (
-            "example.test.",
-            RecordType::IXFR,
-            ResponseCode::Refused,
-            false,
-        ),
+        ("below.example.test.", RecordType::A, NoError, true),
+        ("below.example.test.", RecordType::ANY, NoError, true),
+        ("www.elsewhere.example.", RecordType::A, Refused, false),
+        ("test.", RecordType::SOA, Refused, false),
+        (".", RecordType::NS, Refused, false),
+        ("example.test.", RecordType::AXFR, Refused, false),
+        ("example.test.", RecordType::IXFR, Refused, false),
     ];
     for (name, kind, code, ours) in cases {
         let answer = resolve(name, kind);

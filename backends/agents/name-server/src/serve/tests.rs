@@ -72,7 +72,7 @@ async fn resolve_until(server: SocketAddr, name: &str, expected: &[&str]) -> BTr
 }
 
 fn file(records: &[&str]) -> DnsConfig {
-    let lines: Vec<_> = records.iter().map(|&stream| stream.to_owned()).collect();
+    let lines: Vec<_> = records.iter().map(|&line| line.to_owned()).collect();
     from_lines("e.test", &[], &lines).unwrap()
 }
 
@@ -132,10 +132,8 @@ async fn reload_serves_a_valid_file_and_refuses_a_broken_one() {
     write(&file(&["www A 192.0.2.1"]));
     let (server, heard) = start_server(ZoneSource::File(path.clone())).await;
     let at = server.addresses()[0];
-    assert_eq!(
-        resolve_until(at, "www.e.test.", &["192.0.2.1"]).await.len(),
-        1
-    );
+    let given = resolve_until(at, "www.e.test.", &["192.0.2.1"]).await;
+    assert_eq!(given.len(), 1);
     write(&file(&["www A 192.0.2.7"]));
     server.reload();
     let given = resolve_until(at, "www.e.test.", &["192.0.2.7"]).await;
@@ -153,18 +151,11 @@ async fn reload_serves_a_valid_file_and_refuses_a_broken_one() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     assert!(refused(), "{heard:?}");
-    assert_eq!(
-        resolve_udp(at, "www.e.test.").await.first().unwrap(),
-        "192.0.2.7"
-    );
+    let given = resolve_udp(at, "www.e.test.").await;
+    assert_eq!(given.first().unwrap(), "192.0.2.7");
     write(&file(&["www A 192.0.2.8"]));
-    assert_eq!(
-        resolve_until(at, "www.e.test.", &["192.0.2.8"])
-            .await
-            .first()
-            .unwrap(),
-        "192.0.2.8"
-    );
+    let given = resolve_until(at, "www.e.test.", &["192.0.2.8"]).await;
+    assert_eq!(given.first().unwrap(), "192.0.2.8");
     server.stop().await;
 }
 
@@ -271,16 +262,9 @@ async fn health_checks_remove_and_restore_an_address() {
                 .filter(|e| matches!(e, DnsServerEvent::Health(n) if expected(n)));
             health.count()
         };
-        assert_eq!(
-            count_changes(|n| matches!(n, HealthChange::AllSick { .. })),
-            1,
-            "{heard:?}"
-        );
-        assert_eq!(
-            count_changes(|n| matches!(n, HealthChange::SomeWell { .. })),
-            1,
-            "{heard:?}"
-        );
+        let all_sick = count_changes(|n| matches!(n, HealthChange::AllSick { .. }));
+        let some_well = count_changes(|n| matches!(n, HealthChange::SomeWell { .. }));
+        assert_eq!((all_sick, some_well), (1, 1), "{heard:?}");
         server.stop().await;
     }
 }
@@ -361,15 +345,15 @@ async fn metrics_count_queries_and_an_address_in_use_is_reported() {
     resolve_udp(at, "nope.e.test.").await;
     let metrics = reqwest::get(format!("http://{}/metrics", server.status().unwrap())).await;
     let metrics = metrics.unwrap().text().await.unwrap();
-    for stream in [
+    for expected in [
         "quorate_dns_queries_total{transport=\"udp\"} 2",
         "quorate_dns_answers_total{rcode=\"NXDOMAIN\"} 1",
         "quorate_dns_answers_total{rcode=\"NOERROR\"} 1",
         "quorate_dns_all_sick_record_sets 0",
     ] {
         assert!(
-            metrics.lines().any(|l| l == stream),
-            "{stream} in {metrics}"
+            metrics.lines().any(|line| line == expected),
+            "{expected} in {metrics}"
         );
     }
     let settings = DnsServerSettings {

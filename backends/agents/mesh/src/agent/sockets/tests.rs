@@ -34,6 +34,11 @@ fn receive_bytes(set: &SocketSet, len: usize) -> (usize, Vec<u8>) {
     (at, received)
 }
 
+/// Binds a free port for this many workers.
+fn bind(workers: usize) -> SocketSet {
+    SocketSet::bind(0, 0, workers).unwrap()
+}
+
 fn train(to: PeerEndpoint) -> DatagramBatch {
     let mut out = DatagramBatch::default();
     for n in 0..40 {
@@ -48,10 +53,7 @@ fn loopback(port: u16) -> PeerEndpoint {
 
 #[test]
 fn datagrams_of_one_sender_reach_one_worker() {
-    let (set, sender) = (
-        SocketSet::bind(0, 0, 4).unwrap(),
-        SocketSet::bind(0, 0, 1).unwrap(),
-    );
+    let (set, sender) = (bind(4), bind(1));
     let workers = [(); 3].map(|()| {
         let mut out = train(loopback(set.port()));
         assert!(sender.for_worker(0).send(&mut out).is_empty());
@@ -75,10 +77,7 @@ fn datagrams_of_one_sender_reach_one_worker() {
 #[test]
 #[ignore = "the next test starts it in a namespace"]
 fn datagrams_above_the_mtu_in_a_namespace() {
-    let (set, sender) = (
-        SocketSet::bind(0, 0, 1).unwrap(),
-        SocketSet::bind(0, 0, 1).unwrap(),
-    );
+    let (set, sender) = (bind(1), bind(1));
     let mut out = DatagramBatch::default();
     for n in 0..40 {
         out.push(loopback(set.port()), &[n; 1452]);
@@ -111,9 +110,8 @@ fn datagrams_above_the_mtu_arrive_in_fragments() {
     let mut command = std::process::Command::new("unshare");
     let program = std::env::current_exe().unwrap();
     let command = command.args(["--net", "sh", "-c", script]).arg(program);
-    let output = match command.output() {
-        Ok(output) => output,
-        Err(_) => return quorate_testing::skip("needs unshare (package util-linux)"),
+    let Ok(output) = command.output() else {
+        return quorate_testing::skip("needs unshare (package util-linux)");
     };
     let stderr = String::from_utf8_lossy(&output.stderr);
     if stderr.contains("unshare failed") {
@@ -126,17 +124,14 @@ fn datagrams_above_the_mtu_arrive_in_fragments() {
 
 #[test]
 fn bind_refuses_a_port_in_use() {
-    let set = SocketSet::bind(0, 0, 2).unwrap();
+    let set = bind(2);
     let refused = SocketSet::bind(set.port(), 0, 2).map(|_| ());
     assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::AddrInUse);
 }
 
 #[test]
 fn send_falls_back_when_the_local_address_is_gone() {
-    let (set, sender) = (
-        SocketSet::bind(0, 0, 1).unwrap(),
-        SocketSet::bind(0, 0, 1).unwrap(),
-    );
+    let (set, sender) = (bind(1), bind(1));
     let segments = sender.for_worker(0).v4.state().max_gso_segments();
     // No interface has this address, which is from a documentation range (RFC 5737).
     let gone = PeerEndpoint {
