@@ -119,13 +119,7 @@ struct SchemaValidator<'a> {
 }
 
 impl SchemaValidator<'_> {
-    fn check_value(
-        &self,
-        schema: &Value,
-        check_value: &Value,
-        path: &str,
-        found: &mut Vec<String>,
-    ) {
+    fn check_value(&self, schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
         let schema = match schema["$ref"].as_str() {
             Some(name) => &self.document["schemas"][name],
             None => schema,
@@ -133,8 +127,8 @@ impl SchemaValidator<'_> {
         let long = ["int64", "uint64"]
             .map(Value::from)
             .contains(&schema["format"]);
-        match (schema["type"].as_str().unwrap_or_default(), check_value) {
-            ("object", Value::Object(_)) => self.check_object(schema, check_value, path, found),
+        match (schema["type"].as_str().unwrap_or_default(), value) {
+            ("object", Value::Object(_)) => self.check_object(schema, value, path, found),
             ("array", Value::Array(entries)) => {
                 for (index, entry) in entries.iter().enumerate() {
                     self.check_value(&schema["items"], entry, &format!("{path}.{index}"), found);
@@ -142,7 +136,7 @@ impl SchemaValidator<'_> {
             }
             ("string", Value::String(text)) => {
                 let known = schema["enum"].as_array();
-                if known.is_some_and(|known| !known.contains(check_value)) {
+                if known.is_some_and(|known| !known.contains(value)) {
                     found.push(format!("{path} cannot be {text}"));
                 }
             }
@@ -150,7 +144,7 @@ impl SchemaValidator<'_> {
             ("string", Value::Number(_)) if long => {}
             ("integer", Value::Number(number)) if !number.is_f64() => {}
             ("number", Value::Number(_)) | ("boolean", Value::Bool(_)) | ("any", _) => {}
-            (kind, _) => found.push(format!("{path} is no {kind}: {check_value}")),
+            (kind, _) => found.push(format!("{path} is no {kind}: {value}")),
         }
     }
 
