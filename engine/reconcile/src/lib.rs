@@ -10,3 +10,6 @@ pub mod migration;
 pub mod plan;
 pub mod quorum;
 pub mod seam;
+
+#[cfg(test)]
+mod tests;

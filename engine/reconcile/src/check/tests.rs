@@ -2,10 +2,10 @@
 
 use super::*;
 use crate::plan::plan;
+use crate::tests::*;
 use execute::execute_step;
-use quorate_manifest::manifest::{self, Manifest};
+use quorate_manifest::manifest::Manifest;
 use quorate_model::graph::Desired;
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 mod ca_rotation;
@@ -21,23 +21,6 @@ mod surge;
 mod timing;
 mod upgrades;
 
-const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-
-fn three_clouds() -> Arc<Manifest> {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    Arc::new(
-        loaded
-            .manifest
-            .unwrap_or_else(|| panic!("{:#?}", loaded.diagnostics)),
-    )
-}
-
-fn desired(manifest: &Arc<Manifest>) -> Desired {
-    Desired::of(Arc::new(
-        Topology::resolve(manifest, &TopologyInputs::default()).unwrap(),
-    ))
-}
-
 fn empty(manifest: &Manifest) -> Observation {
     let mut observed = Observation::default();
     for provider in &manifest.spec.providers {
@@ -49,16 +32,23 @@ fn empty(manifest: &Manifest) -> Observation {
 }
 
 const VERSION: EtcdVersion = EtcdVersion::new(3, 6, 11);
-const POLICY: Policy = Policy {
-    declared: 3,
-    scale_down: false,
-    force: false,
-};
+const POLICY: Policy = policy(3);
 
-fn built_cluster(manifest: &Arc<Manifest>) -> Observation {
+fn built_cluster(manifest: &Manifest) -> Observation {
     let mut observed = empty(manifest);
     run(&desired(manifest), &mut observed);
     observed
+}
+
+/// The text of each problem that the check finds.
+fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
+    let found = check(plan, observed, VERSION, &POLICY);
+    found.into_iter().map(|problem| problem.text).collect()
+}
+
+/// The titles of the steps that are still needed to reach the desired state.
+fn remaining(desired: &Desired, observed: &Observation) -> Vec<String> {
+    titles(&plan(desired, observed))
 }
 
 /// Makes a plan, checks it and executes it. Returns the plan.
@@ -78,7 +68,7 @@ fn plan_is_empty_for_a_built_cluster() {
     let first = run(&desired(&manifest), &mut observed);
     assert!(first.steps.len() > 60, "{}", first.steps.len());
     let second = plan(&desired(&manifest), &observed);
-    assert_eq!(titles(&second), Vec::<String>::new());
+    assert_eq!(titles(&second), [""; 0]);
     assert_eq!(second.blocked, []);
 }
 
@@ -94,67 +84,33 @@ fn plan_after_an_interrupted_build_converges() {
             execute_step(step, &desired, &mut observed);
         }
         run(&desired, &mut observed);
-        assert_eq!(
-            titles(&plan(&desired, &observed)),
-            Vec::<String>::new(),
-            "cut at {cut}"
-        );
+        assert_eq!(remaining(&desired, &observed), [""; 0], "cut at {cut}");
         assert_eq!(observed.cluster().unwrap().members.len(), 3, "cut at {cut}");
         let ids = |observed: &Observation| {
-            observed
-                .listed()
-                .map(|(_, observed)| observed.id.clone())
-                .collect::<BTreeSet<_>>()
+            BTreeSet::from_iter(observed.listed().map(|(_, it)| it.id.clone()))
         };
         assert_eq!(ids(&observed), ids(&end), "cut at {cut}");
     }
-}
-
-fn plan_of(desired: &Desired, observed: &Observation) -> Plan {
-    plan(desired, observed)
-}
-
-fn titles(plan: &Plan) -> Vec<String> {
-    plan.steps.iter().map(Step::title).collect()
-}
-
-fn with_version(manifest: &Arc<Manifest>, version: &str) -> Arc<Manifest> {
-    let mut manifest = Manifest::clone(manifest);
-    manifest.spec.kubernetes.as_mut().unwrap().version = version.to_owned();
-    Arc::new(manifest)
 }
 
 #[test]
 fn plan_adds_the_new_member_before_removing_the_old() {
     let manifest = three_clouds();
     let mut observed = built_cluster(&manifest);
-    let mut moved = (*manifest).clone();
+    let mut moved = manifest.clone();
     for pool in &mut moved.spec.node_pools {
         if pool.name == "control-gcp" {
             pool.name = "control-new".to_owned();
         }
     }
-    let moved = Arc::new(moved);
     let plan = run(&desired(&moved), &mut observed);
-    let titles = titles(&plan);
-    let at = |title: &str| titles.iter().position(|t| t == title).expect(title);
+    let at = |title: &str| at(&plan, title);
     assert!(at("promote shop/control-new/1/etcd") < at("move-leader shop/control-gcp/1/etcd"));
     assert!(at("remove-member shop/control-gcp/1/etcd") < at("delete shop/control-gcp/1"));
-    let tolerances: Vec<_> = plan
-        .steps
-        .iter()
-        .filter_map(|step| step.tolerance)
-        .collect();
-    assert!(
-        tolerances
-            .iter()
-            .all(|tolerance| tolerance.spare_voters() >= 1),
-        "{tolerances:?}"
-    );
-    assert_eq!(
-        self::titles(&super::super::plan::plan(&desired(&moved), &observed)),
-        [""; 0]
-    );
+    for tolerance in plan.steps.iter().filter_map(|step| step.tolerance) {
+        assert!(tolerance.spare_voters() >= 1, "{tolerance:?}");
+    }
+    assert_eq!(remaining(&desired(&moved), &observed), [""; 0]);
 }
 
 /// Breaks a valid plan with `damage`, and asserts that the check reports the expected problem.
@@ -163,11 +119,7 @@ fn assert_problem(expected: &str, damage: impl FnOnce(&mut Plan, &mut Observatio
     let mut observed = empty(&manifest);
     let mut plan = plan(&desired(&manifest), &observed);
     damage(&mut plan, &mut observed);
-    let problems = check(&plan, &observed, VERSION, &POLICY);
-    let found = problems
-        .iter()
-        .any(|problem| problem.text.contains(expected));
-    assert!(found, "expected `{expected}` in {problems:#?}");
+    assert_contains(&problems(&plan, &observed).join("\n"), expected);
 }
 
 fn find(plan: &Plan, verb: Verb, kind: Kind) -> usize {
@@ -201,9 +153,7 @@ fn check_reports_a_broken_plan() {
         observed.history.initialised = true
     });
     assert_problem("which did not respond", |_, observed| {
-        let error =
-            quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "503");
-        observed.providers.insert("htz".to_owned(), Err(error));
+        break_provider(observed, "htz");
     });
     assert_problem("still a learner", |plan, _| {
         let promote = find(plan, Verb::Promote, Kind::EtcdMember);

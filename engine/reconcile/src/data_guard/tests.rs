@@ -1,6 +1,7 @@
 //! Tests of the rule for volume replicas: individual cases, and an exhaustive check of all small volumes.
 
 use super::*;
+use crate::tests::ready_node;
 use Disruption::{Destroy, Evacuate, Forget, Interrupt};
 use VolumeSystem::{Ceph, CephMonitors, Local, Longhorn};
 use quorate_manifest::manifest::VolumeConsent;
@@ -38,17 +39,10 @@ pub(crate) fn cluster(
             in_use: None,
         });
         view.nodes.push(NodeView {
-            machine,
             ready: letter != 'x',
             schedulable: letter != 'd',
             drained: letter == 'd',
-            control_plane: false,
-            version: String::new(),
-            pods: 0,
-            load_permille: 0,
-            budgets: Vec::new(),
-            missing: Default::default(),
-            evicting_taints: Vec::new(),
+            ..ready_node(machine)
         });
     }
     view.data.volumes.push(VolumeView {
@@ -124,13 +118,8 @@ fn guard_decides_for_the_first_worker() {
 
 #[test]
 fn storage_never_forgets_the_last_replica_of_a_replicated_volume() {
-    let forget = |system, workers| {
-        verdict(
-            &cluster(system, (3, 1), workers),
-            Forget,
-            &VolumeConsent::default(),
-        )
-    };
+    let none = VolumeConsent::default();
+    let forget = |system, workers| verdict(&cluster(system, (3, 1), workers), Forget, &none);
     assert_eq!(forget(Longhorn, "xxx"), "last");
     assert_eq!(forget(Longhorn, "xGR"), "yes");
     assert_eq!(forget(Longhorn, "xdx"), "yes");

@@ -38,13 +38,11 @@ impl Engine {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::engine::Preview;
+    use crate::tests::{built, small_cluster};
     use quorate_fixtures::manifest;
     use quorate_manifest::manifest::{CniName, Manifest};
     use quorate_model::fixed_settings::changed_fixed_settings;
-    use quorate_model::graph::Desired;
-    use quorate_model::topology::{Topology, TopologyInputs};
     use std::sync::Arc;
 
     #[test]
@@ -86,12 +84,8 @@ mod tests {
     /// A cluster without a manifest of its own, as after an adoption or in a saved observation.
     #[test]
     fn plan_refuses_to_change_observed_fixed_settings() {
-        let running = manifest(&[
-            ("cp", "a", 1, &["control-plane"]),
-            ("w", "a", 1, &["worker"]),
-        ]);
-        let topology = Topology::resolve(&running, &TopologyInputs::default()).unwrap();
-        let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let running = small_cluster(1, 1);
+        let observed = built(&running);
         let refused = |change: fn(&mut Manifest)| {
             let mut desired = Manifest::clone(&running);
             desired.spec.node_pools[1].count = Some(2);

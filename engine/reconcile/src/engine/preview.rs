@@ -114,20 +114,14 @@ pub(super) fn reconstruct_journal(observed: &Observation) -> JournalState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::Step;
-    use quorate_model::topology::{Topology, TopologyInputs};
-
-    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+    use crate::tests::{built, three_clouds, titles};
 
     #[test]
     fn preview_is_empty_for_a_world_as_desired() {
-        let loaded = quorate_manifest::manifest::load(THREE_CLOUDS.as_bytes(), None);
-        let manifest = Arc::new(loaded.manifest.expect("a valid manifest"));
-        let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-        let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let manifest = Arc::new(three_clouds());
+        let observed = built(&manifest);
         let preview = Preview::of(&manifest, &observed).unwrap();
-        let titles: Vec<_> = preview.plan.steps.iter().map(Step::title).collect();
-        assert_eq!(titles, Vec::<String>::new());
+        assert_eq!(titles(&preview.plan), [""; 0]);
         assert_eq!(preview.plan.blocked, []);
 
         // A static host is reset, and never deleted.
@@ -135,7 +129,7 @@ mod tests {
         let pools = &mut fewer.spec.node_pools;
         pools.iter_mut().for_each(|pool| pool.hosts.truncate(1));
         let preview = Preview::of(&Arc::new(fewer), &observed).unwrap();
-        let titles: Vec<_> = preview.plan.steps.iter().map(Step::title).collect();
+        let titles = titles(&preview.plan);
         assert!(titles.contains(&"delete shop/rack/2/host".to_owned()));
         assert!(!titles.contains(&"delete shop/rack/2".to_owned()));
         assert_eq!(preview.problems, []);

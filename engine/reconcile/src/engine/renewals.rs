@@ -29,16 +29,13 @@ pub(super) fn forget_resolved(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tests::{built, report_of, view};
     use quorate_fixtures::manifest;
-    use quorate_model::graph::Desired;
-    use quorate_model::topology::{Topology, TopologyInputs};
-    use std::sync::Arc;
 
     #[test]
     fn failed_renewal_is_forgotten_only_after_recovery_or_removal() {
         let manifest = manifest(&[("cp", "a", 1, &["control-plane"])]);
-        let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-        let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let mut observed = built(&manifest);
         let machine = ResourceId::new("shop/cp/1");
         for (age, is_ready, exists, left) in [
             (Some(CertificateAge::Fresh), true, true, 0),
@@ -47,9 +44,8 @@ mod tests {
             (None, true, true, 1),
             (None, false, false, 0),
         ] {
-            let report = observed.machines.get_mut(&machine).unwrap();
-            report.as_mut().unwrap().kubelet_certificate = age;
-            observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes[0].ready = is_ready;
+            report_of(&mut observed, &machine).kubelet_certificate = age;
+            view(&mut observed).nodes[0].ready = is_ready;
             let prepared = BTreeSet::from_iter(exists.then(|| machine.clone()));
             let mut failed = BTreeMap::from([(machine.kubelet_certificate(), 1)]);
             forget_resolved(&mut failed, &prepared, &observed);

@@ -17,19 +17,14 @@ mod years;
 
 use super::*;
 use crate::exec::{QuorumRules, RunLimits};
-use crate::quorum::Policy;
+use crate::tests::policy;
 use quorate_fixtures::manifest;
 use quorate_model::call::{Call, ErrorClass, Reply};
 use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::random::Seed;
 
 fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
-    let policy = Policy {
-        declared: 0,
-        scale_down: false,
-        force: false,
-    };
-    let version = EtcdVersion::new(3, 6, 11);
+    let (version, policy) = (EtcdVersion::new(3, 6, 11), policy(0));
     Task {
         manifest,
         mode,
@@ -53,6 +48,10 @@ fn handle(engine: &mut Engine, now: Time, event: Event) -> Vec<Effect> {
     out
 }
 
+fn is_call(effect: &Effect) -> bool {
+    matches!(effect, Effect::Call { .. })
+}
+
 /// Runs an engine until it exits, with the same response to every call of a kind.
 fn run(
     engine: &mut Engine,
@@ -66,13 +65,8 @@ fn run(
             match effect {
                 Effect::Done(exit) => return exit,
                 Effect::Call { id, call, .. } => {
-                    next = Some((
-                        now,
-                        Event::Response {
-                            call: id,
-                            outcome: respond(&call),
-                        },
-                    ));
+                    let outcome = respond(&call);
+                    next = Some((now, Event::Response { call: id, outcome }));
                 }
                 Effect::WakeAt(at) if next.is_none() => next = Some((at, Event::Wake)),
                 Effect::WakeAt(_) | Effect::Record(_) | Effect::Notify(_) => {}
@@ -92,11 +86,7 @@ fn start_records_the_identity_before_any_call() {
         effects[0],
         Effect::Record(JournalEntry::Initialised { uid: 7 })
     );
-    assert!(
-        effects
-            .iter()
-            .any(|effect| matches!(effect, Effect::Call { .. }))
-    );
+    assert!(effects.iter().any(is_call));
 }
 
 #[test]
@@ -155,9 +145,7 @@ fn cancel_waits_only_for_a_running_observation() {
     let mut resting = engine(Mode::Apply, &interrupted_creation());
     let begins = handle(&mut resting, Time::ZERO, Event::Start);
     assert!(
-        !begins
-            .iter()
-            .any(|effect| matches!(effect, Effect::Call { .. })),
+        !begins.iter().any(is_call),
         "it waits until new resources are listed"
     );
     let ends = handle(&mut resting, Time::ZERO, Event::Cancel);

@@ -175,29 +175,18 @@ impl UnreachableMachines {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_fixtures::manifest;
-    use quorate_model::graph::Desired;
-    use quorate_model::topology::{Topology, TopologyInputs};
-    use std::sync::Arc;
+    use crate::tests::{built, id, small_cluster, view};
 
     #[test]
     fn repair_timeout_of_a_node_without_ssh_starts_when_it_is_no_longer_ready() {
-        let pools = [
-            ("cp", "a", 1, &["control-plane"][..]),
-            ("w", "a", 1, &["worker"]),
-        ];
-        let topology = Topology::resolve(&manifest(&pools), &TopologyInputs::default()).unwrap();
-        let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
-        let (prepared, worker) = (
-            observed.history.prepared.clone(),
-            ResourceId::new("shop/w/1"),
-        );
+        let mut observed = built(&small_cluster(1, 1));
+        let (prepared, worker) = (observed.history.prepared.clone(), id("w/1"));
         observed.machines.remove(&worker);
         let (mut machines, repair_timeout) = (UnreachableMachines::default(), Span::from_secs(600));
         let at = |seconds| Time::ZERO + Span::from_secs(seconds);
         machines.observe(at(0), &prepared, &observed);
         machines.observe(at(3_600), &prepared, &observed);
-        for node in &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes {
+        for node in &mut view(&mut observed).nodes {
             node.ready = node.machine != worker;
         }
         machines.observe(at(3_630), &prepared, &observed);

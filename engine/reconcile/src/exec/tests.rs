@@ -7,18 +7,19 @@ mod mesh;
 mod properties;
 mod world;
 
-use crate::exec::{Executor, ExecutorSetup, QuorumRules, RunLimits};
+use crate::exec::{Executor, ExecutorSetup, PlanSummary, QuorumRules, RunLimits};
 use crate::journal::{JournalEntry, JournalState};
-use crate::plan::{Plan, Reversibility, Step};
-use crate::quorum::Policy;
+use crate::plan::{Plan, Step, WaitCondition};
+use crate::tests::{policy, step};
 use quorate_manifest::time::Span;
 use quorate_model::call::AdapterLimits;
 use quorate_model::call::{AdapterId, CallId, Verb};
 use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::random::Seed;
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use world::TestWorld;
 
 fn machine(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/cp/{number}"))
@@ -28,26 +29,16 @@ fn provider(name: &str) -> AdapterId {
     AdapterId::Provider(Arc::from(name))
 }
 
-fn step(resource: ResourceId, verb: Verb, adapter: AdapterId, after: &[u32]) -> Step {
-    Step {
-        resource,
-        kind: Kind::Machine,
-        verb,
-        adapter,
-        desired: None,
-        reason: "absent".to_owned(),
-        deviation: None,
-        after: after.to_vec(),
-        settled: Vec::new(),
-        reversible: Reversibility::Reversible,
-        expected: Span::from_secs(10),
-        deadline: Span::from_secs(1_800),
-        change: None,
-        tolerance: None,
-        until: None,
-        budgets: Vec::new(),
-        data: None,
-    }
+/// A step that creates a machine at the provider `htz`.
+fn create(number: usize, after: &[u32]) -> Step {
+    step(machine(number), Verb::Create, provider("htz"), after)
+}
+
+/// A step that waits for a condition of the first machine.
+fn wait_for(condition: WaitCondition, after: &[u32]) -> Step {
+    let mut wait = step(machine(0), Verb::Await, provider("htz"), after);
+    wait.until = Some(condition);
+    wait
 }
 
 fn plan(steps: Vec<Step>) -> Arc<Plan> {
@@ -60,11 +51,7 @@ fn plan(steps: Vec<Step>) -> Arc<Plan> {
 fn limits() -> RunLimits {
     let mut limits = RunLimits::new(QuorumRules {
         version: EtcdVersion::new(3, 5, 24),
-        policy: Policy {
-            declared: 3,
-            scale_down: false,
-            force: false,
-        },
+        policy: policy(3),
     });
     limits.provider = AdapterLimits {
         in_flight: 3,
@@ -90,4 +77,15 @@ fn executor(plan: &Arc<Plan>, limits: &RunLimits, seed: u64, state: &JournalStat
         run: state.runs + 1,
         first_call: CallId(1),
     })
+}
+
+/// Executes a plan to its end.
+fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> PlanSummary {
+    drive_with(world, plan, &limits())
+}
+
+fn drive_with(world: &mut TestWorld, plan: &Arc<Plan>, limits: &RunLimits) -> PlanSummary {
+    let mut executor = executor(plan, limits, 1, &initialised());
+    assert!(world.drive(&mut executor, plan, limits, None));
+    executor.finished().expect("driven to its end").clone()
 }

@@ -13,36 +13,41 @@ fn machine() -> ResourceId {
     ResourceId::new("shop/cp/1")
 }
 
+fn run_started(run: u32) -> JournalEntry {
+    JournalEntry::RunStarted {
+        run,
+        plan: 1,
+        steps: 1,
+    }
+}
+
 fn started(state: &JournalState, verb: Verb) -> JournalEntry {
+    started_for(state, &machine(), verb)
+}
+
+fn started_for(state: &JournalState, resource: &ResourceId, verb: Verb) -> JournalEntry {
     JournalEntry::Started {
         run: state.runs,
         step: 0,
-        resource: machine(),
+        resource: resource.clone(),
         verb,
-        key: state.key(&machine(), verb),
+        key: state.key(resource, verb),
         attempt: 1,
     }
 }
 
-fn finished(verb: Verb, outcome: Result<(), ApiError>) -> JournalEntry {
+fn finished(resource: ResourceId, verb: Verb, outcome: Result<(), ApiError>) -> JournalEntry {
     JournalEntry::Finished {
         run: 1,
         step: 0,
-        resource: machine(),
+        resource,
         verb,
         outcome,
     }
 }
 
 fn fresh() -> JournalState {
-    JournalState::replay(&[
-        JournalEntry::Initialised { uid: 7 },
-        JournalEntry::RunStarted {
-            run: 1,
-            plan: 1,
-            steps: 1,
-        },
-    ])
+    JournalState::replay(&[JournalEntry::Initialised { uid: 7 }, run_started(1)])
 }
 
 #[test]
@@ -51,7 +56,8 @@ fn idempotency_key_changes_only_after_success() {
     let first = state.key(&machine(), Verb::Create);
     for error in [ErrorClass::Unknown, ErrorClass::Retryable] {
         state.apply(&started(&state, Verb::Create));
-        state.apply(&finished(Verb::Create, Err(ApiError::new(error, "x"))));
+        let outcome = Err(ApiError::new(error, "x"));
+        state.apply(&finished(machine(), Verb::Create, outcome));
         assert_eq!(state.key(&machine(), Verb::Create), first, "{error}");
         let is_unknown = error == ErrorClass::Unknown;
         assert_eq!(
@@ -61,7 +67,7 @@ fn idempotency_key_changes_only_after_success() {
         );
     }
     state.apply(&started(&state, Verb::Create));
-    state.apply(&finished(Verb::Create, Ok(())));
+    state.apply(&finished(machine(), Verb::Create, Ok(())));
     let second = state.key(&machine(), Verb::Create);
     assert_ne!(first, second);
     assert!(state.in_flight.is_empty());
@@ -93,18 +99,14 @@ fn uncertain_create_is_confirmed_once_observed() {
 fn replay_accepts_a_run_cut_off_by_a_crash() {
     let mut state = fresh();
     state.apply(&started(&state, Verb::Create));
-    state.apply(&JournalEntry::RunStarted {
-        run: 2,
-        plan: 1,
-        steps: 1,
-    });
+    state.apply(&run_started(2));
     assert_eq!((state.runs, state.in_flight.len()), (2, 1));
 }
 
 #[test]
 #[should_panic(expected = "only a started call can finish")]
 fn apply_refuses_a_result_without_a_start() {
-    fresh().apply(&finished(Verb::Create, Ok(())));
+    fresh().apply(&finished(machine(), Verb::Create, Ok(())));
 }
 
 #[test]
@@ -130,11 +132,7 @@ fn apply_refuses_a_reading_call() {
 #[should_panic(expected = "runs are numbered without a gap")]
 fn apply_refuses_a_repeated_run_number() {
     let mut state = fresh();
-    state.apply(&JournalEntry::RunStarted {
-        run: 1,
-        plan: 1,
-        steps: 1,
-    });
+    state.apply(&run_started(1));
 }
 
 #[test]
@@ -233,7 +231,7 @@ fn destroyed_journal_keeps_only_used_keys() {
     state.apply(&JournalEntry::PeerUpdated { peer: peer(1) });
     let first = state.key(&machine(), Verb::Create);
     state.apply(&started(&state, Verb::Create));
-    state.apply(&finished(Verb::Create, Ok(())));
+    state.apply(&finished(machine(), Verb::Create, Ok(())));
     state.apply(&JournalEntry::Destroyed);
     assert_ne!(state.key(&machine(), Verb::Create), first);
     let incarnations = BTreeMap::from([(machine(), 1)]);
@@ -251,19 +249,12 @@ fn destroyed_journal_keeps_only_used_keys() {
 #[test]
 fn read_names_the_first_invalid_entry() {
     let mut state = fresh();
-    let mut journal = vec![
-        JournalEntry::Initialised { uid: 7 },
-        JournalEntry::RunStarted {
-            run: 1,
-            plan: 1,
-            steps: 1,
-        },
-    ];
+    let mut journal = vec![JournalEntry::Initialised { uid: 7 }, run_started(1)];
     for entry in [
         allocated(),
         JournalEntry::PeerUpdated { peer: peer(1) },
         started(&state, Verb::Create),
-        finished(Verb::Create, Ok(())),
+        finished(machine(), Verb::Create, Ok(())),
     ] {
         state.apply(&entry);
         journal.push(entry);
@@ -316,29 +307,15 @@ fn forgotten() -> JournalEntry {
 #[test]
 fn forgotten_machine_keeps_only_its_address_and_used_keys() {
     let host = machine().child("host");
-    let entry = |state: &JournalState, resource: &ResourceId, verb| JournalEntry::Started {
-        run: 1,
-        step: 0,
-        resource: resource.clone(),
-        verb,
-        key: state.key(resource, verb),
-        attempt: 1,
-    };
     let mut state = fresh();
     state.apply(&allocated());
     state.apply(&JournalEntry::PeerUpdated { peer: peer(1) });
-    state.apply(&entry(&state, &host, Verb::Create));
-    state.apply(&JournalEntry::Finished {
-        run: 1,
-        step: 0,
-        resource: host.clone(),
-        verb: Verb::Create,
-        outcome: Ok(()),
-    });
+    state.apply(&started_for(&state, &host, Verb::Create));
+    state.apply(&finished(host.clone(), Verb::Create, Ok(())));
     let init = machine().child("control-plane");
-    state.apply(&entry(&state, &init, Verb::Init));
+    state.apply(&started_for(&state, &init, Verb::Init));
     let neighbour = ResourceId::new("shop/cp/10");
-    state.apply(&entry(&state, &neighbour, Verb::Create));
+    state.apply(&started_for(&state, &neighbour, Verb::Create));
     assert!(state.knows(&machine()) && state.prepared.contains(&machine()));
     assert_eq!(state.first_control_plane, Some(machine()));
     let before = state.clone();
@@ -367,13 +344,7 @@ fn forgotten_machine_keeps_only_its_address_and_used_keys() {
 
     // Once `kubeadm init` has succeeded, its machine stays known.
     let mut initialised = before;
-    initialised.apply(&JournalEntry::Finished {
-        run: 1,
-        step: 0,
-        resource: init,
-        verb: Verb::Init,
-        outcome: Ok(()),
-    });
+    initialised.apply(&finished(init, Verb::Init, Ok(())));
     initialised.apply(&forgotten());
     assert_eq!(
         (initialised.first_control_plane, initialised.initialised),

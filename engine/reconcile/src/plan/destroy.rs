@@ -112,36 +112,20 @@ fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceI
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::call::{
-        ApiError, ErrorClass, MachineReport, MachineState, ProviderResource,
-    };
-
-    fn resource(id: &str, kind: Kind) -> ProviderResource {
-        ProviderResource {
-            id: ResourceId::new(id),
-            kind,
-            provider_id: String::new(),
-            fingerprint: 0,
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: None,
-            fields: std::collections::BTreeMap::new(),
-        }
-    }
+    use crate::tests::{id, provider_resource, retryable, titles};
+    use quorate_model::call::MachineReport;
 
     #[test]
     fn destroy_removes_machines_before_networks_and_blocks_unreachable_ones() {
         let own = [1, 2, 3, 4].map(|n| ResourceId::new(format!("shop/own/{n}")));
         let mut observed = Observation::default();
         let list = vec![
-            resource("shop/network.a/x", Kind::Network),
-            resource("shop/w/1", Kind::Machine),
-            resource("shop/w/2", Kind::Machine),
+            provider_resource(id("network.a/x"), Kind::Network),
+            provider_resource(id("w/1"), Kind::Machine),
+            provider_resource(id("w/2"), Kind::Machine),
         ];
         observed.providers.insert("a".to_owned(), Ok(list));
-        let error = ApiError::new(ErrorClass::Retryable, "refused");
+        let error = retryable("refused");
         observed
             .providers
             .insert("b".to_owned(), Err(error.clone()));
@@ -161,9 +145,8 @@ mod tests {
         observed.machines.insert(own[3].clone(), Ok(started));
         observed.history.prepared.insert(own[2].clone());
         let plan = destroy(&observed, &own.iter().cloned().collect());
-        let titles: Vec<_> = plan.steps.iter().map(super::super::Step::title).collect();
         assert_eq!(
-            titles,
+            titles(&plan),
             [
                 "delete shop/w/1",
                 "await shop/w/1",

@@ -88,21 +88,13 @@ fn index_by_id(list: &Result<Vec<ProviderResource>, ApiError>) -> ProviderList<'
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::call::{ErrorClass, MachineState};
+    use crate::tests::{break_provider, provider_resource};
     use quorate_model::resource::Kind;
 
     fn machine(id: &str, provider_id: &str) -> ProviderResource {
         ProviderResource {
-            id: ResourceId::new(id),
-            kind: Kind::Machine,
             provider_id: provider_id.to_owned(),
-            fingerprint: 0,
-            state: MachineState::Running,
-            address: None,
-            private: None,
-            powered_off: false,
-            host_key: None,
-            fields: std::collections::BTreeMap::new(),
+            ..provider_resource(ResourceId::new(id), Kind::Machine)
         }
     }
 
@@ -115,8 +107,7 @@ mod tests {
             machine("shop/a/1", "second"),
         ];
         observed.providers.insert("htz".to_owned(), Ok(list));
-        let error = ApiError::new(ErrorClass::Retryable, "503");
-        observed.providers.insert("aws".to_owned(), Err(error));
+        break_provider(&mut observed, "aws");
         let index = ObservationIndex::of(&observed);
         let view = |provider: &str, id: &str| index.provider_view(provider, &ResourceId::new(id));
         let copy = view("htz", "shop/a/1");

@@ -327,32 +327,12 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn step(name: &str) -> Step {
-        Step {
-            resource: ResourceId::new(name),
-            kind: Kind::Machine,
-            verb: Verb::Await,
-            adapter: AdapterId::Machines,
-            desired: None,
-            reason: String::new(),
-            deviation: None,
-            after: Vec::new(),
-            settled: Vec::new(),
-            reversible: Reversibility::ReadOnly,
-            expected: Span::ZERO,
-            deadline: Span::ZERO,
-            change: None,
-            tolerance: None,
-            until: None,
-            budgets: Vec::new(),
-            data: None,
-        }
-    }
+    use crate::tests::{id, step};
 
     #[test]
     fn plan_fingerprint_covers_steps_dependencies_and_waits() {
-        let steps = ["shop/w/1", "shop/w/2", "shop/w/3"].map(step);
+        let wait = |name| step(id(name), Verb::Await, AdapterId::Machines, &[]);
+        let steps = ["w/1", "w/2", "w/3"].map(wait);
         let changed = |change: fn(&mut Step)| {
             let mut steps = steps.to_vec();
             change(&mut steps[2]);

@@ -1,6 +1,8 @@
 //! The quorum guard against a table of etcd's rules, and against random histories.
 
 use super::*;
+use crate::tests::policy;
+use MemberChange::{AddLearner, MoveLeader, Promote, Remove, Restart};
 use proptest::prelude::*;
 use quorate_model::resource::ResourceId;
 
@@ -40,14 +42,6 @@ fn cluster(n: u32, h: u32) -> Vec<MemberView> {
     view
 }
 
-fn policy(declared: u32) -> Policy {
-    Policy {
-        declared,
-        scale_down: false,
-        force: false,
-    }
-}
-
 /// Columns: voters; connected voters; whether the old and the new rule allow adding a member; and (voters, healthy
 /// voters, tolerance) after removing a healthy and a dead voter, or `None` if that is refused or impossible.
 type Row = (
@@ -83,7 +77,7 @@ const TABLE: [Row; 17] = [
 fn allow_change_follows_etcds_rules() {
     for (n, h, add_old, add_new, remove_healthy, remove_dead) in TABLE {
         let view = cluster(n, h);
-        let add = MemberChange::AddLearner(id(99));
+        let add = AddLearner(id(99));
         for (version, expected) in [(OLD, add_old), (NEW, add_new)] {
             assert_eq!(
                 etcd_allows(&add, &view, version).is_ok(),
@@ -98,7 +92,7 @@ fn allow_change_follows_etcds_rules() {
                 removals.push((id(n - 1), remove_dead));
             }
             for (who, expected) in removals {
-                let change = MemberChange::Remove(who);
+                let change = Remove(who);
                 let allowed = etcd_allows(&change, &view, version).is_ok();
                 assert_eq!(allowed, expected.is_some(), "{change:?} of {n}/{h}");
                 let after = allow_change(&change, &view, version, &LAX)
@@ -123,37 +117,22 @@ fn refusals_suggest_a_remedy() {
         Err(refusal) => refusal.to_string(),
     };
     let shown = [
-        text(MemberChange::Remove(id(0)), &three, NEW, &policy(3)),
-        text(MemberChange::Remove(id(2)), &three, NEW, &policy(3)),
-        text(MemberChange::Remove(id(1)), &cluster(2, 2), NEW, &policy(3)),
-        text(MemberChange::Remove(id(0)), &cluster(1, 1), NEW, &LAX),
-        text(
-            MemberChange::AddLearner(id(9)),
-            &cluster(5, 4),
-            OLD,
-            &policy(5),
-        ),
-        text(
-            MemberChange::AddLearner(id(3)),
-            &cluster(3, 2),
-            NEW,
-            &policy(3),
-        ),
-        text(MemberChange::Promote(id(3)), &three, NEW, &policy(3)),
-        text(MemberChange::Remove(id(1)), &cluster(3, 2), NEW, &policy(3)),
-        text(MemberChange::Remove(id(1)), &cluster(3, 1), NEW, &policy(3)),
-        text(
-            MemberChange::MoveLeader(id(0)),
-            &cluster(1, 1),
-            NEW,
-            &policy(1),
-        ),
+        text(Remove(id(0)), &three, NEW, &policy(3)),
+        text(Remove(id(2)), &three, NEW, &policy(3)),
+        text(Remove(id(1)), &cluster(2, 2), NEW, &policy(3)),
+        text(Remove(id(0)), &cluster(1, 1), NEW, &LAX),
+        text(AddLearner(id(9)), &cluster(5, 4), OLD, &policy(5)),
+        text(AddLearner(id(3)), &cluster(3, 2), NEW, &policy(3)),
+        text(Promote(id(3)), &three, NEW, &policy(3)),
+        text(Remove(id(1)), &cluster(3, 2), NEW, &policy(3)),
+        text(Remove(id(1)), &cluster(3, 1), NEW, &policy(3)),
+        text(MoveLeader(id(0)), &cluster(1, 1), NEW, &policy(1)),
         {
             three.push(learner(3, false));
-            text(MemberChange::AddLearner(id(4)), &three, NEW, &policy(3))
+            text(AddLearner(id(4)), &three, NEW, &policy(3))
         },
-        text(MemberChange::Promote(id(3)), &three, NEW, &policy(3)),
-        text(MemberChange::Remove(id(3)), &three, NEW, &policy(3)),
+        text(Promote(id(3)), &three, NEW, &policy(3)),
+        text(Remove(id(3)), &three, NEW, &policy(3)),
     ];
     insta::assert_snapshot!(shown.join("\n"), @r"
     shop/cp/0 is the etcd leader: move leadership to another voter first, or writes stop for a while
@@ -187,7 +166,7 @@ fn freshly_connected_member_neither_counts_nor_leaves_freely() {
             })
             .collect::<Vec<_>>()
     };
-    let leave = MemberChange::Remove(id(2));
+    let leave = Remove(id(2));
     assert!(etcd_rules_allow(&leave, &members(ConnectionState::Down), NEW).is_ok());
     assert!(matches!(
         etcd_rules_allow(&leave, &members(ConnectionState::Fresh), NEW),
@@ -201,7 +180,7 @@ fn members_that_never_started_do_not_count_as_started() {
     let mut view = cluster(3, 3);
     view[1].started = false;
     view[2].started = false;
-    let refused = etcd_allows(&MemberChange::Remove(id(0)), &view, NEW);
+    let refused = etcd_allows(&Remove(id(0)), &view, NEW);
     assert!(matches!(
         refused,
         Err(MembershipRefusal::TooFewStarted {
@@ -211,7 +190,7 @@ fn members_that_never_started_do_not_count_as_started() {
         })
     ));
     view.push(learner(3, true));
-    let refused = etcd_allows(&MemberChange::Promote(id(3)), &view, NEW);
+    let refused = etcd_allows(&Promote(id(3)), &view, NEW);
     assert!(matches!(
         refused,
         Err(MembershipRefusal::TooFewStarted {
@@ -220,14 +199,10 @@ fn members_that_never_started_do_not_count_as_started() {
             ..
         })
     ));
-    assert!(
-        refused
-            .unwrap_err()
-            .to_string()
-            .contains("start the members")
-    );
+    let text = refused.unwrap_err().to_string();
+    assert!(text.contains("start the members"), "{text}");
     view[1].started = true;
-    assert!(etcd_allows(&MemberChange::Promote(id(3)), &view, NEW).is_ok());
+    assert!(etcd_allows(&Promote(id(3)), &view, NEW).is_ok());
 }
 
 #[test]
@@ -236,9 +211,8 @@ fn force_overrides_policy_and_says_so_but_never_etcd() {
         force: true,
         ..policy(declared)
     };
-    let remove = |view: &[MemberView], who, policy| {
-        allow_change(&MemberChange::Remove(id(who)), view, NEW, &policy)
-    };
+    let remove =
+        |view: &[MemberView], who, policy| allow_change(&Remove(id(who)), view, NEW, &policy);
     let allowed = remove(&cluster(2, 2), 1, forced(3)).expect("forced");
     assert!(matches!(
         allowed.forced,
@@ -269,14 +243,14 @@ fn change_already_made_is_allowed() {
     view.push(learner(3, true));
     let now = FailureTolerance::of(&view);
     for (change, done) in [
-        (MemberChange::AddLearner(id(1)), true),
-        (MemberChange::AddLearner(id(3)), true),
-        (MemberChange::Promote(id(1)), true),
-        (MemberChange::Promote(id(3)), false),
-        (MemberChange::MoveLeader(id(0)), false),
-        (MemberChange::MoveLeader(id(1)), true),
-        (MemberChange::Remove(id(9)), true),
-        (MemberChange::Remove(id(3)), false),
+        (AddLearner(id(1)), true),
+        (AddLearner(id(3)), true),
+        (Promote(id(1)), true),
+        (Promote(id(3)), false),
+        (MoveLeader(id(0)), false),
+        (MoveLeader(id(1)), true),
+        (Remove(id(9)), true),
+        (Remove(id(3)), false),
     ] {
         assert_eq!(change.is_applied(&view), done, "{change:?}");
         let allowed = allow_change(&change, &view, NEW, &policy(3)).expect("allowed");
@@ -285,7 +259,7 @@ fn change_already_made_is_allowed() {
         }
     }
     view[3].started = false;
-    assert!(!MemberChange::AddLearner(id(3)).is_applied(&view));
+    assert!(!AddLearner(id(3)).is_applied(&view));
 }
 
 /// As long as there is a quorum, a dead or missing member can be removed or replaced.
@@ -298,8 +272,8 @@ fn dead_members_can_always_be_replaced() {
                     let view = cluster(n, h);
                     let can =
                         |change| allow_change(&change, &view, version, &policy(declared)).is_ok();
-                    let remove = h < n && can(MemberChange::Remove(id(n - 1)));
-                    let add = can(MemberChange::AddLearner(id(99)));
+                    let remove = h < n && can(Remove(id(n - 1)));
+                    let add = can(AddLearner(id(99)));
                     let expected = h < n || n < declared;
                     assert!(
                         !expected || remove || add,
@@ -313,18 +287,18 @@ fn dead_members_can_always_be_replaced() {
 
 fn change_of(kind: u8, who: u32) -> MemberChange {
     match kind % 6 {
-        0 => MemberChange::AddLearner(id(who)),
-        1 => MemberChange::Promote(id(who)),
-        2 => MemberChange::MoveLeader(id(who)),
-        3 => MemberChange::Restart(id(who)),
-        _ => MemberChange::Remove(id(who)),
+        0 => AddLearner(id(who)),
+        1 => Promote(id(who)),
+        2 => MoveLeader(id(who)),
+        3 => Restart(id(who)),
+        _ => Remove(id(who)),
     }
 }
 
 /// Applies a change as etcd would. `healthy` is the state of a new member.
 fn apply(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
     match change {
-        MemberChange::AddLearner(id) if view.iter().all(|m| m.machine != *id) => {
+        AddLearner(id) if view.iter().all(|m| m.machine != *id) => {
             view.push(MemberView {
                 machine: id.clone(),
                 learner: true,
@@ -333,12 +307,12 @@ fn apply(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
                 leader: false,
             });
         }
-        MemberChange::AddLearner(_) => {}
-        MemberChange::Promote(id) => {
+        AddLearner(_) => {}
+        Promote(id) => {
             let member = view.iter_mut().find(|m| m.machine == *id);
             member.expect("only members are promoted").learner = false;
         }
-        MemberChange::MoveLeader(id) => {
+        MoveLeader(id) => {
             let next = view
                 .iter()
                 .position(|m| m.healthy && !m.learner && m.machine != *id)
@@ -347,8 +321,8 @@ fn apply(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
                 member.leader = at == next;
             }
         }
-        MemberChange::Remove(id) => view.retain(|m| m.machine != *id),
-        MemberChange::Restart(_) => {}
+        Remove(id) => view.retain(|m| m.machine != *id),
+        Restart(_) => {}
     }
 }
 
@@ -362,11 +336,11 @@ fn act(
     let (machine, mut policy) = (id(number.parse().unwrap()), policy(3));
     policy.scale_down = verb == "scale-down";
     let change = match verb {
-        "add" => MemberChange::AddLearner(machine),
-        "promote" => MemberChange::Promote(machine),
-        "hand-over" => MemberChange::MoveLeader(machine),
-        "restart" => MemberChange::Restart(machine),
-        "remove" | "scale-down" => MemberChange::Remove(machine),
+        "add" => AddLearner(machine),
+        "promote" => Promote(machine),
+        "hand-over" => MoveLeader(machine),
+        "restart" => Restart(machine),
+        "remove" | "scale-down" => Remove(machine),
         "recover" => {
             let member = view.iter_mut().find(|it| it.machine == machine).unwrap();
             member.healthy = true;
@@ -441,7 +415,7 @@ proptest! {
             apply(&change, &mut view, alive);
             prop_assert_eq!(allowed.after, FailureTolerance::of(&view), "the tolerance announced");
             prop_assert!(FailureTolerance::of(&view).spare_voters() >= 0, "{:?} took quorum", change);
-            prop_assert!(!(led && matches!(change, MemberChange::Remove(_))), "a leader left");
+            prop_assert!(!(led && matches!(change, Remove(_))), "a leader left");
             prop_assert!(view.iter().filter(|m| m.learner).count() <= 1, "two learners");
             let after = FailureTolerance::of(&view);
             let joined = after.voters == before.voters && view.len() > members;

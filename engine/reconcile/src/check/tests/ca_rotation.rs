@@ -4,12 +4,11 @@ use super::*;
 use quorate_model::call::{CaReport, CaRotationStage, CertificateAge};
 
 /// A built cluster whose nodes are at this stage of a CA rotation.
-fn cluster_at(manifest: &Arc<Manifest>, stage: CaRotationStage) -> Observation {
+fn cluster_at(manifest: &Manifest, stage: CaRotationStage) -> Observation {
     let mut observed = built_cluster(manifest);
     let nodes = observed.cluster().unwrap().nodes.clone();
     for node in nodes {
-        let report = observed.machines.get_mut(&node.machine).unwrap();
-        report.as_mut().unwrap().cas = Some(CaReport {
+        report_of(&mut observed, &node.machine).cas = Some(CaReport {
             issued_s: 7,
             expires_s: 9,
             age: CertificateAge::Fresh,
@@ -17,11 +16,6 @@ fn cluster_at(manifest: &Arc<Manifest>, stage: CaRotationStage) -> Observation {
         });
     }
     observed
-}
-
-fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
-    let found = check(plan, observed, VERSION, &POLICY);
-    found.into_iter().map(|problem| problem.text).collect()
 }
 
 #[test]
@@ -41,8 +35,7 @@ fn nodes_advance_only_when_all_others_have_caught_up() {
         let mut nodes = observed.cluster().unwrap().nodes.iter();
         let last = nodes.rfind(|node| !node.control_plane);
         let last = last.unwrap().machine.clone();
-        let report = observed.machines.get_mut(&last).unwrap();
-        let cas = &mut report.as_mut().unwrap().cas;
+        let cas = &mut report_of(&mut observed, &last).cas;
         cas.as_mut().unwrap().stage = before;
         let found = problems(&plan, &observed);
         assert_eq!(found.len(), 3, "{found:#?}");

@@ -1,29 +1,22 @@
 //! Tests that the check reports plans that endanger data.
 
 use super::*;
-use crate::engine::Preview;
 use crate::plan::WaitCondition;
 use quorate_fixtures::with_data;
-use quorate_model::call::{ApiError, ErrorClass, VolumeReplicaState};
+use quorate_model::call::VolumeReplicaState;
 
-fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
+fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Manifest {
     let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
     change(&mut manifest);
-    Arc::new(manifest)
+    manifest
 }
 
 /// Plans a change of the manifest, damages the plan, and returns its problems.
 fn problems(change: fn(&mut Manifest), damage: impl FnOnce(&mut Plan, &mut Observation)) -> String {
-    let mut observed = Observation::as_desired(&desired(&with_ceph(|_| {})));
-    let preview = Preview::of(&with_ceph(change), &observed).unwrap();
-    assert_eq!(preview.problems, []);
-    let mut plan = preview.plan;
+    let mut observed = built(&with_ceph(|_| {}));
+    let mut plan = planned(&with_ceph(change), &observed);
     damage(&mut plan, &mut observed);
-    let policy = Policy {
-        declared: 1,
-        ..POLICY
-    };
-    let found = check(&plan, &observed, VERSION, &policy);
+    let found = check(&plan, &observed, VERSION, &policy(1));
     let texts: Vec<_> = found.into_iter().map(|problem| problem.text).collect();
     texts.join("\n")
 }
@@ -38,30 +31,23 @@ fn upgrade(manifest: &mut Manifest) {
 }
 
 fn step<'a>(plan: &'a mut Plan, title: &str) -> &'a mut Step {
-    plan.steps
-        .iter_mut()
-        .find(|step| step.title() == title)
-        .expect(title)
+    let index = at(plan, title);
+    &mut plan.steps[index]
 }
 
 #[test]
 fn check_refuses_deletions_that_do_not_wait_for_replicas() {
     let found = problems(replace, |plan, _| {
-        for step in plan
-            .steps
-            .iter_mut()
-            .filter(|step| step.until == Some(WaitCondition::Evacuated))
-        {
-            step.until = None;
+        for step in &mut plan.steps {
+            if step.until == Some(WaitCondition::Evacuated) {
+                step.until = None;
+            }
         }
     });
-    assert!(
-        found.contains("delete shop/w/2 is refused: without this node"),
-        "{found}"
-    );
-    assert!(
-        found.contains("delete shop/w/3 is refused: the node has the last replica"),
-        "{found}"
+    assert_contains(&found, "delete shop/w/2 is refused: without this node");
+    assert_contains(
+        &found,
+        "delete shop/w/3 is refused: the node has the last replica",
     );
 }
 
@@ -70,39 +56,28 @@ fn check_refuses_concurrent_steps_on_machines_with_replicas() {
     let found = problems(replace, |plan, _| {
         step(plan, "evacuate shop/w/2/storage").after.clear()
     });
-    assert!(
-        found.contains("affects volume replicas, but does not wait for delete shop/w/1"),
-        "{found}"
+    assert_contains(
+        &found,
+        "affects volume replicas, but does not wait for delete shop/w/1",
     );
     let found = problems(upgrade, |plan, _| {
-        let drained = find_title(plan, "drain shop/w/1/worker");
-        let upgraded = find_title(plan, "update shop/w/1/worker");
+        let drained = at(plan, "drain shop/w/1/worker") as u32;
+        let upgraded = at(plan, "update shop/w/1/worker") as u32;
         let next = &mut step(plan, "drain shop/w/2/worker").after;
         next.retain(|before| *before != upgraded);
         next.push(drained);
     });
-    assert!(
-        found.contains("does not wait for update shop/w/1/worker"),
-        "{found}"
-    );
-}
-
-fn find_title(plan: &Plan, title: &str) -> u32 {
-    plan.steps
-        .iter()
-        .position(|step| step.title() == title)
-        .expect(title) as u32
+    assert_contains(&found, "does not wait for update shop/w/1/worker");
 }
 
 #[test]
 fn check_refuses_a_drain_that_stops_writes() {
     let found = problems(upgrade, |_, observed| {
-        let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-        view.data.volumes[0].replicas[2].state = VolumeReplicaState::Unknown;
+        view(observed).data.volumes[0].replicas[2].state = VolumeReplicaState::Unknown;
     });
-    assert!(
-        found.contains("drain shop/w/1/worker is refused: without this node"),
-        "{found}"
+    assert_contains(
+        &found,
+        "drain shop/w/1/worker is refused: without this node",
     );
 }
 
@@ -115,12 +90,9 @@ fn check_refuses_a_step_that_bypasses_the_guard() {
 #[test]
 fn check_refuses_to_delete_a_worker_while_the_cluster_is_unreachable() {
     let found = problems(replace, |_, observed| {
-        observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+        observed.cluster = Some(Err(retryable("no leader")));
     });
-    assert!(
-        found.contains("delete shop/w/1 may destroy the last replica"),
-        "{found}"
-    );
+    assert_contains(&found, "delete shop/w/1 may destroy the last replica");
 }
 
 #[test]
@@ -129,10 +101,7 @@ fn check_requires_the_drain_of_a_ready_node_without_ssh() {
         observed.machines.remove(&ResourceId::new("shop/w/1"));
         step(plan, "drain shop/w/1/worker").verb = Verb::Await;
     });
-    assert!(
-        found.contains("delete shop/w/1 does not wait for drain"),
-        "{found}"
-    );
+    assert_contains(&found, "delete shop/w/1 does not wait for drain");
 }
 
 #[test]
@@ -148,16 +117,14 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
     };
     let manifest = with_ceph(|it| it.spec.failover = Some(failover));
     let machine = ResourceId::new("shop/w/1");
-    let planned = |state, powered_off| {
-        let mut observed = Observation::as_desired(&desired(&manifest));
-        let unreachability = ApiError::new(ErrorClass::Retryable, "no ssh");
-        observed
-            .machines
-            .insert(machine.clone(), Err(unreachability));
+    let plan_for = |state, powered_off| {
+        let mut observed = built(&manifest);
+        let error = retryable("no ssh");
+        observed.machines.insert(machine.clone(), Err(error));
         let mut listed = observed.providers.values_mut().flatten().flatten();
         let listed = listed.find(|it| it.id == machine).unwrap();
         (listed.state, listed.powered_off) = (state, powered_off);
-        let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+        let cluster = view(&mut observed);
         for node in cluster.nodes.iter_mut().filter(|it| it.machine == machine) {
             node.ready = state != MachineState::Error;
         }
@@ -165,24 +132,19 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
             .data
             .writers
             .insert(machine.clone(), ["db/data-0".to_owned()].into());
-        let preview = Preview::of(&manifest, &observed).unwrap();
-        assert_eq!(preview.problems, []);
-        (preview.plan, observed)
+        (planned(&manifest, &observed), observed)
     };
     let verbs = |plan: &Plan| {
-        plan.steps
-            .iter()
-            .map(|it| it.verb.to_string())
-            .collect::<Vec<_>>()
-            .join(" ")
+        let verbs = plan.steps.iter().map(|it| it.verb.to_string());
+        verbs.collect::<Vec<_>>().join(" ")
     };
     assert_eq!(
-        verbs(&planned(MachineState::Stopped, false).0),
+        verbs(&plan_for(MachineState::Stopped, false).0),
         "start await",
         "suspended"
     );
     assert_eq!(
-        verbs(&planned(MachineState::Stopped, true).0),
+        verbs(&plan_for(MachineState::Stopped, true).0),
         "evict await detach start await"
     );
     for (state, off, title) in [
@@ -190,14 +152,12 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
         (MachineState::Stopped, true, "detach shop/w/1/volumes"),
         (MachineState::Error, false, "delete shop/w/1/worker"),
     ] {
-        let (mut plan, observed) = planned(state, off);
+        let (mut plan, observed) = plan_for(state, off);
         step(&mut plan, title).after.clear();
-        let found = check(&plan, &observed, VERSION, &POLICY);
+        let found = super::problems(&plan, &observed).join("\n");
         assert!(
-            found
-                .iter()
-                .any(|it| it.text.contains("until the node is fenced")),
-            "{title}: {found:?}"
+            found.contains("until the node is fenced"),
+            "{title}: {found}"
         );
     }
 }

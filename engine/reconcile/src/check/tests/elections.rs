@@ -2,11 +2,10 @@
 //! changes that it cannot decide yet, and passes the check.
 
 use super::*;
-use quorate_model::call::{ApiError, ErrorClass, MachineState, MemberView};
+use quorate_model::call::{MachineState, MemberView};
 
 fn members(observed: &mut Observation) -> &mut Vec<MemberView> {
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    &mut cluster.members
+    &mut view(observed).members
 }
 
 /// Makes a machine lost: its provider reports it as failed, and its node is not ready.
@@ -15,16 +14,12 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
     for listed in lists.flatten().filter(|listed| listed.id == *machine) {
         listed.state = MachineState::Error;
     }
-    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    let unreachable = retryable("no ssh");
     observed.machines.insert(machine.clone(), Err(unreachable));
     let lost = members(observed).iter_mut();
     lost.filter(|member| member.machine == *machine)
         .for_each(|member| member.healthy = false);
-    let nodes = observed
-        .cluster
-        .iter_mut()
-        .flatten()
-        .flat_map(|it| &mut it.nodes);
+    let nodes = view(observed).nodes.iter_mut();
     nodes.for_each(|node| node.ready &= node.machine != *machine);
 }
 
@@ -44,7 +39,7 @@ fn lost_leader_is_replaced_after_the_next_election() {
     let leader = leader.expect("one leads");
     let machine = members(&mut observed)[leader].machine.clone();
     lose(&mut observed, &machine);
-    let before = plan_of(&desired, &observed);
+    let before = plan(&desired, &observed);
     assert_eq!(titles(&before), [""; 0]);
     assert!(
         is_blocked(&before, &machine, "elected"),
@@ -69,13 +64,13 @@ fn members_stay_while_the_leader_does_not_know_that_its_quorum_is_lost() {
         lose(&mut observed, machine);
     }
     // Replace one control plane node with another.
-    let mut moved = Manifest::clone(&manifest);
+    let mut moved = manifest.clone();
     let mut pools = moved.spec.node_pools.iter_mut();
     let pool = pools.find(|pool| pool.name == "control-gcp").unwrap();
     pool.name = "control-new".to_owned();
-    for manifest in [manifest, Arc::new(moved)] {
+    for manifest in [manifest, moved] {
         let desired = desired(&manifest);
-        let plan = plan_of(&desired, &observed);
+        let plan = plan(&desired, &observed);
         assert_eq!(check(&plan, &observed, VERSION, &POLICY), []);
         let changes = plan.steps.iter().filter(|step| step.change.is_some());
         assert_eq!(changes.count(), 0, "{:#?}", titles(&plan));

@@ -2,6 +2,7 @@
 
 use crate::check::membership::{apply_change, healthy_voter};
 use crate::plan::Step;
+use crate::tests::{provider_resource, ready_node, resources_at, view};
 use quorate_model::call::{
     AdapterId, ClusterView, MachineReport, MachineState, NodeView, ProviderResource, Verb,
 };
@@ -9,14 +10,6 @@ use quorate_model::graph::Desired;
 use quorate_model::mesh::{MachineAddresses, MeshKey, MeshPeer, links_fingerprint};
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
-
-fn resources_at<'a>(
-    observed: &'a mut Observation,
-    provider: &str,
-) -> &'a mut Vec<ProviderResource> {
-    let list = observed.providers.get_mut(provider).unwrap();
-    list.as_mut().unwrap()
-}
 
 /// Applies a successful step to the observation.
 pub(super) fn execute_step(step: &Step, desired: &Desired, observed: &mut Observation) {
@@ -34,16 +27,10 @@ pub(super) fn execute_step(step: &Step, desired: &Desired, observed: &mut Observ
             list.retain(|other| other.id != step.resource);
             let number = list.len() as u8 + 1 + name.len() as u8 * 16;
             list.push(ProviderResource {
-                id: step.resource.clone(),
-                kind: step.kind,
                 provider_id: step.resource.to_string(),
                 fingerprint,
-                state: MachineState::Running,
                 address: Some([198, 51, name.as_bytes()[0], number].into()),
-                private: None,
-                powered_off: false,
-                host_key: None,
-                fields: std::collections::BTreeMap::new(),
+                ..provider_resource(step.resource.clone(), step.kind)
             });
         }
         (Verb::Start, AdapterId::Provider(name)) => start(observed, name, &machine, desired),
@@ -89,12 +76,8 @@ fn start(observed: &mut Observation, provider: &str, machine: &ResourceId, desir
     observed.machines.remove(machine);
     let own = desired.resources().filter(|it| it.id.machine() == *machine);
     for resource in own.filter(|it| it.spec.kind().on_machine().is_some()) {
-        install(
-            observed,
-            machine,
-            resource.spec.kind(),
-            resource.spec.fingerprint(),
-        );
+        let spec = &resource.spec;
+        install(observed, machine, spec.kind(), spec.fingerprint());
     }
     relink(desired, observed);
     if let Some(Ok(cluster)) = &mut observed.cluster {
@@ -134,30 +117,20 @@ fn install(observed: &mut Observation, machine: &ResourceId, kind: Kind, fingerp
 }
 
 fn join(observed: &mut Observation, machine: &ResourceId, control_plane: bool) {
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let cluster = view(observed);
     if cluster.nodes.iter().any(|node| node.machine == *machine) {
         return;
     }
     cluster.nodes.push(NodeView {
-        machine: machine.clone(),
-        ready: true,
-        schedulable: true,
-        drained: false,
         control_plane,
-        version: String::new(),
-        pods: 0,
-        load_permille: 0,
-        budgets: Vec::new(),
-        missing: Default::default(),
-        evicting_taints: Vec::new(),
+        ..ready_node(machine.clone())
     });
 }
 
 fn set_desired_version(observed: &mut Observation, machine: &ResourceId, desired: &Desired) {
     let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref();
     let version = format!("v{}", kubernetes.expect("a node of Kubernetes").version);
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    let nodes = cluster.nodes.iter_mut();
+    let nodes = view(observed).nodes.iter_mut();
     nodes
         .filter(|node| node.machine == *machine)
         .for_each(|node| node.version.clone_from(&version));
@@ -166,11 +139,8 @@ fn set_desired_version(observed: &mut Observation, machine: &ResourceId, desired
 fn execute_in_cluster(verb: Verb, step: &Step, desired: &Desired, observed: &mut Observation) {
     let machine = step.resource.machine();
     let fingerprint = |name: &str| {
-        desired
-            .get(&machine.child(name))
-            .unwrap()
-            .spec
-            .fingerprint()
+        let resource = desired.get(&machine.child(name)).unwrap();
+        resource.spec.fingerprint()
     };
     match (verb, step.kind) {
         (Verb::Init, _) => {
@@ -184,12 +154,8 @@ fn execute_in_cluster(verb: Verb, step: &Step, desired: &Desired, observed: &mut
             install(observed, &machine, Kind::EtcdMember, fingerprint("etcd"));
         }
         (Verb::Create | Verb::Update, Kind::ControlPlane) => {
-            install(
-                observed,
-                &machine,
-                Kind::ControlPlane,
-                fingerprint("control-plane"),
-            );
+            let installed = fingerprint("control-plane");
+            install(observed, &machine, Kind::ControlPlane, installed);
             join(observed, &machine, true);
             set_desired_version(observed, &machine, desired);
         }
@@ -198,21 +164,17 @@ fn execute_in_cluster(verb: Verb, step: &Step, desired: &Desired, observed: &mut
         }
         (Verb::Create | Verb::Update, Kind::StoragePool) => {
             let fingerprint = step.desired.as_ref().unwrap().spec.fingerprint();
-            observed.cluster.as_mut().unwrap().as_mut().unwrap().storage = Some(fingerprint);
+            view(observed).storage = Some(fingerprint);
         }
         (Verb::Delete, Kind::Worker | Kind::ControlPlane) => {
-            let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-            cluster.nodes.retain(|node| node.machine != machine);
+            view(observed).nodes.retain(|node| node.machine != machine);
         }
         _ => {
             if verb == Verb::AddLearner {
                 install(observed, &machine, Kind::EtcdMember, fingerprint("etcd"));
             }
             if let Some(change) = &step.change {
-                apply_change(
-                    change,
-                    &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().members,
-                );
+                apply_change(change, &mut view(observed).members);
             }
         }
     }

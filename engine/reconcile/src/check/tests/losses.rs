@@ -8,39 +8,18 @@ fn plan_removes_a_lost_member_before_its_replacement() {
     let desired = desired(&manifest);
     let mut observed = built_cluster(&manifest);
     let lost = ResourceId::new("shop/control-gcp/1");
+    resources_at(&mut observed, "gcp").retain(|m| m.id != lost);
     observed
-        .providers
-        .get_mut("gcp")
-        .unwrap()
-        .as_mut()
-        .unwrap()
-        .retain(|m| m.id != lost);
-    observed.machines.insert(
-        lost.clone(),
-        Err(quorate_model::call::ApiError::new(
-            quorate_model::call::ErrorClass::Retryable,
-            "no ssh",
-        )),
-    );
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster
-        .members
-        .iter_mut()
-        .filter(|m| m.machine == lost)
-        .for_each(|m| m.healthy = false);
-    cluster
-        .nodes
-        .iter_mut()
-        .filter(|n| n.machine == lost)
-        .for_each(|n| n.ready = false);
+        .machines
+        .insert(lost.clone(), Err(retryable("no ssh")));
+    for member in &mut view(&mut observed).members {
+        member.healthy &= member.machine != lost;
+    }
+    for node in &mut view(&mut observed).nodes {
+        node.ready &= node.machine != lost;
+    }
     let plan = run(&desired, &mut observed);
-    let titles = titles(&plan);
-    let at = |title: &str| {
-        titles
-            .iter()
-            .position(|t| t == title)
-            .unwrap_or_else(|| panic!("{title}: {titles:#?}"))
-    };
+    let at = |title: &str| at(&plan, title);
     assert!(at("remove-member shop/control-gcp/1/etcd") < at("create shop/control-gcp/1"));
     assert!(at("create shop/control-gcp/1") < at("add-learner shop/control-gcp/1/etcd"));
     assert_eq!(
@@ -51,25 +30,18 @@ fn plan_removes_a_lost_member_before_its_replacement() {
 
 #[test]
 fn plan_blocks_control_planes_while_a_member_is_unhealthy() {
-    let old = three_clouds();
-    let mut observed = built_cluster(&old);
-    let mut manifest = Manifest::clone(&old);
+    let mut manifest = three_clouds();
+    let mut observed = built_cluster(&manifest);
     let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
     kubernetes.cert_sans.push("kube.example.com".to_owned());
-    let manifest = Arc::new(manifest);
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.members[1].healthy = false;
+    view(&mut observed).members[1].healthy = false;
     let plan = plan(&desired(&manifest), &observed);
     let touched = plan
         .steps
         .iter()
         .any(|step| step.kind == Kind::ControlPlane);
     assert!(!touched, "{:#?}", titles(&plan));
-    assert!(
-        plan.blocked
-            .iter()
-            .any(|blocked| blocked.reason.contains("healthy"))
-    );
+    assert_blocks_with(&plan, "healthy");
 }
 
 #[test]
@@ -77,34 +49,20 @@ fn plan_blocks_resources_of_an_unreachable_provider() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
     let mut observed = built_cluster(&manifest);
-    let error =
-        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "503");
-    observed
-        .providers
-        .insert("aws".to_owned(), Err(error.clone()));
-    let machines: Vec<_> = observed
-        .machines
-        .keys()
-        .filter(|id| id.as_str().contains("aws"))
-        .cloned()
-        .collect();
+    break_provider(&mut observed, "aws");
     assert_eq!(
-        titles(&plan(&desired, &observed)),
-        Vec::<String>::new(),
+        remaining(&desired, &observed),
+        [""; 0],
         "its machines still answer"
     );
-    for machine in machines {
-        observed.machines.insert(machine, Err(error.clone()));
+    for (machine, report) in &mut observed.machines {
+        if machine.as_str().contains("aws") {
+            *report = Err(retryable("503"));
+        }
     }
     let plan = plan(&desired, &observed);
-    assert_eq!(titles(&plan), Vec::<String>::new());
-    assert!(
-        plan.blocked
-            .iter()
-            .any(|blocked| blocked.reason.contains("the API of aws")),
-        "{:?}",
-        plan.blocked
-    );
+    assert_eq!(titles(&plan), [""; 0]);
+    assert_blocks_with(&plan, "the API of aws");
 }
 
 #[test]
@@ -112,7 +70,7 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
     let mut observed = built_cluster(&manifest);
-    let list = observed.providers.get_mut("htz").unwrap().as_mut().unwrap();
+    let list = resources_at(&mut observed, "htz");
     let machine = list.iter().find(|observed| observed.kind == Kind::Machine);
     let mut stray = machine.expect("it was built").clone();
     stray.id = ResourceId::new("shop/workers-htz/99");
@@ -123,30 +81,21 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     };
     let leaves = plan(&desired, &observed);
     assert_eq!(link_updates(&leaves), desired.topology.nodes.len());
-    observed.cluster = Some(Err(quorate_model::call::ApiError::new(
-        quorate_model::call::ErrorClass::Retryable,
-        "refused",
-    )));
+    observed.cluster = Some(Err(retryable("refused")));
     let stays = plan(&desired, &observed);
     assert_eq!(
         titles(&stays),
         [""; 0],
         "such a plan would be complete at once, again and again"
     );
-    assert!(
-        stays
-            .blocked
-            .iter()
-            .any(|blocked| blocked.resource == stray.id)
-    );
+    assert!(stays.blocked.iter().any(|it| it.resource == stray.id));
 }
 
 #[test]
 fn unreachable_control_plane_keeps_its_data_while_the_cluster_is_down() {
     let manifest = three_clouds();
     let mut observed = built_cluster(&manifest);
-    let error =
-        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no answer");
+    let error = retryable("no answer");
     let unreachable = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
     for machine in &unreachable {
         observed
@@ -161,11 +110,7 @@ fn unreachable_control_plane_keeps_its_data_while_the_cluster_is_down() {
     let plan = plan(&desired(&manifest), &observed);
     let deletes = |machine: &ResourceId| titles(&plan).contains(&format!("delete {machine}"));
     assert_eq!(unreachable.each_ref().map(deletes), [false, true]);
-    assert!(
-        plan.blocked
-            .iter()
-            .any(|blocked| blocked.resource == unreachable[0])
-    );
+    assert!(plan.blocked.iter().any(|it| it.resource == unreachable[0]));
 }
 
 #[test]
@@ -173,7 +118,7 @@ fn member_of_a_machine_that_was_created_again_is_replaced() {
     let manifest = three_clouds();
     let mut observed = built_cluster(&manifest);
     let new = ResourceId::new("shop/control-gcp/1");
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let cluster = view(&mut observed);
     for member in &mut cluster.members {
         member.healthy = member.machine != new;
         member.leader = member.machine.as_str() == "shop/control-htz/1";
@@ -184,7 +129,7 @@ fn member_of_a_machine_that_was_created_again_is_replaced() {
         titles
     };
     assert_eq!(changes(&observed), [""; 0], "with its data it may return");
-    let report = observed.machines.get_mut(&new).unwrap().as_mut().unwrap();
+    let report = report_of(&mut observed, &new);
     let installed = &mut report.installed;
     installed.retain(|(kind, _)| !matches!(kind, Kind::EtcdMember | Kind::ControlPlane));
     let verbs = ["remove-member", "add-learner", "promote"];
@@ -193,14 +138,13 @@ fn member_of_a_machine_that_was_created_again_is_replaced() {
         verbs.map(|verb| format!("{verb} {new}/etcd"))
     );
     let mut learning = observed.clone();
-    let cluster = learning.cluster.as_mut().unwrap().as_mut().unwrap();
+    let cluster = view(&mut learning);
     for member in &mut cluster.members {
         member.learner = member.machine == new;
     }
     assert_eq!(changes(&learning), changes(&observed), "so is a learner");
     // Without a quorum nothing is installed on the machine, so the next plan still sees that it is new.
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    for member in &mut cluster.members {
+    for member in &mut view(&mut observed).members {
         member.healthy = member.leader;
     }
     assert_eq!(titles(&plan(&desired(&manifest), &observed)), [""; 0]);

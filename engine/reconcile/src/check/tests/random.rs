@@ -1,14 +1,15 @@
 //! Property tests with random clusters, losses and step orders: every plan passes the check, and leaves the cluster in
 //! its desired state.
 
-use super::{THREE_CLOUDS, desired, empty, execute_step, titles};
+use super::{empty, execute_step};
 use crate::check::check;
 use crate::plan::{Plan, plan};
 use crate::quorum::{FailureTolerance, Policy};
+use crate::tests::{desired, retryable, three_clouds, titles};
 use proptest::prelude::*;
 use quorate_manifest::manifest::{self, Manifest, Role};
 use quorate_manifest::quorum::quorum;
-use quorate_model::call::{ApiError, ErrorClass, MachineState};
+use quorate_model::call::MachineState;
 use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::graph::Desired;
 use quorate_model::observation::{Observation, Revival};
@@ -16,7 +17,6 @@ use quorate_model::random::Seed;
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::sync::Arc;
 
 /// Providers of the random clusters: name, type, region, machine type.
 const LOCATIONS: [[&str; 4]; 4] = [
@@ -55,15 +55,13 @@ fn shapes() -> impl Strategy<Value = Shape> {
 }
 
 impl Shape {
-    fn manifest(&self) -> Arc<Manifest> {
+    fn manifest(&self) -> Manifest {
         let text = self.text();
         let loaded = manifest::load(text.as_bytes(), None);
         let found = loaded.diagnostics;
-        Arc::new(
-            loaded
-                .manifest
-                .unwrap_or_else(|| panic!("{found:#?}\n{text}")),
-        )
+        loaded
+            .manifest
+            .unwrap_or_else(|| panic!("{found:#?}\n{text}"))
     }
 
     fn text(&self) -> String {
@@ -122,7 +120,7 @@ impl Shape {
 }
 
 /// The policy that an engine would use.
-fn policy(manifest: &Arc<Manifest>, observed: &Observation) -> Policy {
+fn policy(manifest: &Manifest, observed: &Observation) -> Policy {
     let declared = desired(manifest)
         .topology
         .with_role(Role::ControlPlane)
@@ -174,7 +172,7 @@ fn execute_shuffled(
 
 /// Makes a plan, checks it, and executes it in a random order.
 fn round(
-    manifest: &Arc<Manifest>,
+    manifest: &Manifest,
     observed: &mut Observation,
     version: EtcdVersion,
     seed: u64,
@@ -188,7 +186,7 @@ fn round(
 }
 
 /// Asserts that nothing is left to do, and that exactly the desired resources exist.
-fn assert_converged(manifest: &Arc<Manifest>, observed: &Observation) -> Result<(), TestCaseError> {
+fn assert_converged(manifest: &Manifest, observed: &Observation) -> Result<(), TestCaseError> {
     let desired = desired(manifest);
     let left = plan(&desired, observed);
     prop_assert_eq!(titles(&left), Vec::<String>::new());
@@ -231,7 +229,7 @@ fn lose(observed: &mut Observation, machine: &ResourceId, how: u8) {
             .revivals
             .insert(machine.clone(), Revival::Failed);
     }
-    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    let unreachable = retryable("no ssh");
     observed.machines.insert(machine.clone(), Err(unreachable));
     let Some(Ok(cluster)) = &mut observed.cluster else {
         return;
@@ -260,7 +258,7 @@ fn elect(observed: &mut Observation) {
     };
     let tolerance = FailureTolerance::of(&cluster.members);
     if tolerance.healthy < quorum(tolerance.voters) {
-        observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+        observed.cluster = Some(Err(retryable("no leader")));
         return;
     }
     if !cluster.members.iter().any(|member| member.leader) {
@@ -367,8 +365,7 @@ proptest! {
 
 #[test]
 fn random_manifests_are_valid() {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    let real = desired(&Arc::new(loaded.manifest.expect("it is sound")));
+    let real = desired(&three_clouds());
     let kinds = |desired: &Desired| -> BTreeSet<Kind> {
         desired.resources().map(|r| r.spec.kind()).collect()
     };

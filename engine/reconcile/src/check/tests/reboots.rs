@@ -4,14 +4,9 @@ use super::*;
 use quorate_manifest::manifest::{Maintenance, MaintenanceWindow, SystemUpdates};
 use quorate_model::call::MaintenanceReport;
 
-fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
-    let found = check(plan, observed, VERSION, &POLICY);
-    found.into_iter().map(|problem| problem.text).collect()
-}
-
 #[test]
 fn reboot_needs_a_drain_and_the_quorum_guard() {
-    let mut manifest = Manifest::clone(&three_clouds());
+    let mut manifest = three_clouds();
     manifest.spec.maintenance = Some(Maintenance {
         window: MaintenanceWindow {
             days: Vec::new(),
@@ -21,11 +16,9 @@ fn reboot_needs_a_drain_and_the_quorum_guard() {
         },
         updates: SystemUpdates::None,
     });
-    let manifest = Arc::new(manifest);
     let mut observed = built_cluster(&manifest);
     let machine = observed.cluster().unwrap().members[0].machine.clone();
-    let report = observed.machines.get_mut(&machine).unwrap();
-    report.as_mut().unwrap().maintenance = Some(MaintenanceReport {
+    report_of(&mut observed, &machine).maintenance = Some(MaintenanceReport {
         reboot: true,
         ..MaintenanceReport::default()
     });

@@ -1,23 +1,17 @@
 //! Tests that the check reports unsafe certificate renewals.
 
 use super::*;
-use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass};
+use quorate_model::call::{CertificateAge, CertificateReport};
 
 /// A built cluster whose control planes have certificates of this age.
-fn cluster_with_age(manifest: &Arc<Manifest>, age: CertificateAge) -> Observation {
+fn cluster_with_age(manifest: &Manifest, age: CertificateAge) -> Observation {
     let mut observed = built_cluster(manifest);
     let members = observed.cluster().unwrap().members.clone();
     for member in members {
-        let report = observed.machines.get_mut(&member.machine).unwrap();
         let certificates = CertificateReport { expires_s: 1, age };
-        report.as_mut().unwrap().certificates = Some(certificates);
+        report_of(&mut observed, &member.machine).certificates = Some(certificates);
     }
     observed
-}
-
-fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
-    let found = check(plan, observed, VERSION, &POLICY);
-    found.into_iter().map(|problem| problem.text).collect()
 }
 
 fn renewals(plan: &mut Plan) -> impl Iterator<Item = &mut Step> {
@@ -32,7 +26,7 @@ fn valid_certificates_are_renewed_only_while_the_cluster_responds() {
     let mut plan = plan(&desired(&manifest), &observed);
     assert_eq!(problems(&plan, &observed), [""; 0]);
     assert_eq!(renewals(&mut plan).count(), 3);
-    let error = ApiError::new(ErrorClass::Retryable, "no API server answers");
+    let error = retryable("no API server answers");
     observed.cluster = Some(Err(error));
     let found = problems(&plan, &observed);
     let named = found.iter().filter(|found| found.contains("still work"));
@@ -43,7 +37,7 @@ fn valid_certificates_are_renewed_only_while_the_cluster_responds() {
 fn renewals_run_one_at_a_time() {
     let manifest = three_clouds();
     let mut observed = cluster_with_age(&manifest, CertificateAge::Expired);
-    let error = ApiError::new(ErrorClass::Retryable, "certificate has expired");
+    let error = retryable("certificate has expired");
     observed.cluster = Some(Err(error));
     let mut plan = plan(&desired(&manifest), &observed);
     assert_eq!(renewals(&mut plan).count(), 3);

@@ -6,29 +6,24 @@ use quorate_manifest::manifest::Role;
 
 /// Returns the plan that replaces all provider-created machines with these roles, and the observation before it.
 fn replacement(roles: &[Role]) -> (Plan, Observation) {
-    let mut old = Manifest::clone(&three_clouds());
+    let mut old = three_clouds();
     old.spec.node_pools.retain(|pool| pool.hosts.is_empty());
     (old.spec.storage, old.spec.workloads) = (None, Vec::new());
     let mut new = old.clone();
-    let mut observed = Observation::as_desired(&desired(&Arc::new(old)));
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.nodes.iter_mut().for_each(|node| node.pods = 1);
+    let mut observed = built(&old);
+    for node in &mut view(&mut observed).nodes {
+        node.pods = 1;
+    }
     for pool in &mut new.spec.node_pools {
         if roles.iter().any(|role| pool.roles.contains(role)) {
             pool.image = Some("newer".to_owned());
         }
     }
-    let preview = Preview::of(&Arc::new(new), &observed).unwrap();
-    assert_eq!(preview.problems, []);
-    (preview.plan, observed)
+    (planned(&new, &observed), observed)
 }
 
 fn assert_problem(plan: &Plan, observed: &Observation, text: &str) {
-    let problems = check(plan, observed, VERSION, &POLICY);
-    assert!(
-        problems.iter().any(|it| it.text.contains(text)),
-        "{text}: {problems:#?}"
-    );
+    assert_contains(&problems(plan, observed).join("\n"), text);
 }
 
 /// Returns a copy of the plan in which steps with this verb and kind run even if their dependencies fail.
@@ -50,9 +45,7 @@ fn proxy_needs_an_api_server_in_each_state() {
     let hasty = ignoring_failures(&plan, Verb::MoveLeader, Kind::EtcdMember);
     assert_problem(&hasty, &observed, "takes the last API server away");
 
-    observed
-        .machines
-        .remove(&ResourceId::new("shop/workers-htz/1"));
+    observed.machines.remove(&id("workers-htz/1"));
     assert_problem(
         &plan,
         &observed,
@@ -79,11 +72,11 @@ fn dns_record_needs_a_load_balancer() {
 #[test]
 fn upgrade_may_not_drain_all_workers_at_once() {
     let old = three_clouds();
-    let mut new = Manifest::clone(&old);
-    new.spec.kubernetes.as_mut().unwrap().version = "1.35.3".to_owned();
-    let mut observed = Observation::as_desired(&desired(&old));
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.nodes.iter_mut().for_each(|node| node.pods = 1);
+    let new = with_version(&old, "1.35.3");
+    let mut observed = built(&old);
+    for node in &mut view(&mut observed).nodes {
+        node.pods = 1;
+    }
     let plan = Preview::of(&Arc::new(new), &observed).unwrap().plan;
     assert_eq!(check(&plan, &observed, VERSION, &POLICY), []);
     let hasty = ignoring_failures(&plan, Verb::Drain, Kind::Worker);

@@ -3,11 +3,12 @@
 use super::*;
 use crate::engine::resolve_desired;
 use quorate_manifest::manifest::Role;
+use quorate_model::topology::TopologyInputs;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The desired resources for an observation. Mesh addresses are kept, as in the journal.
 fn desired_with_surge(
-    manifest: &Arc<Manifest>,
+    manifest: &Manifest,
     observed: &Observation,
     addresses: &mut KeptAddresses,
 ) -> Desired {
@@ -15,7 +16,7 @@ fn desired_with_surge(
         addresses: addresses.clone(),
         ..TopologyInputs::default()
     };
-    let desired = resolve_desired(manifest, inputs, observed).unwrap();
+    let desired = resolve_desired(&Arc::new(manifest.clone()), inputs, observed).unwrap();
     let nodes = desired.topology.nodes.iter();
     addresses.extend(nodes.map(|node| (node.id.clone(), node.mesh_address)));
     desired
@@ -24,10 +25,10 @@ fn desired_with_surge(
 type KeptAddresses = BTreeMap<ResourceId, std::net::Ipv4Addr>;
 
 /// The same cluster one minor version later, with this `maxSurge`.
-fn upgraded(old: &Arc<Manifest>, surge: u32) -> Arc<Manifest> {
-    let mut new = Manifest::clone(&with_version(old, "1.36.0"));
-    new.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = surge;
-    Arc::new(new)
+fn upgraded(old: &Manifest, surge: u32) -> Manifest {
+    let mut new = with_version(old, "1.36.0");
+    kubernetes(&mut new).upgrade.max_surge = surge;
+    new
 }
 
 fn surge_pools(manifest: &Manifest) -> BTreeSet<&str> {
@@ -50,7 +51,7 @@ fn surge_nodes_exist_only_during_an_upgrade() {
     let mut addresses = KeptAddresses::new();
     let mut observed = built_cluster(&old);
     let before = desired_with_surge(&old, &observed, &mut addresses);
-    assert_eq!(titles(&plan_of(&before, &observed)), Vec::<String>::new());
+    assert_eq!(remaining(&before, &observed), [""; 0]);
 
     let new = upgraded(&old, 1);
     let pools = surge_pools(&new);
@@ -63,11 +64,11 @@ fn surge_nodes_exist_only_during_an_upgrade() {
     let plan = run(&more, &mut observed);
     for drain in plan.steps.iter().filter(|step| step.verb == Verb::Drain) {
         let pool = pool_of(&drain.resource);
-        let frees_capacity = |at: &u32| {
+        let creates_surge_node = |at: &u32| {
             let step = &plan.steps[*at as usize];
             step.verb == Verb::Create && extra.contains(&step.resource.machine())
         };
-        let waits = drain.after.iter().any(frees_capacity);
+        let waits = drain.after.iter().any(creates_surge_node);
         assert_eq!(waits, pools.contains(pool), "{}", drain.resource);
     }
 
@@ -78,7 +79,7 @@ fn surge_nodes_exist_only_during_an_upgrade() {
     let left = plan.steps.iter().filter(|step| step.kind == Kind::Machine);
     let left: BTreeSet<_> = left.map(|step| &step.resource).collect();
     assert_eq!(left, extra, "{:#?}", titles(&plan));
-    assert_eq!(titles(&plan_of(&after, &observed)), Vec::<String>::new());
+    assert_eq!(remaining(&after, &observed), [""; 0]);
 }
 
 #[test]
@@ -91,7 +92,7 @@ fn interrupted_upgrade_keeps_its_surge_nodes() {
     let more = desired_with_surge(&new, &observed, &mut addresses);
     run(&more, &mut observed);
     // One node still has the old version: its pool keeps its surge node.
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let cluster = view(&mut observed);
     let late = cluster.nodes.iter_mut().find(|node| {
         let pool = pool_of(&node.machine);
         surge_pools(&new).contains(pool)
@@ -111,32 +112,18 @@ fn interrupted_upgrade_keeps_its_surge_nodes() {
     );
 
     // An upgrade that is refused adds and removes no surge nodes.
-    let mut far = Manifest::clone(&new);
-    far.spec.kubernetes.as_mut().unwrap().version = "1.39.0".to_owned();
-    let far = Arc::new(far);
-    assert_eq!(
-        machines(&desired_with_surge(&far, &observed, &mut addresses)),
-        machines(&more)
-    );
-    assert_eq!(
-        machines(&desired_with_surge(
-            &far,
-            &built_cluster(&old),
-            &mut addresses
-        )),
-        machines(&desired_with_surge(
-            &old,
-            &built_cluster(&old),
-            &mut addresses
-        ))
-    );
+    let far = with_version(&new, "1.39.0");
+    let refused = desired_with_surge(&far, &observed, &mut addresses);
+    assert_eq!(machines(&refused), machines(&more));
+    let untouched = built_cluster(&old);
+    let refused = desired_with_surge(&far, &untouched, &mut addresses);
+    let normal = desired_with_surge(&old, &untouched, &mut addresses);
+    assert_eq!(machines(&refused), machines(&normal));
 
     // While the cluster is unreachable, no surge node is added or removed.
-    let view = observed.cluster.take();
+    observed.cluster = None;
     let blind = desired_with_surge(&new, &observed, &mut addresses);
     assert_eq!(machines(&blind), machines(&more));
-    observed.cluster = view;
-    let untouched = built_cluster(&old);
     let mut blind = untouched.clone();
     blind.cluster = None;
     assert_eq!(

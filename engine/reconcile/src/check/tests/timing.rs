@@ -6,11 +6,11 @@ use quorate_model::catalog::{COLUMNS, read_distances};
 use quorate_model::resource::ResourceSpec;
 
 /// Returns the manifest with a measured round-trip time between two of its control plane nodes.
-fn with_round_trip(manifest: &Arc<Manifest>, ms: u32) -> Arc<Manifest> {
+fn with_round_trip(manifest: &Manifest, ms: u32) -> Manifest {
     let row = format!("hetzner,fsn1,aws,eu-central-1,{ms},0.2,p50,2026-11-22,measured,measured");
-    let mut manifest = Manifest::clone(manifest);
+    let mut manifest = manifest.clone();
     manifest.spec.distances = read_distances(&format!("{COLUMNS}\n{row}\n")).unwrap();
-    Arc::new(manifest)
+    manifest
 }
 
 #[test]
@@ -21,7 +21,7 @@ fn longer_round_trip_updates_etcd_members_one_by_one() {
         let same = plan(&desired(&with_round_trip(&old, ms)), &observed);
         assert_eq!(
             titles(&same),
-            Vec::<String>::new(),
+            [""; 0],
             "{ms} ms: the defaults are good enough"
         );
     }
@@ -49,18 +49,14 @@ fn longer_round_trip_updates_etcd_members_one_by_one() {
         assert!(step.after.contains(&pair[0]), "{:#?}", titles(&plan));
         assert!(matches!(step.change, Some(MemberChange::Restart(_))));
     }
-    assert_eq!(
-        titles(&plan_of(&desired(&far), &observed)),
-        Vec::<String>::new()
-    );
+    assert_eq!(remaining(&desired(&far), &observed), [""; 0]);
 }
 
 #[test]
 fn joined_worker_is_blocked_with_the_right_reason() {
     let manifest = three_clouds();
     let mut observed = built_cluster(&manifest);
-    let error =
-        quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no leader");
+    let error = retryable("no leader");
     observed.cluster = Some(Err(error));
     let reasons = |observed: &Observation| -> Vec<_> {
         let plan = plan(&desired(&manifest), observed);
@@ -68,11 +64,7 @@ fn joined_worker_is_blocked_with_the_right_reason() {
         let workers = workers.filter(|blocked| blocked.resource.as_str().ends_with("/worker"));
         workers.map(|blocked| blocked.reason.clone()).collect()
     };
-    assert_eq!(
-        reasons(&observed),
-        Vec::<String>::new(),
-        "they are as desired"
-    );
+    assert_eq!(reasons(&observed), [""; 0], "they are as desired");
     for host in observed.machines.values_mut().flatten() {
         for (kind, fingerprint) in &mut host.installed {
             if *kind == Kind::Worker {

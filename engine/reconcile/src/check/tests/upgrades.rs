@@ -33,10 +33,8 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
         control_planes.iter().all(guarded),
         "the quorum guard is asked for each"
     );
-    let (drains, workers) = (
-        find(Verb::Drain, Kind::Worker),
-        find(Verb::Update, Kind::Worker),
-    );
+    let drains = find(Verb::Drain, Kind::Worker);
+    let workers = find(Verb::Update, Kind::Worker);
     assert_eq!(drains.len(), workers.len());
     assert!(drains.iter().all(|at| later(*at, control_planes[2])));
     assert!(
@@ -45,19 +43,12 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
             .all(|at| drains.iter().any(|drain| later(*at, *drain))),
         "workers are drained before their upgrade"
     );
-    assert_eq!(
-        titles(&plan_of(&desired(&new), &observed)),
-        Vec::<String>::new()
-    );
+    assert_eq!(remaining(&desired(&new), &observed), [""; 0]);
     // A version that is too far ahead, or older, is refused with a reason.
     for version in [format!("{major}.{}.0", minor + 3), version] {
-        let plan = plan_of(&desired(&with_version(&old, &version)), &observed);
-        assert_eq!(titles(&plan), Vec::<String>::new(), "{version}");
-        assert!(
-            plan.blocked
-                .iter()
-                .any(|blocked| blocked.reason.contains("the control plane runs"))
-        );
+        let plan = super::plan(&desired(&with_version(&old, &version)), &observed);
+        assert_eq!(titles(&plan), [""; 0], "{version}");
+        assert_blocks_with(&plan, "the control plane runs");
     }
 }
 
@@ -90,36 +81,30 @@ fn control_plane_node_that_lost_its_member_is_drained_before_it_joins_with_a_new
     for step in whole.steps.iter().take_while(|step| step.resource != own) {
         execute_step(step, &new, &mut observed);
         let mut returned = observed.clone();
-        let members = &mut returned.cluster.as_mut().unwrap().as_mut().unwrap().members;
+        let members = &mut view(&mut returned).members;
         members.retain(|member| member.machine != machine);
         for (at, member) in members.iter_mut().enumerate() {
             member.leader = at == 0;
         }
         let plan = run(&new, &mut returned);
-        let at = |title: String| titles(&plan).iter().position(|it| *it == title).unwrap();
+        let at = |title: String| at(&plan, &title);
         let join = &plan.steps[at(format!("add-learner {machine}/etcd"))];
         assert!(join.after.contains(&(at(format!("drain {own}")) as u32)));
-        assert_eq!(titles(&plan_of(&new, &returned)), [""; 0]);
+        assert_eq!(remaining(&new, &returned), [""; 0]);
     }
 }
 
 #[test]
 fn control_plane_node_that_lost_its_member_does_not_join_with_a_blocked_taint() {
     let mut observed = built_cluster(&three_clouds());
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster
-        .members
-        .retain(|it| it.machine.pool() != "control-gcp");
-    let mut new = Manifest::clone(&three_clouds());
+    let members = &mut view(&mut observed).members;
+    members.retain(|it| it.machine.pool() != "control-gcp");
+    let mut new = three_clouds();
     let mut pools = new.spec.node_pools.iter_mut();
     let pool = pools.find(|pool| pool.name == "control-gcp").unwrap();
     pool.taints = serde_json::from_str(r#"[{"key": "own", "effect": "NoExecute"}]"#).unwrap();
     // The observation has no pods, which blocks the taint.
-    let plan = run(&desired(&Arc::new(new)), &mut observed);
+    let plan = run(&desired(&new), &mut observed);
     assert!(plan.steps.iter().all(|it| it.verb != Verb::AddLearner));
-    assert!(
-        plan.blocked
-            .iter()
-            .any(|it| it.reason.contains("is blocked"))
-    );
+    assert_blocks_with(&plan, "is blocked");
 }

@@ -1,20 +1,15 @@
 //! A manifest that renames a cluster, a node pool or a DNS provider is refused.
 
-use super::*;
 use crate::engine::Preview;
-use crate::plan::Step;
+use crate::tests::{assert_contains, at, built};
 use quorate_fixtures::manifest;
 use quorate_manifest::manifest::{Manifest, NodePool};
-use quorate_model::graph::Desired;
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 fn preview(running: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
-    let topology = Topology::resolve(&Arc::new(running.clone()), &TopologyInputs::default());
-    let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
     let mut desired = running.clone();
     change(&mut desired);
-    Preview::of(&Arc::new(desired), &observed).unwrap()
+    Preview::of(&Arc::new(desired), &built(running)).unwrap()
 }
 
 fn cluster() -> Manifest {
@@ -42,10 +37,7 @@ fn renamed_cluster_and_pools_are_refused_with_their_previous_name() {
     ] {
         assert_eq!(refused.plan.steps, []);
         let fix = refused.refused[0].fix();
-        assert!(
-            fix.contains(&format!("`previousName: {previous}`")),
-            "{fix}"
-        );
+        assert_contains(&fix, &format!("`previousName: {previous}`"));
     }
 }
 
@@ -64,10 +56,6 @@ fn pool_is_replaced_if_the_manifest_says_so() {
     ];
     for change in changes {
         let plan = preview(&cluster(), |it| change(&mut it.spec.node_pools)).plan;
-        let titles: Vec<_> = plan.steps.iter().map(Step::title).collect();
-        assert!(
-            titles.contains(&"delete shop/w/2".to_owned()),
-            "{titles:#?}"
-        );
+        at(&plan, "delete shop/w/2");
     }
 }

@@ -39,13 +39,10 @@ pub(super) fn note_missing_routes(peers: &PeerTable, observed: &mut Observation)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tests::{built, id};
     use quorate_fixtures::manifest;
-    use quorate_model::graph::Desired;
     use quorate_model::mesh::MeshPeer;
-    use quorate_model::resource::ResourceId;
-    use quorate_model::topology::{Topology, TopologyInputs};
     use std::net::Ipv4Addr;
-    use std::sync::Arc;
 
     /// Returns the pools whose repair is blocked if the machines of these pools are unreachable.
     fn blocked(unreachable: &[&str], has_cluster: bool) -> Vec<String> {
@@ -55,8 +52,7 @@ mod tests {
             ("lb-b", "b", 1, &["load-balancer"]),
             ("w", "b", 1, &["worker"]),
         ];
-        let topology = Topology::resolve(&manifest(&pools), &TopologyInputs::default()).unwrap();
-        let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let mut observed = built(&manifest(&pools));
         let with_addresses = |peer: &MeshPeer| MeshPeer {
             public: peer
                 .public
@@ -64,16 +60,10 @@ mod tests {
             private: Some(Ipv4Addr::new(10, 0, 0, 2)),
             ..peer.clone()
         };
-        let peers: PeerTable = observed
-            .history
-            .peers
-            .values()
-            .map(with_addresses)
-            .collect();
+        let peers = observed.history.peers.values();
+        let peers: PeerTable = peers.map(with_addresses).collect();
         for pool in unreachable {
-            observed
-                .machines
-                .remove(&ResourceId::new(format!("shop/{pool}/1")));
+            observed.machines.remove(&id(&format!("{pool}/1")));
         }
         if !has_cluster {
             observed.cluster = None;

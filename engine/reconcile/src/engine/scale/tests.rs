@@ -4,6 +4,7 @@ mod storage;
 
 use super::shrink::IDLE_BEFORE_REMOVAL;
 use super::*;
+use crate::tests::{break_provider, view};
 use quorate_fixtures::{manifest, with_data};
 use quorate_model::call::{ApiError, BlockingBudget, BudgetCause, ClusterView, ErrorClass};
 use quorate_model::call::{NodePods, PodGroup, PodsView};
@@ -60,7 +61,7 @@ impl Fixture {
             nodes: nodes.collect(),
             ..PodsView::default()
         };
-        observed.cluster.as_mut().unwrap().as_mut().unwrap().pods = Some(Box::new(pods));
+        view(&mut observed).pods = Some(Box::new(pods));
         for pool in &mut manifest.spec.node_pools[1..] {
             pool.autoscale = serde_json::from_value(json!({"min": 0, "max": 5})).unwrap();
         }
@@ -73,7 +74,7 @@ impl Fixture {
     }
 
     fn cluster(&mut self) -> &mut ClusterView {
-        self.observed.cluster.as_mut().unwrap().as_mut().unwrap()
+        view(&mut self.observed)
     }
 
     fn pods(&mut self) -> &mut PodsView {
@@ -199,14 +200,9 @@ fn pod_that_fits_nowhere_buys_nothing_and_is_named() {
 #[test]
 fn pods_of_the_lowest_priority_or_with_unknown_rules_buy_nothing() {
     let mut it = pools(&[("w", 0, json!({}))]);
-    let priority = -11;
-    it.add_pending(
-        1,
-        PodTemplate {
-            priority,
-            ..cores(1.0)
-        },
-    );
+    let mut expendable = cores(1.0);
+    expendable.priority = -11;
+    it.add_pending(1, expendable);
     it.add_pending(1, cores(1.0));
     it.pods().pending[1].unknown_rule = Some("it has resource claims".to_owned());
     assert_eq!(it.round(), [""; 0]);
@@ -239,14 +235,9 @@ fn new_machine_is_in_the_zone_of_the_volume() {
     manifest.spec.node_pools[1].region = Some("eu-central-1".to_owned());
     manifest.spec.node_pools[1].machine_type = Some("m6i.xlarge".to_owned());
     let mut it = Fixture::of(manifest);
-    let volume_affinity = vec![NodeSelector::label(label::ZONE, "eu-central-1c")];
-    it.add_pending(
-        2,
-        PodTemplate {
-            volume_affinity,
-            ..cores(3.0)
-        },
-    );
+    let mut with_volume = cores(3.0);
+    with_volume.volume_affinity = vec![NodeSelector::label(label::ZONE, "eu-central-1c")];
+    it.add_pending(2, with_volume);
     assert_eq!(it.round(), ["w/3", "w/6"]);
 }
 
@@ -263,11 +254,8 @@ fn gpus_are_bought_only_for_pods_that_request_them_or_fit_nowhere_else() {
 
 #[test]
 fn pool_whose_nodes_never_get_their_gpus_does_not_grow_again() {
-    let mut it = pools(&[(
-        "gpu",
-        0,
-        json!({"extendedResources": {"nvidia.com/gpu": 1}}),
-    )]);
+    let gpus = json!({"extendedResources": {"nvidia.com/gpu": 1}});
+    let mut it = pools(&[("gpu", 0, gpus)]);
     let mut trains = cores(1.0);
     trains.requests = trains.requests.with("nvidia.com/gpu", 1);
     it.add_pending(1, trains);
@@ -335,8 +323,7 @@ fn machine_that_is_sold_out_or_never_joins_is_given_up_for_the_next_pool() {
 #[test]
 fn unreachable_provider_keeps_its_machines_and_gets_no_more() {
     let mut it = pools(&[("a", 2, json!({})), ("b", 0, json!({}))]);
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    it.observed.providers.insert("a".to_owned(), Err(error));
+    break_provider(&mut it.observed, "a");
     it.add_pending(3, cores(3.0));
     assert_eq!(it.round(), ["a/1", "a/2", "b/1"]);
 }

@@ -4,15 +4,14 @@ use super::{handle, task};
 use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::seam::{Effect, EngineExit, Event};
+use crate::tests::{built, report_of, view};
 use quorate_fixtures::with_addons;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ClusterView, ErrorClass, Reply, Verb,
 };
-use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -36,8 +35,7 @@ struct AddonWorld {
 impl AddonWorld {
     fn new(mode: Mode, error: ErrorClass) -> Self {
         let manifest = Arc::new(with_addons());
-        let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-        let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+        let observed = built(&manifest);
         let mut engine = Engine::new(task(manifest, mode), &[]);
         engine.journal = reconstruct_journal(&observed);
         let mut world = Self {
@@ -54,7 +52,7 @@ impl AddonWorld {
     }
 
     fn cluster(&mut self) -> &mut ClusterView {
-        self.observed.cluster.as_mut().unwrap().as_mut().unwrap()
+        view(&mut self.observed)
     }
 
     /// Runs for the given number of seconds, or until the engine exits.
@@ -108,8 +106,7 @@ impl AddonWorld {
     }
 
     fn installed(&mut self, machine: &ResourceId) -> &mut Vec<(Kind, u64)> {
-        let report = self.observed.machines.get_mut(machine).unwrap();
-        &mut report.as_mut().unwrap().installed
+        &mut report_of(&mut self.observed, machine).installed
     }
 
     fn calls_for(&self, target: &str) -> usize {

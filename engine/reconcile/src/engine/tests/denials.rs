@@ -1,6 +1,6 @@
 //! Calls that a policy of the account denies.
 
-use super::test_cluster::{TestCluster, manifest};
+use super::test_cluster::{TestCluster, manifest, undone_steps};
 use crate::seam::EngineExit;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
@@ -23,10 +23,7 @@ fn count(calls: &[String], call: &str) -> usize {
 }
 
 fn failures(exit: EngineExit) -> Vec<(String, ErrorClass)> {
-    let EngineExit::Incomplete(undone) = exit else {
-        panic!("the run ended with {exit:?}");
-    };
-    let undone = undone.into_iter();
+    let undone = undone_steps(exit).into_iter();
     undone.map(|(step, error)| (step, error.class)).collect()
 }
 

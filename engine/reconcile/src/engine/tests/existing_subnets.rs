@@ -1,6 +1,6 @@
 //! Regions with existing subnets, and machines without a public address.
 
-use super::test_cluster::{TestCluster, manifest};
+use super::test_cluster::{TestCluster, manifest, undone_steps};
 use crate::engine::Mode;
 use crate::journal::JournalState;
 use crate::seam::EngineExit;
@@ -35,12 +35,6 @@ fn private() -> Arc<Manifest> {
     at_aws(&["subnet-1"], |pool| pool.public_address = Some(false))
 }
 
-fn adopt(cluster: &mut TestCluster, manifest: &Arc<Manifest>) {
-    cluster.journal.truncate(1);
-    let (engine, _) = cluster.run(manifest, Mode::Observe, None);
-    cluster.journal.extend(engine.adopted_entries(Some(1)));
-}
-
 #[test]
 fn region_is_created_emptied_and_destroyed_without_a_network() {
     let empty = at_aws(&["subnet-1"], |pool| pool.count = Some(0));
@@ -64,10 +58,8 @@ fn region_keeps_its_kind_of_network_and_a_second_provider_changes_it() {
         assert_eq!(switched_networks(old, old, &created), []);
         assert_eq!(switched_networks(new, old, &created), []);
 
-        adopt(&mut cluster, new);
-        let EngineExit::Incomplete(undone) = cluster.apply(new) else {
-            panic!("the change is not refused");
-        };
+        cluster.adopt(new, 1);
+        let undone = undone_steps(cluster.apply(new));
         assert!(undone[0].1.detail.contains("add a second provider"));
         assert_eq!(cluster.mutations(), [""; 0]);
 
@@ -77,8 +69,7 @@ fn region_keeps_its_kind_of_network_and_a_second_provider_changes_it() {
         "b".clone_into(&mut moved.spec.node_pools[0].provider);
         moved.spec.providers.push(second);
         assert_eq!(switched_networks(old, &moved, &created), []);
-        let (engine, _) = cluster.run(&Arc::new(moved), Mode::Observe, None);
-        assert_eq!(engine.preview(Mode::Apply).unwrap().refused, []);
+        assert_eq!(cluster.preview(&Arc::new(moved), Mode::Apply).refused, []);
     }
 }
 
@@ -111,7 +102,7 @@ fn other_address_or_boot_setting_replaces_a_machine_after_its_successor_works() 
 fn adopted_private_machine_that_is_being_removed_still_opens_its_own_tunnels() {
     let mut cluster = TestCluster::built(&private());
     let without = at_aws(&["subnet-1"], |pool| pool.count = Some(0));
-    adopt(&mut cluster, &without);
+    cluster.adopt(&without, 1);
     let peers = JournalState::replay(&cluster.journal).peers;
     assert!(peers[&ResourceId::new("shop/w/1")].dial_out);
 }

@@ -33,10 +33,7 @@ fn service_sets_no_first_filter_unless_the_manifest_has_a_firewall() {
         let mut peer = peer.filter(|(kind, _)| *kind == Kind::Peer);
         peer.next().expect("it is a peer").1 = 0;
     }
-    let mut plan = |manifest: &Arc<Manifest>, mode| {
-        let (engine, _) = cluster.run(manifest, Mode::Observe, None);
-        engine.preview(mode).expect("there is room").plan
-    };
+    let mut plan = |manifest: &Arc<Manifest>, mode| cluster.preview(manifest, mode).plan;
     let applied = plan(&plain, Mode::Apply);
     assert_eq!(filters(&applied), [&HostFirewall::Closed; 2]);
     let kept = plan(&plain, KEEP);

@@ -1,42 +1,28 @@
 //! Commands that need the last observation: whether a machine may be forgotten, and whether a provider is
 //! misconfigured.
 
-use super::test_cluster::{TestCluster, manifest};
+use super::test_cluster::{HOSTS, TestCluster, manifest, undone_steps};
 use crate::engine::{Engine, ForgetRefusal, Mode, forget_machine};
 use crate::journal::JournalState;
 use crate::seam::EngineExit;
+use crate::tests::id;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_model::resource::{Kind, ResourceId};
-
-const HOSTS: [&str; 2] = ["203.0.113.11", "203.0.113.12"];
-
-fn id(path: &str) -> ResourceId {
-    ResourceId::new(format!("shop/{path}"))
-}
+use quorate_model::resource::Kind;
 
 #[test]
 fn forget_removes_a_dead_static_host() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     let smaller = manifest(1, &HOSTS[..1]);
     cluster.unreachable_hosts.insert(id("own/2"));
-    let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
-    let EngineExit::Incomplete(undone) = exit else {
-        panic!("the plan waits for it");
-    };
+    let undone = undone_steps(cluster.apply(&smaller));
     assert!(format!("{undone:?}").contains("run `quorate forget`"));
-    let (engine, _) = cluster.run(&smaller, Mode::Observe, None);
-    let entry = forget_machine(
-        engine.journal_state(),
-        engine.observation(),
-        &id("own/2"),
-        "burnt down",
-        5,
-    );
+    let engine = cluster.observe(&smaller);
+    let (journal, observed) = (engine.journal_state(), engine.observation());
+    let entry = forget_machine(journal, observed, &id("own/2"), "burnt down", 5);
     let entry = entry.expect("it is silent");
     cluster.journal.push(entry);
 
-    let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
-    assert_eq!(exit, EngineExit::Converged);
+    assert_eq!(cluster.apply(&smaller), EngineExit::Converged);
     let links = ["update shop/own/1/links", "update shop/w/1/links"];
     assert_eq!(
         cluster.mutations(),
@@ -48,14 +34,13 @@ fn forget_removes_a_dead_static_host() {
     }
     assert_eq!(JournalState::replay(&cluster.journal).peers.len(), 2);
     let before = cluster.journal.len();
-    cluster.run(&smaller, Mode::Apply, None);
+    cluster.apply(&smaller);
     assert_eq!(cluster.journal.len(), before, "it stays forgotten");
 
     // Another host in its place is prepared like a new one.
     cluster.unreachable_hosts.clear();
     cluster.hosts.remove(&id("own/2"));
-    let (_, exit) = cluster.run(&manifest(1, &HOSTS), Mode::Apply, None);
-    assert_eq!(exit, EngineExit::Converged);
+    assert_eq!(cluster.apply(&manifest(1, &HOSTS)), EngineExit::Converged);
     assert_eq!(cluster.mutations()[0], "create shop/own/2/host");
     assert_eq!(JournalState::replay(&cluster.journal).peers.len(), 3);
 }
@@ -68,20 +53,14 @@ fn forget_refuses_a_machine_that_may_be_alive() {
     cluster.resources.remove(&id("w/2"));
     cluster.hosts.remove(&id("w/2"));
     cluster.unreachable_hosts.insert(id("w/2"));
-    let (mut engine, _) = cluster.run(&desired, Mode::Observe, None);
+    let mut engine = cluster.observe(&desired);
     let refusal = |engine: &Engine, path: &str| {
         let machine = id(path);
-        let why = forget_machine(
-            engine.journal_state(),
-            engine.observation(),
-            &machine,
-            "",
-            1,
-        )
-        .err();
-        let forced = forget_machine(engine.journal_state(), None, &machine, "", 1);
+        let journal = engine.journal_state();
+        let why = forget_machine(journal, engine.observation(), &machine, "", 1).err();
+        let forced = forget_machine(journal, None, &machine, "", 1);
         if !matches!(why, Some(ForgetRefusal::UnknownMachine { .. })) {
-            let mut after = engine.journal_state().clone();
+            let mut after = journal.clone();
             after.apply(&forced.expect("by force"));
             assert!(!after.knows(&machine), "{path}");
         }
@@ -112,7 +91,7 @@ fn forget_refuses_a_machine_that_may_be_alive() {
 
     // An unreachable provider may still have its machines. Static hosts do not depend on it.
     cluster.api_unreachable = true;
-    let (engine, _) = cluster.run(&desired, Mode::Observe, None);
+    let engine = cluster.observe(&desired);
     let unreachable = refusal(&engine, "w/2");
     assert!(
         matches!(unreachable, Some(ForgetRefusal::ProviderUnreachable { .. })),
@@ -126,7 +105,7 @@ fn unreachable_provider_reports_one_without_our_resources() {
     let desired = manifest(1, &HOSTS);
     let misconfigured = |cluster: &mut TestCluster, class| {
         cluster.api_unreachable = true;
-        let (mut engine, _) = cluster.run(&desired, Mode::Observe, None);
+        let mut engine = cluster.observe(&desired);
         let observed = engine.observation.as_mut().expect("it has observed");
         let error = ApiError::new(class, "no");
         observed
@@ -142,11 +121,8 @@ fn unreachable_provider_reports_one_without_our_resources() {
     let all = ["shop/firewall.a/fsn1", "shop/network.a/fsn1", "shop/w/1"];
     let all = Some(all.map(str::to_owned).to_vec());
     for class in [ErrorClass::Auth, ErrorClass::Retryable] {
-        assert_eq!(
-            misconfigured(&mut TestCluster::default(), class),
-            all,
-            "{class}"
-        );
+        let found = misconfigured(&mut TestCluster::default(), class);
+        assert_eq!(found, all, "{class}");
     }
     // No response at all means an outage.
     assert_eq!(
@@ -158,7 +134,7 @@ fn unreachable_provider_reports_one_without_our_resources() {
     assert_eq!(misconfigured(&mut cluster, ErrorClass::Auth), None);
     // Neither is a provider that responds, or at which nothing is desired.
     let mut cluster = TestCluster::default();
-    let (engine, _) = cluster.run(&desired, Mode::Observe, None);
+    let engine = cluster.observe(&desired);
     let preview = engine.preview(Mode::Apply).expect("there is room");
     assert!(engine.misconfigured_provider("a", &preview).is_none());
     let preview = engine.preview(Mode::Destroy).expect("there is room");

@@ -4,30 +4,22 @@ use super::{handle, task};
 use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::seam::{Effect, EngineExit, Event};
-use quorate_fixtures::manifest;
+use crate::tests::{built, kubernetes, small_cluster};
 use quorate_manifest::time::Time;
 use quorate_model::call::{AdapterId, ApiError, Call, CertificateAge, ErrorClass, Reply, Verb};
-use quorate_model::graph::Desired;
-use quorate_model::observation::Observation;
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 #[test]
 fn failing_renewals_do_not_block_the_others() {
-    let mut manifest = manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", 24, &["worker"]),
-    ]);
-    let kubernetes = Arc::make_mut(&mut manifest).spec.kubernetes.as_mut();
-    let kubelet = &mut kubernetes.unwrap().kubelet;
+    let mut manifest = small_cluster(1, 24);
+    let kubelet = &mut kubernetes(&mut manifest).kubelet;
     kubelet.insert("serverTLSBootstrap".to_owned(), true.into());
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let mut observed = built(&manifest);
     for report in observed.machines.values_mut() {
         report.as_mut().unwrap().kubelet_certificate = Some(CertificateAge::Due);
     }
-    let mut engine = Engine::new(task(manifest, Mode::Apply), &[]);
+    let mut engine = Engine::new(task(Arc::new(manifest), Mode::Apply), &[]);
     engine.journal = reconstruct_journal(&observed);
     let mut tried = BTreeSet::new();
     let mut respond = |call: &Call| match (&call.adapter, call.verb) {

@@ -1,20 +1,15 @@
 //! Whole runs: observing, applying an approved plan, destroying, and changes made outside Quorate.
 
-use super::test_cluster::{TestCluster, manifest};
+use super::test_cluster::{HOSTS, TestCluster, manifest, undone_steps};
 use crate::engine::Mode;
 use crate::journal::{JournalEntry, JournalState};
 use crate::seam::EngineExit;
+use crate::tests::{assert_contains, id};
 use quorate_manifest::time::Span;
 use quorate_model::call::{MachineReport, Verb};
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::resource::Kind;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-
-const HOSTS: [&str; 2] = ["203.0.113.11", "203.0.113.12"];
-
-fn id(path: &str) -> ResourceId {
-    ResourceId::new(format!("shop/{path}"))
-}
 
 fn state(cluster: &TestCluster) -> JournalState {
     JournalState::replay(&cluster.journal)
@@ -31,10 +26,7 @@ fn apply_builds_the_mesh_and_changes_nothing_the_second_time() {
     );
     assert_eq!(state(&cluster).peers.len(), 4);
     let before = cluster.journal.len();
-    assert_eq!(
-        cluster.run(&manifest, Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
     assert_eq!(cluster.mutations(), [""; 0]);
     assert_eq!(cluster.journal.len(), before);
 }
@@ -63,8 +55,7 @@ fn apply_executes_the_previewed_plan() {
         (Mode::Apply, TestCluster::built(&other)),
         (Mode::Destroy, TestCluster::built(&desired)),
     ] {
-        let (engine, _) = cluster.run(&desired, Mode::Observe, None);
-        let preview = engine.preview(mode).expect("there is room");
+        let preview = cluster.preview(&desired, mode);
         assert_eq!(preview.problems, []);
         assert!(!preview.plan.is_empty());
         assert_eq!(preview.desired.is_some(), mode == Mode::Apply);
@@ -80,12 +71,7 @@ fn apply_refuses_an_outdated_approved_plan() {
     let desired = manifest(2, &HOSTS);
     for mode in [Mode::Apply, Mode::Destroy] {
         let mut cluster = TestCluster::built(&manifest(1, &[]));
-        let (engine, _) = cluster.run(&desired, Mode::Observe, None);
-        let approved = engine
-            .preview(mode)
-            .expect("there is room")
-            .plan
-            .fingerprint();
+        let approved = cluster.preview(&desired, mode).plan.fingerprint();
         let gone = cluster.resources.remove(&id("firewall.a/fsn1"));
         assert!(gone.is_some());
         let before = cluster.journal.clone();
@@ -111,8 +97,7 @@ fn apply_refuses_an_outdated_approved_plan() {
 fn apply_waits_for_unreachable_providers_before_comparing_the_approved_plan() {
     let manifest = manifest(2, &HOSTS);
     let mut cluster = TestCluster::built(&manifest);
-    let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
-    let preview = engine.preview(Mode::Destroy).expect("there is room");
+    let preview = cluster.preview(&manifest, Mode::Destroy);
     let approved = Some(preview.plan.fingerprint());
     cluster.unreachable_until = cluster.now + Span::from_secs(45);
     let (_, exit) = cluster.run(&manifest, Mode::Destroy, approved);
@@ -143,25 +128,15 @@ fn destroy_removes_everything_and_apply_builds_again() {
             .collect()
     };
     let first = keys(&cluster);
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
     assert!(cluster.resources.is_empty());
-    assert!(
-        cluster
-            .hosts
-            .values()
-            .all(|view| *view == MachineReport::default())
-    );
+    let is_reset = |report: &MachineReport| *report == MachineReport::default();
+    assert!(cluster.hosts.values().all(is_reset));
     assert_eq!(cluster.journal.last(), Some(&JournalEntry::Destroyed));
     let rest = state(&cluster);
     assert!(rest.peers.is_empty() && rest.created.is_empty() && rest.addresses.is_empty());
 
-    assert_eq!(
-        cluster.run(&manifest, Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
     let second = keys(&cluster);
     assert!(first.keys().eq(second.keys()), "{second:#?}");
     for (target, key) in first {
@@ -179,10 +154,7 @@ fn destroy_keeps_resources_of_an_unreachable_provider() {
     let mut cluster = TestCluster::built(&manifest);
     cluster.api_unreachable = true;
     cluster.unreachable_hosts.insert(id("own/2"));
-    let (_, exit) = cluster.run(&manifest, Mode::Destroy, None);
-    let EngineExit::Incomplete(undone) = exit else {
-        panic!("{exit:?}")
-    };
+    let undone = undone_steps(cluster.destroy(&manifest));
     let named: Vec<_> = undone.iter().map(|(what, _)| what.as_str()).collect();
     assert_eq!(named, ["provider.a", "shop/own/2"]);
     assert_eq!(cluster.mutations(), ["delete shop/own/1/host"]);
@@ -192,10 +164,7 @@ fn destroy_keeps_resources_of_an_unreachable_provider() {
     // Once the provider responds again, the rest is deleted.
     cluster.api_unreachable = false;
     cluster.unreachable_hosts.clear();
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
     assert!(cluster.resources.is_empty());
     assert_eq!(cluster.hosts[&id("own/2")], MachineReport::default());
 }
@@ -207,32 +176,20 @@ fn destroy_observes_twice_when_a_created_resource_is_not_listed() {
     // Everything is listed, so the engine does not wait.
     let mut cluster = TestCluster::built(&manifest);
     let started = cluster.now;
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
-    assert!(
-        cluster.now.since(started) < settle,
-        "{}",
-        cluster.now.since(started)
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
+    let took = cluster.now.since(started);
+    assert!(took < settle, "{took}");
     // One machine is listed late, so the engine waits and then deletes it.
     let mut cluster = TestCluster::built(&manifest);
     let started = cluster.now;
     cluster.late.insert(id("w/2"), started + settle);
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
     assert!(cluster.resources.is_empty(), "{:?}", cluster.resources);
     // One machine is gone, and the engine waits only once.
     let mut cluster = TestCluster::built(&manifest);
     let started = cluster.now;
     cluster.resources.remove(&id("w/2"));
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
     let took = cluster.now.since(started);
     assert!(took >= settle && took < settle.times(2), "{took}");
 }
@@ -243,26 +200,17 @@ fn static_host_is_reset_when_removed_from_the_manifest() {
     let smaller = manifest(1, &HOSTS[..1]);
     // The removal of an unreachable host is blocked, and the host stays in the journal.
     cluster.unreachable_hosts.insert(id("own/2"));
-    let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
-    let EngineExit::Incomplete(undone) = exit else {
-        panic!("{exit:?}")
-    };
+    let undone = undone_steps(cluster.apply(&smaller));
     assert_eq!(undone[0].0, "shop/own/2");
     assert_eq!(cluster.mutations(), [""; 0]);
     assert_eq!(state(&cluster).peers.len(), 3);
 
     cluster.unreachable_hosts.clear();
-    assert_eq!(
-        cluster.run(&smaller, Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&smaller), EngineExit::Converged);
     let mutations = cluster.mutations();
     assert_eq!(mutations[0], "delete shop/own/2/host");
-    let updates: Vec<_> = mutations[1..].iter().map(String::as_str).collect();
-    assert_eq!(
-        updates,
-        ["update shop/own/1/links", "update shop/w/1/links"]
-    );
+    let updates = ["update shop/own/1/links", "update shop/w/1/links"];
+    assert_eq!(mutations[1..], updates);
     assert_eq!(cluster.hosts[&id("own/2")], MachineReport::default());
     assert!(!state(&cluster).peers.contains_key(&id("own/2")));
     assert!(!state(&cluster).prepared.contains(&id("own/2")));
@@ -276,10 +224,7 @@ fn changed_address_updates_the_peer_and_all_links() {
     let observed = cluster.resources.get_mut(&id("w/1")).expect("it was made");
     observed.address = Some(moved);
     let before = cluster.journal.len();
-    assert_eq!(
-        cluster.run(&manifest, Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
     let updated_peers: Vec<_> = cluster.journal[before..]
         .iter()
         .filter_map(|entry| match entry {
@@ -309,11 +254,11 @@ fn peer_is_removed_only_when_all_providers_responded() {
     cluster.resources.remove(&id("w/2"));
     cluster.hosts.remove(&id("w/2"));
     cluster.api_unreachable = true;
-    let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
+    let exit = cluster.apply(&smaller);
     assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
     assert!(state(&cluster).peers.contains_key(&id("w/2")));
     cluster.api_unreachable = false;
-    let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
+    let exit = cluster.apply(&smaller);
     assert_eq!(exit, EngineExit::Converged, "{:#?}", cluster.mutations());
     assert!(!state(&cluster).peers.contains_key(&id("w/2")));
 }
@@ -327,8 +272,7 @@ fn drift_is_corrected_and_reported() {
     observed
         .fields
         .insert("public_ports".to_owned(), "[22]".to_owned());
-    let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
-    let plan = engine.preview(Mode::Apply).expect("there is room").plan;
+    let plan = cluster.preview(&manifest, Mode::Apply).plan;
     let steps: Vec<_> = plan
         .steps
         .iter()
@@ -336,10 +280,7 @@ fn drift_is_corrected_and_reported() {
         .collect();
     let why = "changed outside Quorate: public_ports is [22], should be []";
     assert_eq!(steps, [(format!("update {firewall}"), why)]);
-    assert_eq!(
-        cluster.run(&manifest, Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
     assert_eq!(cluster.resources[&firewall].fields["public_ports"], "[]");
 }
 
@@ -348,19 +289,11 @@ fn reordered_static_hosts_are_blocked() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     let hosts = cluster.hosts.clone();
     for list in [&HOSTS[1..], &[HOSTS[1], HOSTS[0]]] {
-        let (_, exit) = cluster.run(&manifest(1, list), Mode::Apply, None);
-        let EngineExit::Incomplete(undone) = exit else {
-            panic!("{exit:?}")
-        };
+        let undone = undone_steps(cluster.apply(&manifest(1, list)));
         let named: Vec<_> = undone.iter().map(|(what, _)| what.as_str()).collect();
         assert_eq!(named, ["shop/own/1", "shop/own/2"]);
-        assert!(
-            undone[0]
-                .1
-                .detail
-                .contains("hosts are identified by their position"),
-            "{undone:?}"
-        );
+        let reason = &undone[0].1.detail;
+        assert_contains(reason, "hosts are identified by their position");
         assert_eq!(
             cluster.mutations(),
             [""; 0],
@@ -368,10 +301,7 @@ fn reordered_static_hosts_are_blocked() {
         );
     }
     assert_eq!(cluster.hosts, hosts);
-    assert_eq!(
-        cluster.run(&manifest(1, &HOSTS), Mode::Apply, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.apply(&manifest(1, &HOSTS)), EngineExit::Converged);
 }
 
 #[test]
@@ -379,7 +309,7 @@ fn destroy_waits_until_lists_no_longer_show_deleted_resources() {
     let manifest = manifest(1, &[]);
     let mut cluster = TestCluster::built(&manifest);
     cluster.deletion_lag = Span::from_secs(5);
-    let (_, exit) = cluster.run(&manifest, Mode::Destroy, None);
+    let exit = cluster.destroy(&manifest);
     assert_eq!(exit, EngineExit::Converged, "{:#?}", cluster.mutations());
 }
 
@@ -388,10 +318,7 @@ fn apply_gives_up_when_completed_steps_never_show() {
     let manifest = manifest(1, &HOSTS);
     let mut cluster = TestCluster::built(&manifest);
     cluster.without_effect.insert(id("own/1"));
-    let (_, exit) = cluster.run(&manifest, Mode::Destroy, None);
-    let EngineExit::Incomplete(undone) = exit else {
-        panic!("{exit:?}")
-    };
+    let undone = undone_steps(cluster.destroy(&manifest));
     assert_eq!(undone[0].0, "observe the changes");
     let resets = cluster
         .mutations()
@@ -400,8 +327,5 @@ fn apply_gives_up_when_completed_steps_never_show() {
     assert!((4..=8).contains(&resets.count()), "not forever");
     // Once the reset has an effect, the rest is deleted.
     cluster.without_effect.clear();
-    assert_eq!(
-        cluster.run(&manifest, Mode::Destroy, None).1,
-        EngineExit::Converged
-    );
+    assert_eq!(cluster.destroy(&manifest), EngineExit::Converged);
 }

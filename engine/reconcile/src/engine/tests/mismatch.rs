@@ -1,8 +1,8 @@
 //! State mismatches: the wrong account, an outdated state, and two copies of one state.
 
-use super::test_cluster::{TestCluster, manifest};
+use super::test_cluster::{TestCluster, manifest, undone_steps};
 use crate::engine::{Mode, StateMismatch};
-use crate::journal::{JournalEntry, JournalState};
+use crate::journal::JournalState;
 use crate::seam::{EngineExit, Notice, WaitReason};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
@@ -10,8 +10,7 @@ use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 fn mismatches(cluster: &mut TestCluster, manifest: &Arc<Manifest>) -> Vec<StateMismatch> {
-    let (engine, _) = cluster.run(manifest, Mode::Observe, None);
-    engine.mismatches().to_vec()
+    cluster.observe(manifest).mismatches().to_vec()
 }
 
 /// Asserts that neither a command nor a service changes the world or the journal.
@@ -84,9 +83,7 @@ fn lost_provider_that_is_left_needs_its_flag_only_once() {
 
     // Nothing is desired at the provider, but the cluster still does not converge while it is unreachable.
     cluster.api_unreachable = true;
-    let EngineExit::Incomplete(undone) = cluster.apply(&left) else {
-        panic!("nobody knows what the provider has")
-    };
+    let undone = undone_steps(cluster.apply(&left));
     assert_eq!(undone[0].0, "provider.a");
 }
 
@@ -129,9 +126,7 @@ fn old_state_changes_nothing_and_adoption_is_the_remedy() {
             |it: &Notice| matches!(it, Notice::AwaitingApproval { cause: c, .. } if *c == cause);
         assert!(cluster.notices.iter().any(says));
 
-        cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
-        let (engine, _) = cluster.run(&grown, Mode::Observe, None);
-        cluster.journal.extend(engine.adopted_entries(Some(1)));
+        cluster.adopt(&grown, 1);
         assert_eq!(JournalState::replay(&cluster.journal).addresses, addresses);
         assert_eq!(cluster.apply(&manifest(4, &[])), EngineExit::Converged);
     }

@@ -3,8 +3,8 @@
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
 use crate::seam::{EngineExit, Notice, WaitReason};
+use crate::tests::id;
 use quorate_manifest::manifest::{Cluster, Manifest};
-use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
 const HOST: [&str; 1] = ["203.0.113.11"];
@@ -30,8 +30,7 @@ fn wait_reason(cluster: &TestCluster) -> Option<WaitReason> {
 }
 
 fn code(cluster: &mut TestCluster, manifest: &Arc<Manifest>, mode: Mode) -> u64 {
-    let (engine, _) = cluster.run(manifest, Mode::Observe, None);
-    engine.preview(mode).unwrap().removals.code
+    cluster.preview(manifest, mode).removals.code
 }
 
 fn deletes(changes: &[String], id: &str) -> bool {
@@ -64,9 +63,7 @@ fn repairs_and_growth_wait_for_nothing() {
     let mut cluster = TestCluster::guarded(&protected(&manifest(3, &[])));
     assert!(!cluster.run_service(&manifest(4, &[]), 10).is_empty());
     assert_eq!(wait_reason(&cluster), None);
-    cluster
-        .unreachable_hosts
-        .insert(ResourceId::new("shop/w/1"));
+    cluster.unreachable_hosts.insert(id("w/1"));
     assert!(deletes(&cluster.run_service(&manifest(4, &[]), 450), "w/1"));
     assert_eq!(wait_reason(&cluster), None);
 }
@@ -122,8 +119,7 @@ fn commands_are_confirmed_by_the_shown_plan_or_its_code() {
     let smaller = manifest(1, &[]);
     for mode in [Mode::Apply, Mode::Destroy] {
         let mut cluster = TestCluster::guarded(&protected(&manifest(2, &[])));
-        let (engine, _) = cluster.run(&smaller, Mode::Observe, None);
-        let shown = engine.preview(mode).unwrap().plan.fingerprint();
+        let shown = cluster.preview(&smaller, mode).plan.fingerprint();
         let (_, exit) = cluster.run(&smaller, mode, Some(shown));
         assert_eq!(exit, EngineExit::Converged);
 
@@ -139,9 +135,7 @@ fn confirmed_removal_is_continued_until_the_change_is_reverted() {
     let (whole, smaller) = (protected(&manifest(1, &HOST)), manifest(1, &[]));
     for is_reverted in [false, true] {
         let mut cluster = TestCluster::guarded(&whole);
-        cluster
-            .unreachable_hosts
-            .insert(ResourceId::new("shop/own/1"));
+        cluster.unreachable_hosts.insert(id("own/1"));
         let code = code(&mut cluster, &smaller, Mode::Apply);
         cluster.safeguards.as_mut().unwrap().confirmed = Some(code);
         cluster.apply(&smaller);

@@ -3,16 +3,15 @@
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, Preview};
 use crate::journal::{JournalEntry, JournalState};
-use crate::plan::{Plan, Step};
+use crate::plan::Step;
 use crate::seam::EngineExit;
+use crate::tests::{built, desired, small_cluster};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass, MachineState, ProviderResource, Verb};
 use quorate_model::drift::RULES;
-use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{FirewallRules, Kind, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 fn outdate(listed: &mut ProviderResource) {
@@ -26,19 +25,10 @@ fn with_outdated_tags(manifest: &Arc<Manifest>) -> TestCluster {
     cluster
 }
 
-fn plan(cluster: &mut TestCluster, manifest: &Arc<Manifest>, mode: Mode) -> Plan {
-    let (engine, _) = cluster.run(manifest, Mode::Observe, None);
-    engine.preview(mode).unwrap().plan
-}
-
 /// The observation of a Kubernetes cluster whose resources all have outdated tags.
 fn observed_cluster() -> (Arc<Manifest>, Observation) {
-    let manifest = quorate_fixtures::manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", 1, &["worker"]),
-    ]);
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let manifest = Arc::new(small_cluster(1, 1));
+    let mut observed = built(&manifest);
     let listed = observed.providers.values_mut().flatten().flatten();
     listed.for_each(outdate);
     (manifest, observed)
@@ -65,9 +55,8 @@ fn blocked_firewall_gets_no_update_for_its_tags() {
     // Somebody has opened another SSH port, and no machine responds on the default port.
     let mut other = Manifest::clone(&manifest);
     other.spec.ssh.port = 2222;
-    let topology = Topology::resolve(&Arc::new(other), &TopologyInputs::default()).unwrap();
     let firewall = ResourceId::new("shop/firewall.a/fsn1");
-    let desired = Desired::of(Arc::new(topology));
+    let desired = desired(&other);
     let rules = FirewallRules::of(&desired.get(&firewall).unwrap().spec).unwrap();
     let mut listed = observed.providers.values_mut().flatten().flatten();
     let listed = listed.find(|it| it.kind == Kind::Firewall).unwrap();
@@ -99,7 +88,7 @@ fn repair_comes_before_tags_and_does_not_depend_on_them() {
     cluster.resources.remove(&lost);
     cluster.hosts.remove(&lost);
     cluster.unreachable_hosts.insert(lost.clone());
-    let repair = plan(&mut cluster, &manifest, Mode::Apply);
+    let repair = cluster.preview(&manifest, Mode::Apply).plan;
     let at_provider = repair.steps.iter().filter(|it| it.kind.at_provider());
     let titles: Vec<_> = at_provider.map(Step::title).collect();
     assert_eq!(titles, ["create shop/w/3", "await shop/w/3"]);
@@ -111,7 +100,7 @@ fn service_updates_few_tags_at_a_time_and_skips_denied_ones() {
     let manifest = manifest(14, &[]);
     let mut cluster = with_outdated_tags(&manifest);
     let interval = Span::from_secs(30);
-    let first = plan(&mut cluster, &manifest, Mode::Keep { interval });
+    let first = cluster.preview(&manifest, Mode::Keep { interval }).plan;
     assert_eq!(first.steps.len(), 10);
     for step in &first.steps {
         let denial = ApiError::new(ErrorClass::Policy, "this tag is reserved");

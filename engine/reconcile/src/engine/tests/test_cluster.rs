@@ -2,9 +2,10 @@
 //! a mesh. Time passes only while the engine waits.
 
 use super::{handle, task};
-use crate::engine::{Engine, Mode, Safeguards};
+use crate::engine::{Engine, Mode, Preview, Safeguards};
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, EngineExit, Event, Notice};
+use crate::tests::{provider_resource, retryable};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
@@ -17,6 +18,8 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+
+pub(super) const HOSTS: [&str; 2] = ["203.0.113.11", "203.0.113.12"];
 
 /// A manifest with this number of machines at the provider `a`, and these static hosts.
 pub(super) fn manifest(machines: u32, hosts: &[&str]) -> Arc<Manifest> {
@@ -35,6 +38,15 @@ pub(super) fn manifest(machines: u32, hosts: &[&str]) -> Arc<Manifest> {
         ]},
     });
     Arc::new(serde_json::from_value(text).expect("a valid manifest"))
+}
+
+/// The steps that an incomplete run has left undone, each with its error.
+#[track_caller]
+pub(super) fn undone_steps(exit: EngineExit) -> Vec<(String, ApiError)> {
+    match exit {
+        EngineExit::Incomplete(undone) => undone,
+        other => panic!("the run ended with {other:?}"),
+    }
 }
 
 #[derive(Default)]
@@ -83,10 +95,7 @@ impl TestCluster {
     /// A cluster to which this manifest was applied.
     pub(super) fn built(manifest: &Arc<Manifest>) -> Self {
         let mut cluster = Self::default();
-        assert_eq!(
-            cluster.run(manifest, Mode::Apply, None).1,
-            EngineExit::Converged
-        );
+        assert_eq!(cluster.apply(manifest), EngineExit::Converged);
         cluster
     }
 
@@ -105,6 +114,27 @@ impl TestCluster {
 
     pub(super) fn apply(&mut self, manifest: &Arc<Manifest>) -> EngineExit {
         self.run(manifest, Mode::Apply, None).1
+    }
+
+    pub(super) fn destroy(&mut self, manifest: &Arc<Manifest>) -> EngineExit {
+        self.run(manifest, Mode::Destroy, None).1
+    }
+
+    /// Returns an engine that has observed the cluster.
+    pub(super) fn observe(&mut self, manifest: &Arc<Manifest>) -> Engine {
+        self.run(manifest, Mode::Observe, None).0
+    }
+
+    /// Observes the cluster, and previews a run in this mode.
+    pub(super) fn preview(&mut self, manifest: &Arc<Manifest>, mode: Mode) -> Preview {
+        self.observe(manifest).preview(mode).expect("there is room")
+    }
+
+    /// Discards the journal, and adopts the cluster with this salt for its idempotency keys.
+    pub(super) fn adopt(&mut self, manifest: &Arc<Manifest>, salt: u64) {
+        self.journal = vec![JournalEntry::Initialised { uid: 7 }];
+        let engine = self.observe(manifest);
+        self.journal.extend(engine.adopted_entries(Some(salt)));
     }
 
     /// Runs a service for the given number of seconds, and returns its mutating calls.
@@ -173,7 +203,7 @@ impl TestCluster {
             AdapterId::Provider(_) => self.at_provider(call),
             AdapterId::Machines if (call.verb, call.kind) == (Verb::Read, Kind::LoadBalancer) => {
                 if self.now < self.without_health_checks {
-                    return Err(ApiError::new(ErrorClass::Retryable, "too many open files"));
+                    return Err(retryable("too many open files"));
                 }
                 Ok(Reply::Absent)
             }
@@ -181,7 +211,7 @@ impl TestCluster {
                 Err(ApiError::new(ErrorClass::Auth, "the login is refused"))
             }
             AdapterId::Machines if !self.is_reachable(&call.target.machine()) => {
-                Err(ApiError::new(ErrorClass::Retryable, "no route to host"))
+                Err(retryable("no route to host"))
             }
             AdapterId::Machines
                 if call.verb == Verb::Read
@@ -258,11 +288,7 @@ impl TestCluster {
     }
 
     fn create(&mut self, call: &Call) -> ProviderResource {
-        let spec = &call
-            .resource
-            .as_ref()
-            .expect("what is made has a spec")
-            .spec;
+        let spec = &call.resource.as_ref().expect("a spec").spec;
         let ports_field = match spec {
             ResourceSpec::Firewall { public_ports, .. } => Some(json!(public_ports).to_string()),
             _ => None,
@@ -271,8 +297,6 @@ impl TestCluster {
         let machine = call.kind == Kind::Machine;
         let is_private = spec.creation().is_some_and(|it| it.private);
         let observed = ProviderResource {
-            id: call.target.clone(),
-            kind: call.kind,
             provider_id: call.key.to_string(),
             fingerprint: spec.fingerprint(),
             state: if machine && self.terminates_new_machines {
@@ -282,12 +306,8 @@ impl TestCluster {
             },
             address: (machine && !is_private).then(|| Ipv4Addr::new(198, 51, 100, self.addresses)),
             private: machine.then(|| Ipv4Addr::new(10, 0, 0, self.addresses)),
-            powered_off: false,
-            host_key: None,
-            fields: ports_field
-                .map(|ports| ("public_ports".to_owned(), ports))
-                .into_iter()
-                .collect(),
+            fields: BTreeMap::from_iter(ports_field.map(|it| ("public_ports".to_owned(), it))),
+            ..provider_resource(call.target.clone(), call.kind)
         };
         self.resources.insert(call.target.clone(), observed.clone());
         observed

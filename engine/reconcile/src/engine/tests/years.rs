@@ -6,6 +6,7 @@ use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event};
+use crate::tests::{built, view};
 use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -13,10 +14,8 @@ use quorate_model::call::{
     AdapterId, CaReport, CaRotationStage, Call, CertificateAge, CertificateHash, CertificateReport,
     ClusterCa, ClusterView, Reply, Verb,
 };
-use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{CaRotationStep, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -111,10 +110,9 @@ fn nodes() -> Arc<Manifest> {
 
 /// A cluster in its desired state, without certificates.
 fn aging_world() -> AgingWorld {
-    let topology = Topology::resolve(&nodes(), &TopologyInputs::default()).unwrap();
     AgingWorld {
         now: Time::ZERO,
-        observed: Observation::as_desired(&Desired::of(Arc::new(topology))),
+        observed: built(&nodes()),
         issued: BTreeMap::new(),
         renewals: BTreeMap::new(),
         cas: vec![Time::ZERO],
@@ -187,10 +185,7 @@ impl AgingWorld {
 fn cas_are_replaced_in_time_for_thirty_years() {
     let mut world = aging_world();
     let nodes = ["shop/cp/1", "shop/cp/2", "shop/cp/3", "shop/w/1"].map(ResourceId::new);
-    world.stages = nodes
-        .map(|id| (id, (0, CaRotationStage::Alone)))
-        .into_iter()
-        .collect();
+    world.stages = nodes.map(|id| (id, (0, CaRotationStage::Alone))).into();
     let mut engine = service(&world);
     world.run(&mut engine, Time::ZERO + YEAR.times(30));
     // The CAs are replaced each time two thirds of their ten years have passed.
@@ -204,8 +199,7 @@ fn no_certificate_expires_in_ten_years_of_a_service() {
     let control_planes = (1..=3).map(|number| ResourceId::new(format!("shop/cp/{number}")));
     world.issued = control_planes.map(|id| (id, Time::ZERO)).collect();
     let ca = hashes(7);
-    let cluster = world.observed.cluster.as_mut().unwrap();
-    cluster.as_mut().unwrap().ca = Some(ca.into());
+    view(&mut world.observed).ca = Some(ca.into());
     let mut engine = service(&world);
     world.run(&mut engine, Time::ZERO + YEAR.times(10));
     // One renewal every eight months.

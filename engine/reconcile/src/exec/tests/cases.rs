@@ -1,22 +1,28 @@
 //! One test for each error class, and other individual cases.
 
 use super::world::{CallResponse, TestWorld, error, success};
-use super::{executor, initialised, limits, machine, plan, provider, step};
-use crate::exec::PlanSummary;
+use super::{
+    create, drive, drive_with, executor, initialised, limits, machine, plan, provider, step,
+    wait_for,
+};
 use crate::plan::{Plan, WaitCondition};
-use quorate_manifest::time::Span;
+use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AdapterId, ApiError, ErrorClass, MachineState, Verb};
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
-
-fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> PlanSummary {
-    let mut executor = executor(plan, &limits(), 1, &initialised());
-    assert!(world.drive(&mut executor, plan, &limits(), None));
-    executor.finished().expect("driven to its end").clone()
-}
 
 fn one(verb: Verb) -> Arc<Plan> {
     plan(vec![step(machine(0), verb, provider("htz"), &[])])
+}
+
+fn without_quota_for_the_first_machine() -> TestWorld {
+    TestWorld::new(|call, _| {
+        if call.target == machine(0) {
+            error(ErrorClass::Quota)
+        } else {
+            success()
+        }
+    })
 }
 
 /// Makes the first call of `verb` fail with `class`, and later ones succeed. Asserts the number of calls and the class
@@ -32,11 +38,8 @@ fn check(verb: Verb, class: ErrorClass, calls: usize, end: Option<ErrorClass>) {
         }
     });
     let summary = drive(&mut world, &plan);
-    assert_eq!(
-        summary.failed.first().map(|(_, f)| f.class),
-        end,
-        "{verb} {class}"
-    );
+    let last_error = summary.failed.first().map(|(_, error)| error.class);
+    assert_eq!(last_error, end, "{verb} {class}");
     assert_eq!(world.count(&machine(0), verb), calls, "{verb} {class}");
 }
 
@@ -108,13 +111,9 @@ fn slow_boot_does_not_use_up_attempts() {
 #[test]
 fn boot_fails_once_the_provider_shows_the_machine_off() {
     let plan = || {
-        let made = step(machine(0), Verb::Create, provider("htz"), &[]);
-        let mut visit = step(
-            ResourceId::new("shop/w/0/host"),
-            Verb::Create,
-            AdapterId::Machines,
-            &[0],
-        );
+        let made = create(0, &[]);
+        let host = ResourceId::new("shop/w/0/host");
+        let mut visit = step(host, Verb::Create, AdapterId::Machines, &[0]);
         visit.kind = Kind::Host;
         plan(vec![made, visit])
     };
@@ -146,11 +145,8 @@ fn boot_fails_once_the_provider_shows_the_machine_off() {
 fn back_off_grows_and_stays_below_its_cap() {
     let mut world = TestWorld::new(|_, _| error(ErrorClass::Retryable));
     drive(&mut world, &one(Verb::Update));
-    let gaps: Vec<Span> = world
-        .calls
-        .windows(2)
-        .map(|w| w[1].at.since(w[0].at))
-        .collect();
+    let pairs = world.calls.windows(2);
+    let gaps: Vec<Span> = pairs.map(|w| w[1].at.since(w[0].at)).collect();
     for (nth, gap) in gaps.iter().enumerate() {
         let bound = Span::from_secs(1 << nth).min(Span::from_secs(60));
         assert!(*gap <= bound + Span::from_secs(1), "gap {nth} is {gap}");
@@ -214,19 +210,11 @@ fn create_without_a_response_is_confirmed_then_repeated() {
     });
     let summary = drive(&mut world, &one(Verb::Create));
     assert!(summary.is_complete());
-    let keys: Vec<_> = world
-        .calls
-        .iter()
-        .filter(|made| made.call.verb == Verb::Create)
-        .map(|made| made.call.key)
-        .collect();
+    let calls_of = |verb| world.calls.iter().filter(move |it| it.call.verb == verb);
+    let keys: Vec<_> = calls_of(Verb::Create).map(|it| it.call.key).collect();
     assert_eq!(keys.len(), 2);
     assert_eq!(keys[0], keys[1]);
-    let checked = world
-        .calls
-        .iter()
-        .find(|made| made.call.verb == Verb::Await);
-    let checked = checked.expect("it was checked").at;
+    let checked = calls_of(Verb::Await).next().expect("it was checked").at;
     let lost = world.calls[0].at + Span::from_secs(300);
     assert_eq!(
         checked.since(lost),
@@ -286,12 +274,10 @@ fn create_checks_first_for_a_resource_of_an_earlier_run() {
 
 #[test]
 fn await_polls_until_its_condition_holds() {
-    let mut wait = step(machine(0), Verb::Await, provider("htz"), &[0]);
-    wait.until = Some(WaitCondition::Running);
-    let mut gone = step(machine(0), Verb::Await, provider("htz"), &[2]);
-    gone.until = Some(WaitCondition::Absent);
+    let wait = wait_for(WaitCondition::Running, &[0]);
+    let gone = wait_for(WaitCondition::Absent, &[2]);
     let plan = plan(vec![
-        step(machine(0), Verb::Create, provider("htz"), &[]),
+        create(0, &[]),
         wait,
         step(machine(0), Verb::Delete, provider("htz"), &[1]),
         gone,
@@ -306,19 +292,14 @@ fn await_polls_until_its_condition_holds() {
 
 #[test]
 fn an_adapter_may_be_polled_more_often_than_others() {
-    let mut wait = step(machine(0), Verb::Await, provider("htz"), &[0]);
-    wait.until = Some(WaitCondition::Running);
-    let plan = plan(vec![
-        step(machine(0), Verb::Create, provider("htz"), &[]),
-        wait,
-    ]);
+    let wait = wait_for(WaitCondition::Running, &[0]);
+    let plan = plan(vec![create(0, &[]), wait]);
     let polls = |poll: Option<Span>| {
         let mut limits = limits();
         limits.provider.poll = poll;
         let mut world = TestWorld::new(|_, _| success());
         world.without_address = Span::from_secs(12);
-        let mut executor = executor(&plan, &limits, 1, &initialised());
-        assert!(world.drive(&mut executor, &plan, &limits, None));
+        drive_with(&mut world, &plan, &limits);
         world.count(&machine(0), Verb::Await)
     };
     assert_eq!(polls(None), 4);
@@ -327,12 +308,8 @@ fn an_adapter_may_be_polled_more_often_than_others() {
 
 #[test]
 fn await_running_needs_an_address() {
-    let mut wait = step(machine(0), Verb::Await, provider("htz"), &[0]);
-    wait.until = Some(WaitCondition::Running);
-    let plan = plan(vec![
-        step(machine(0), Verb::Create, provider("htz"), &[]),
-        wait,
-    ]);
+    let wait = wait_for(WaitCondition::Running, &[0]);
+    let plan = plan(vec![create(0, &[]), wait]);
     let mut world = TestWorld::new(|_, _| success());
     world.without_address = Span::from_secs(12);
     assert!(drive(&mut world, &plan).is_complete());
@@ -357,7 +334,7 @@ fn await_running_needs_an_address() {
 
 #[test]
 fn adapter_limits_are_used_fully_and_kept() {
-    let steps = (0..20).map(|i| step(machine(i), Verb::Create, provider("htz"), &[]));
+    let steps = (0..20).map(|i| create(i, &[]));
     let mut world = TestWorld::new(|_, _| CallResponse::Done(Span::from_ms(10)));
     let started = world.now;
     drive(&mut world, &plan(steps.collect()));
@@ -368,21 +345,14 @@ fn adapter_limits_are_used_fully_and_kept() {
 
 #[test]
 fn failure_skips_only_dependent_steps() {
-    let htz = provider("htz");
     let plan = plan(vec![
-        step(machine(0), Verb::Create, htz.clone(), &[]),
-        step(machine(1), Verb::Create, htz.clone(), &[]),
-        step(machine(2), Verb::Create, htz.clone(), &[0]),
-        step(machine(3), Verb::Create, htz.clone(), &[1]),
-        step(machine(4), Verb::Create, htz, &[2, 3]),
+        create(0, &[]),
+        create(1, &[]),
+        create(2, &[0]),
+        create(3, &[1]),
+        create(4, &[2, 3]),
     ]);
-    let mut world = TestWorld::new(|call, _| {
-        if call.target == machine(0) {
-            error(ErrorClass::Quota)
-        } else {
-            success()
-        }
-    });
+    let mut world = without_quota_for_the_first_machine();
     let summary = drive(&mut world, &plan);
     assert_eq!(
         summary.to_string(),
@@ -401,11 +371,7 @@ fn longest_remaining_path_starts_first() {
     steps.push(last);
     let mut world = TestWorld::new(|_, _| success());
     drive(&mut world, &plan(steps));
-    let order: Vec<_> = world
-        .calls
-        .iter()
-        .map(|made| made.call.target.clone())
-        .collect();
+    let order = Vec::from_iter(world.calls.iter().map(|it| it.call.target.clone()));
     assert_eq!(
         order,
         [3, 0, 4, 1, 2].map(machine),
@@ -415,13 +381,13 @@ fn longest_remaining_path_starts_first() {
 
 #[test]
 fn calls_carry_the_addresses_they_need() {
-    let record = quorate_model::resource::ResourceId::new("shop/dns.cf/www.example.com");
+    let record = ResourceId::new("shop/dns.cf/www.example.com");
     let mut records = step(record.clone(), Verb::Create, provider("cf"), &[0, 1]);
-    records.kind = quorate_model::resource::Kind::RecordSet;
-    records.desired = Some(Arc::new(quorate_model::resource::Resource {
+    records.kind = Kind::RecordSet;
+    records.desired = Some(Arc::new(Resource {
         id: record.clone(),
         provider: "cf".to_owned(),
-        spec: quorate_model::resource::ResourceSpec::RecordSet {
+        spec: ResourceSpec::RecordSet {
             zone: "example.com".to_owned(),
             name: "www.example.com".to_owned(),
             ttl_s: 60,
@@ -429,30 +395,22 @@ fn calls_carry_the_addresses_they_need() {
             check: None,
         },
     }));
-    let htz = provider("htz");
+    let host = machine(1).child("host");
     let plan = plan(vec![
-        step(machine(0), Verb::Create, htz.clone(), &[]),
-        step(machine(1), Verb::Create, htz.clone(), &[]),
+        create(0, &[]),
+        create(1, &[]),
         records,
-        step(
-            machine(1).child("host"),
-            Verb::Update,
-            AdapterId::Machines,
-            &[1],
-        ),
+        step(host.clone(), Verb::Update, AdapterId::Machines, &[1]),
     ]);
     let mut world = TestWorld::new(|_, _| success());
     drive(&mut world, &plan);
     let sent = |target| {
         let made = world.calls.iter().find(|made| made.call.target == target);
         let addresses = &made.expect("called").call.addresses;
-        addresses
-            .iter()
-            .map(|(id, _)| id.clone())
-            .collect::<Vec<_>>()
+        Vec::from_iter(addresses.iter().map(|(id, _)| id.clone()))
     };
     assert_eq!(sent(record), [machine(0), machine(1)]);
-    assert_eq!(sent(machine(1).child("host")), [machine(1)]);
+    assert_eq!(sent(host), [machine(1)]);
     assert_eq!(sent(machine(1)), []);
 }
 
@@ -460,12 +418,7 @@ fn calls_carry_the_addresses_they_need() {
 fn read_only_plan_writes_no_journal() {
     let plan = plan(vec![
         step(machine(0), Verb::Probe, AdapterId::Machines, &[]),
-        step(
-            quorate_model::resource::ResourceId::new("shop"),
-            Verb::List,
-            provider("htz"),
-            &[],
-        ),
+        step(ResourceId::new("shop"), Verb::List, provider("htz"), &[]),
     ]);
     let mut world = TestWorld::new(|_, _| success());
     let summary = drive(&mut world, &plan);
@@ -489,7 +442,7 @@ fn ten_thousand_steps_finish_in_time() {
     let plan = plan(steps.collect());
     let (mut state, mut out) = (initialised(), Vec::new());
     let mut executor = executor(&plan, &limits(), 1, &state);
-    let mut now = quorate_manifest::time::Time(1);
+    let mut now = Time(1);
     executor.handle(now, crate::exec::ExecutorInput::Start, &mut state, &mut out);
     let mut events = 1;
     while executor.finished().is_none() {
@@ -514,18 +467,12 @@ fn ten_thousand_steps_finish_in_time() {
 
 #[test]
 fn settled_step_starts_after_a_failure() {
-    let first = step(machine(0), Verb::Create, provider("htz"), &[]);
-    let skipped = step(machine(1), Verb::Create, provider("htz"), &[0]);
-    let mut second = step(machine(2), Verb::Create, provider("htz"), &[]);
+    let first = create(0, &[]);
+    let skipped = create(1, &[0]);
+    let mut second = create(2, &[]);
     second.settled = vec![0, 1];
     let plan = plan(vec![first, skipped, second]);
-    let mut world = TestWorld::new(|call, _| {
-        if call.target == machine(0) {
-            error(ErrorClass::Quota)
-        } else {
-            success()
-        }
-    });
+    let mut world = without_quota_for_the_first_machine();
     let summary = drive(&mut world, &plan);
     assert_eq!(
         (summary.done, summary.failed.len(), summary.skipped),
@@ -535,21 +482,15 @@ fn settled_step_starts_after_a_failure() {
 
 #[test]
 fn elapsed_wait_makes_no_call() {
-    let mut wait = step(machine(0), Verb::Await, provider("htz"), &[]);
-    wait.until = Some(WaitCondition::Elapsed(Span::from_secs(60)));
-    let mut after = step(machine(1), Verb::Create, provider("htz"), &[]);
+    let wait = wait_for(WaitCondition::Elapsed(Span::from_secs(60)), &[]);
+    let mut after = create(1, &[]);
     after.settled = vec![0];
     let plan = plan(vec![wait, after]);
     let mut world = TestWorld::new(|_, _| success());
     let summary = drive(&mut world, &plan);
     assert_eq!(summary.done, 2);
     assert_eq!(world.count(&machine(0), Verb::Await), 0);
-    assert!(
-        world.calls[0]
-            .at
-            .since(quorate_manifest::time::Time(1_000_000_000))
-            >= Span::from_secs(60)
-    );
+    assert!(world.calls[0].at.since(Time(1_000_000_000)) >= Span::from_secs(60));
 }
 
 #[test]

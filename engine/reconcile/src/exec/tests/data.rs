@@ -26,32 +26,21 @@ fn guarded(step: Step, disruption: Disruption) -> Step {
 }
 
 fn delete(number: usize, after: &[u32]) -> Step {
-    guarded(
-        step(worker(number), Verb::Delete, provider("a"), after),
-        Disruption::Destroy,
-    )
+    let delete = step(worker(number), Verb::Delete, provider("a"), after);
+    guarded(delete, Disruption::Destroy)
 }
 
 fn drain(number: usize) -> Step {
-    let drain = step(
-        worker(number).child("worker"),
-        Verb::Drain,
-        AdapterId::Cluster,
-        &[],
-    );
+    let node = worker(number).child("worker");
+    let drain = step(node, Verb::Drain, AdapterId::Cluster, &[]);
     guarded(drain, Disruption::Interrupt)
 }
 
 fn evacuated(number: usize) -> Step {
-    let read = step(
-        worker(number).child("storage"),
-        Verb::Read,
-        AdapterId::Cluster,
-        &[],
-    );
+    let storage = worker(number).child("storage");
     Step {
         until: Some(WaitCondition::Evacuated),
-        ..read
+        ..step(storage, Verb::Read, AdapterId::Cluster, &[])
     }
 }
 
@@ -69,12 +58,7 @@ fn drive(
 ) -> (PlanSummary, TestWorld) {
     let mut world = TestWorld::new(|_, _| success());
     world.cluster = Box::new(move |now| view_at(Span(now.0).as_secs()));
-    let mut executor = executor(plan, &limits(), 1, &initialised());
-    assert!(world.drive(&mut executor, plan, &limits(), None));
-    (
-        executor.finished().expect("driven to its end").clone(),
-        world,
-    )
+    (super::drive(&mut world, plan), world)
 }
 
 #[test]
@@ -157,18 +141,9 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
 
     let (summary, _) = drive(&steps, |_| ceph("GGGR", 500));
     assert!(!summary.postponed);
-    assert!(
-        summary.failed[0]
-            .1
-            .detail
-            .starts_with("timed out after 30m: replicas of shop/db")
-    );
-    assert!(
-        summary.failed[0]
-            .1
-            .detail
-            .contains("lower the volumes' replica count")
-    );
+    let reason = &summary.failed[0].1.detail;
+    assert!(reason.starts_with("timed out after 30m: replicas of shop/db"));
+    assert!(reason.contains("lower the volumes' replica count"));
     let lowered = |_| cluster(VolumeSystem::Ceph, (2, 2), "GGG");
     assert!(drive(&steps, lowered).0.is_complete());
 
@@ -183,14 +158,8 @@ fn service_ends_a_wait_for_data_when_a_node_breaks() {
     let steps = plan(vec![evacuated(1)]);
     let mut world = TestWorld::new(|_, _| success());
     world.cluster = Box::new(|now| {
-        ceph(
-            if Span(now.0).as_secs() < 300 {
-                "GGGR"
-            } else {
-                "GGGx"
-            },
-            1,
-        )
+        let is_broken = Span(now.0).as_secs() >= 300;
+        ceph(if is_broken { "GGGx" } else { "GGGR" }, 1)
     });
     let mut executor = executor(&steps, &limits(), 1, &initialised());
     executor.yield_to_repairs();

@@ -1,10 +1,11 @@
 //! Changes of etcd's membership, and the quorum guard before them.
 
 use super::world::{CallResponse, TestWorld, error, success};
-use super::{executor, initialised, limits, machine, plan, step};
+use super::{drive_with, limits, machine, plan, step};
 use crate::plan::{Plan, Step};
 use crate::quorum::{FailureTolerance, MemberChange};
 use crate::seam::Notice;
+use crate::tests::assert_contains;
 use quorate_manifest::time::Span;
 use quorate_model::call::{AdapterId, ApiError, ErrorClass, MemberView, Verb};
 use quorate_model::resource::ResourceId;
@@ -22,6 +23,13 @@ fn members(n: usize, healthy: usize) -> Vec<MemberView> {
         .collect()
 }
 
+/// A world in which all calls succeed, with this many members and healthy members.
+fn with_members(count: usize, healthy: usize) -> TestWorld {
+    let mut world = TestWorld::new(|_, _| success());
+    world.members = members(count, healthy);
+    world
+}
+
 fn change(verb: Verb, number: usize, after: &[u32]) -> Step {
     let id = machine(number);
     let change = match verb {
@@ -37,10 +45,8 @@ fn change(verb: Verb, number: usize, after: &[u32]) -> Step {
 }
 
 fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> (u32, Vec<(String, ApiError)>) {
-    let mut executor = executor(plan, &limits(), 1, &initialised());
-    assert!(world.drive(&mut executor, plan, &limits(), None));
-    let summary = executor.finished().expect("driven to its end");
-    (summary.done, summary.failed.clone())
+    let summary = super::drive(world, plan);
+    (summary.done, summary.failed)
 }
 
 #[test]
@@ -49,20 +55,13 @@ fn guard_allows_one_of_two_concurrent_removals() {
         change(Verb::RemoveMember, 1, &[]),
         change(Verb::RemoveMember, 2, &[]),
     ]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 3);
+    let mut world = with_members(3, 3);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (1, 2));
     assert_eq!(failed.len(), 1);
     assert_eq!(failed[0].1.class, ErrorClass::Refused);
-    assert!(
-        failed[0]
-            .1
-            .detail
-            .contains("leaves 1 of the 3 voters that the manifest declares"),
-        "{}",
-        failed[0].1
-    );
+    let refusal = "leaves 1 of the 3 voters that the manifest declares";
+    assert_contains(&failed[0].1.detail, refusal);
 }
 
 #[test]
@@ -72,8 +71,7 @@ fn dead_member_is_replaced_in_plan_order() {
         change(Verb::AddLearner, 3, &[0]),
         change(Verb::Promote, 3, &[1]),
     ]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 2);
+    let mut world = with_members(3, 2);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, failed.as_slice()), (3, &[][..]));
     assert_eq!((world.members.len(), world.min_tolerance), (3, 0));
@@ -95,8 +93,7 @@ fn member_that_has_returned_is_not_removed_as_a_dead_one() {
             tolerance: tolerance(planned, voters),
             ..Plan::default()
         });
-        let mut world = TestWorld::new(|_, _| success());
-        world.members = members(voters as usize, healthy);
+        let mut world = with_members(voters as usize, healthy);
         let (_, failed) = drive(&mut world, &plan);
         assert_eq!((world.members.len(), failed), (left, vec![]));
         let is_postponed = |it: &Notice| matches!(it, Notice::Postponed { .. });
@@ -122,21 +119,17 @@ fn refused_change_is_retried_until_allowed() {
     let (done, _) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (1, 4));
 
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 2);
+    let mut world = with_members(3, 2);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (0, 3));
     assert_eq!(failed[0].1.class, ErrorClass::Refused);
-    assert!(failed[0].1.detail.contains("2 of 3 are"), "{}", failed[0].1);
+    assert_contains(&failed[0].1.detail, "2 of 3 are");
     assert!(
         world.count(&ResourceId::new("shop"), Verb::Read) > 100,
         "it asks until its deadline"
     );
-    let retries = world
-        .notices
-        .iter()
-        .filter(|n| matches!(n, Notice::Retrying { .. }))
-        .count();
+    let is_retry = |it: &&Notice| matches!(it, Notice::Retrying { .. });
+    let retries = world.notices.iter().filter(is_retry).count();
     assert_eq!(retries, 1, "the same error is reported once");
 }
 
@@ -144,8 +137,7 @@ fn refused_change_is_retried_until_allowed() {
 fn leader_moves_before_its_member_is_removed() {
     let remove = change(Verb::RemoveMember, 0, &[0]);
     let whole = plan(vec![change(Verb::MoveLeader, 0, &[]), remove.clone()]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 3);
+    let mut world = with_members(3, 3);
     let (done, _) = drive(&mut world, &whole);
     assert_eq!((done, world.members.len(), world.min_tolerance), (2, 2, 0));
 
@@ -153,15 +145,10 @@ fn leader_moves_before_its_member_is_removed() {
         after: Vec::new(),
         ..remove
     }]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 3);
+    let mut world = with_members(3, 3);
     let (done, failed) = drive(&mut world, &alone);
     assert_eq!((done, world.members.len()), (0, 3));
-    assert!(
-        failed[0].1.detail.contains("move leadership"),
-        "{}",
-        failed[0].1
-    );
+    assert_contains(&failed[0].1.detail, "move leadership");
 }
 
 #[test]
@@ -172,8 +159,7 @@ fn change_already_made_needs_no_call() {
         change(Verb::MoveLeader, 1, &[]),
         change(Verb::RemoveMember, 9, &[]),
     ]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 3);
+    let mut world = with_members(3, 3);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, failed.len()), (4, 0));
     assert!(world.calls.iter().all(|made| made.call.verb == Verb::Read));
@@ -204,17 +190,11 @@ fn force_overrides_policy_with_a_notice() {
     let plan = plan(vec![change(Verb::RemoveMember, 1, &[])]);
     let mut limits = limits();
     limits.guard.policy.force = true;
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(2, 2);
-    let mut executor = executor(&plan, &limits, 1, &initialised());
-    assert!(world.drive(&mut executor, &plan, &limits, None));
+    let mut world = with_members(2, 2);
+    drive_with(&mut world, &plan, &limits);
     assert_eq!(world.members.len(), 1);
-    assert!(
-        world
-            .notices
-            .iter()
-            .any(|n| matches!(n, Notice::Forced { .. }))
-    );
+    let is_forced = |it: &Notice| matches!(it, Notice::Forced { .. });
+    assert!(world.notices.iter().any(is_forced));
 }
 
 #[test]
@@ -257,8 +237,7 @@ fn guard_reads_the_cluster_again_after_five_seconds() {
 #[test]
 fn cancel_after_the_guard_skips_the_change() {
     let plan = plan(vec![change(Verb::RemoveMember, 2, &[])]);
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 3);
+    let mut world = with_members(3, 3);
     world.cancel_at = Some(world.now + Span::from_ms(100));
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, failed.len()), (0, 0));
@@ -272,11 +251,10 @@ fn changes_after_one_that_timed_out_wait_only_a_minute() {
         deadline: Span::from_secs(600),
         ..change(Verb::AddLearner, number, &[])
     };
-    let mut world = TestWorld::new(|_, _| success());
-    world.members = members(3, 2);
+    let mut world = with_members(3, 2);
     let (_, failed) = drive(&mut world, &plan((3..8).map(join).collect()));
     assert_eq!(failed.len(), 5);
-    assert!(failed[4].1.detail.contains("2 of 3 are"), "{}", failed[4].1);
+    assert_contains(&failed[4].1.detail, "2 of 3 are");
     let took = world.now.since(quorate_manifest::time::Time::ZERO);
     assert!(
         (Span::from_secs(840)..Span::from_secs(900)).contains(&took),

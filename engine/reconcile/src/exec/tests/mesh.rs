@@ -2,7 +2,9 @@
 
 use super::properties::random_responses;
 use super::world::{CallResponse, TestWorld, error};
-use super::{executor, initialised, limits, machine, plan, provider, step};
+use super::{
+    create, drive_with, executor, initialised, limits, machine, plan, provider, step, wait_for,
+};
 use crate::exec::{PlanSummary, RunLimits};
 use crate::journal::{JournalEntry, JournalState};
 use crate::plan::{Plan, Step, WaitCondition};
@@ -64,12 +66,8 @@ fn unchanged_links(number: usize, after: &[u32]) -> Step {
 }
 
 fn host_delete(number: usize) -> Step {
-    let mut step = step(
-        machine(number).child("host"),
-        Verb::Delete,
-        AdapterId::Machines,
-        &[],
-    );
+    let id = machine(number).child("host");
+    let mut step = step(id, Verb::Delete, AdapterId::Machines, &[]);
     step.kind = Kind::Host;
     step
 }
@@ -110,9 +108,7 @@ fn more_machine_calls() -> RunLimits {
 }
 
 fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> PlanSummary {
-    let mut executor = executor(plan, &more_machine_calls(), 1, &initialised());
-    assert!(world.drive(&mut executor, plan, &more_machine_calls(), None));
-    executor.finished().expect("driven to its end").clone()
+    drive_with(world, plan, &more_machine_calls())
 }
 
 fn journal_peers(world: &TestWorld) -> PeerTable {
@@ -122,11 +118,15 @@ fn journal_peers(world: &TestWorld) -> PeerTable {
 /// The peers that were last sent to a machine's links, if any were.
 fn sent_peers(world: &TestWorld, number: usize) -> Option<PeerTable> {
     let target = machine(number).child("links");
-    let last = world
-        .calls
-        .iter()
-        .rfind(|made| made.call.target == target)?;
+    let last = world.calls.iter().rfind(|it| it.call.target == target)?;
     Some(last.call.peers.clone())
+}
+
+/// Asserts that a machine's links were last sent the peers that the journal has.
+#[track_caller]
+fn assert_has_all_peers(world: &TestWorld, number: usize) {
+    let expected = Some(journal_peers(world));
+    assert_eq!(sent_peers(world, number), expected, "{number}");
 }
 
 fn link_calls(world: &TestWorld, number: usize, from: Time) -> usize {
@@ -153,11 +153,7 @@ fn late_peer_updates_all_finished_links() {
     assert_eq!(summary.to_string(), "6 done");
     assert_eq!(journal_peers(&world).len(), 3);
     for number in 0..3 {
-        assert_eq!(
-            sent_peers(&world, number),
-            Some(journal_peers(&world)),
-            "{number}"
-        );
+        assert_has_all_peers(&world, number);
         assert_eq!(link_calls(&world, number, after_secs(60)), 1, "{number}");
     }
     for number in 0..2 {
@@ -171,7 +167,7 @@ fn late_peer_updates_all_finished_links() {
 
 #[test]
 fn current_links_make_no_call_until_the_mesh_changes() {
-    let other = step(machine(9), Verb::Create, provider("htz"), &[]);
+    let other = create(9, &[]);
     let still = plan(vec![
         unchanged_links(0, &[]),
         unchanged_links(1, &[]),
@@ -191,11 +187,7 @@ fn current_links_make_no_call_until_the_mesh_changes() {
     assert!(world.drive(&mut executor, &grows, &more_machine_calls(), None));
     assert_eq!(journal_peers(&world).len(), 3);
     for number in 0..2 {
-        assert_eq!(
-            sent_peers(&world, number),
-            Some(journal_peers(&world)),
-            "{number}"
-        );
+        assert_has_all_peers(&world, number);
         assert_eq!(link_calls(&world, number, START), 1, "{number}");
     }
 }
@@ -211,11 +203,7 @@ fn links_waiting_for_their_peer_get_later_mesh_changes() {
     assert_eq!(drive(&mut world, &plan).to_string(), "3 done");
     assert_eq!(journal_peers(&world)[&machine(0)].underlay, "other-network");
     for number in 0..2 {
-        assert_eq!(
-            sent_peers(&world, number),
-            Some(journal_peers(&world)),
-            "{number}"
-        );
+        assert_has_all_peers(&world, number);
     }
 }
 
@@ -226,17 +214,13 @@ fn unchanged_peer_does_not_update_links() {
         unchanged_links(1, &[]),
     ]);
     let mut world = world(2, 2, slow_peers(&[]));
-    let before = world
-        .journal
-        .iter()
-        .filter(|e| matches!(e, JournalEntry::PeerUpdated { .. }))
-        .count();
+    let updates = |world: &TestWorld| {
+        let is_update = |it: &&JournalEntry| matches!(it, JournalEntry::PeerUpdated { .. });
+        world.journal.iter().filter(is_update).count()
+    };
+    let before = updates(&world);
     drive(&mut world, &plan);
-    let after = world
-        .journal
-        .iter()
-        .filter(|e| matches!(e, JournalEntry::PeerUpdated { .. }))
-        .count();
+    let after = updates(&world);
     assert_eq!((before, after, sent_peers(&world, 1)), (2, 2, None));
 }
 
@@ -252,11 +236,8 @@ fn simultaneous_peers_cause_one_links_update() {
         2,
         "one for four peers, and one for the last"
     );
-    assert_eq!(sent_peers(&world, 0), Some(journal_peers(&world)));
-    let first = world
-        .calls
-        .iter()
-        .find(|made| made.call.kind == Kind::Links);
+    assert_has_all_peers(&world, 0);
+    let first = world.calls.iter().find(|it| it.call.kind == Kind::Links);
     let first = first.expect("its links were updated");
     assert_eq!(first.call.peers.len(), 5);
     assert_eq!(
@@ -300,15 +281,15 @@ fn removed_peer_leaves_all_links() {
 
 /// A plan with a peer whose links other steps wait for, and a second peer that joins after ten seconds.
 fn plan_awaiting_links() -> Arc<Plan> {
-    let mut settled = step(machine(4), Verb::Create, provider("htz"), &[]);
+    let mut settled = create(4, &[]);
     settled.settled = vec![1];
     plan(vec![
         peer(0, Verb::Create, "a", &[]),
         links(0, Verb::Create, &[0]),
-        step(machine(3), Verb::Create, provider("htz"), &[1]),
+        create(3, &[1]),
         settled,
         peer(1, Verb::Create, "a", &[]),
-        step(machine(5), Verb::Create, provider("htz"), &[1, 4]),
+        create(5, &[1, 4]),
     ])
 }
 
@@ -375,10 +356,9 @@ fn cancel_ends_pending_links_updates() {
 
 #[test]
 fn journal_records_each_created_peer() {
-    let mut wait = step(machine(0), Verb::Await, provider("htz"), &[0]);
-    wait.until = Some(WaitCondition::Running);
+    let wait = wait_for(WaitCondition::Running, &[0]);
     let plan = plan(vec![
-        step(machine(0), Verb::Create, provider("htz"), &[]),
+        create(0, &[]),
         wait,
         peer(0, Verb::Create, "a", &[1]),
         peer(1, Verb::Create, "b", &[]),
@@ -407,12 +387,8 @@ fn journal_records_each_created_peer() {
 fn random_plan(shape: &[(u8, bool)], known_peers: usize) -> Arc<Plan> {
     let mut steps: Vec<Step> = Vec::new();
     for (number, (choice, chained)) in shape.iter().enumerate() {
-        let before: Vec<u32> = match steps.len() as u32 {
-            0 => Vec::new(),
-            count if *chained => vec![count - 1],
-            _ => Vec::new(),
-        };
         let at = steps.len() as u32;
+        let before = Vec::from_iter(at.checked_sub(1).filter(|_| *chained));
         match (number < known_peers, choice % 4) {
             (false, _) => {
                 steps.push(peer(number, Verb::Create, "a", &before));

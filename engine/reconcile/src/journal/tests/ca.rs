@@ -79,22 +79,8 @@ fn control_planes_are_those_that_have_joined() {
         }
     }
     let gone = ResourceId::new("shop/cp/1").child("control-plane");
-    let (key, verb) = (state.key(&gone, Verb::Delete), Verb::Delete);
-    state.apply(&JournalEntry::Started {
-        run: 1,
-        step: 0,
-        resource: gone.clone(),
-        verb,
-        key,
-        attempt: 1,
-    });
-    state.apply(&JournalEntry::Finished {
-        run: 1,
-        step: 0,
-        resource: gone,
-        verb,
-        outcome: Ok(()),
-    });
+    state.apply(&started_for(&state, &gone, Verb::Delete));
+    state.apply(&finished(gone, Verb::Delete, Ok(())));
     let known: Vec<_> = state.control_planes().collect();
     assert_eq!(known, [ResourceId::new("shop/old/2")]);
 }

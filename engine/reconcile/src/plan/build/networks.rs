@@ -143,26 +143,18 @@ impl PlanBuilder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::plan::{Step, plan};
+    use crate::plan::plan;
+    use crate::tests::{assert_contains, built, desired, resources_at, small_cluster, titles};
     use quorate_fixtures::manifest;
     use quorate_manifest::manifest::Manifest;
-    use quorate_model::graph::Desired;
-    use quorate_model::observation::Observation;
-    use quorate_model::topology::{Topology, TopologyInputs};
-    use std::sync::Arc;
-
-    fn desired(manifest: &Arc<Manifest>) -> Desired {
-        let topology = Topology::resolve(manifest, &TopologyInputs::default()).unwrap();
-        Desired::of(Arc::new(topology))
-    }
 
     #[test]
     fn existing_network_keeps_its_range() {
         let old = manifest(&[("cp", "a", 1, &["control-plane"])]);
         let mut new = Manifest::clone(&old);
         new.spec.providers[0].network_cidr = Some("10.77.0.0/16".parse().unwrap());
-        let new = desired(&Arc::new(new));
-        let mut observed = Observation::as_desired(&desired(&old));
+        let new = desired(&new);
+        let mut observed = built(&old);
         let blocked = plan(&new, &observed);
         assert_eq!(blocked.steps, []);
         assert_eq!(blocked.blocked.len(), 1);
@@ -171,22 +163,15 @@ mod tests {
         assert!(reason.contains("10.0.0.0/24") && reason.contains("10.77.0.0/24"));
 
         // The network also keeps its range if the region has more machines than addresses.
-        let large = manifest(&[
-            ("cp", "a", 1, &["control-plane"]),
-            ("w", "a", 251, &["worker"]),
-        ]);
+        let large = small_cluster(1, 251);
         let blocked = plan(&desired(&large), &observed).blocked;
         assert_eq!(blocked.len(), 1);
-        assert!(
-            blocked[0].reason.contains("for 251 machines"),
-            "{blocked:?}"
-        );
+        assert_contains(&blocked[0].reason, "for 251 machines");
 
         // If only remnants of a deleted network are left, it is created again.
-        let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+        let list = resources_at(&mut observed, "a");
         list.iter_mut().for_each(|listed| listed.fields.clear());
         let again = plan(&new, &observed);
-        let titles: Vec<_> = again.steps.iter().map(Step::title).collect();
-        assert_eq!(titles, ["update shop/network.a/fsn1"]);
+        assert_eq!(titles(&again), ["update shop/network.a/fsn1"]);
     }
 }

@@ -1,15 +1,16 @@
 //! Changes to a running cluster: a replacement is created first, and the old resource is removed last.
 
+use crate::check::check;
 use crate::engine::Preview;
 use crate::plan::{Plan, Step, WaitCondition, critical_path};
+use crate::tests::*;
 use quorate_fixtures::manifest as small_manifest;
-use quorate_manifest::manifest::{self, Manifest, Role};
+use quorate_manifest::manifest::{Manifest, Role};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
-use quorate_model::graph::Desired;
+use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
+use quorate_model::etcd_version::etcd_version;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceSpec};
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 mod addons;
@@ -33,37 +34,20 @@ mod taints;
 mod volume_moves;
 mod warnings;
 
-const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
-
-fn three_clouds() -> Manifest {
-    let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
-    loaded.manifest.expect("a valid manifest")
+/// The first step with this title.
+fn find_step<'a>(plan: &'a Plan, title: &str) -> &'a Step {
+    &plan.steps[at(plan, title)]
 }
 
-pub(super) fn built(manifest: &Manifest) -> Observation {
-    let manifest = Arc::new(manifest.clone());
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    Observation::as_desired(&Desired::of(Arc::new(topology)))
-}
-
-/// Plans from an observation to a manifest, and asserts that the plan passes the check.
-pub(super) fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
-    let preview = Preview::of(&Arc::new(manifest.clone()), observed).unwrap();
-    assert_eq!(preview.problems, []);
-    preview.plan
-}
-
-pub(super) fn cluster(observed: &mut Observation) -> &mut ClusterView {
-    observed.cluster.as_mut().unwrap().as_mut().unwrap()
-}
-
-pub(super) fn titles(plan: &Plan) -> Vec<String> {
-    plan.steps.iter().map(Step::title).collect()
-}
-
-fn at(plan: &Plan, title: &str) -> usize {
-    let found = plan.steps.iter().position(|step| step.title() == title);
-    found.unwrap_or_else(|| panic!("{title}: {:#?}", titles(plan)))
+/// The problems that the check finds in a plan for this manifest.
+fn problems(
+    plan: &Plan,
+    observed: &Observation,
+    manifest: &Manifest,
+    declared: u32,
+) -> Vec<String> {
+    let found = check(plan, observed, etcd_version(manifest), &policy(declared));
+    found.into_iter().map(|problem| problem.text).collect()
 }
 
 /// Asserts that a step starts only after another step has succeeded.
@@ -84,11 +68,8 @@ fn assert_waits(plan: &Plan, step: &str, earlier: &str, edges: fn(&Step) -> Vec<
         if next == target {
             return;
         }
-        pending.extend(
-            edges(&plan.steps[next])
-                .iter()
-                .map(|before| *before as usize),
-        );
+        let dependencies = edges(&plan.steps[next]);
+        pending.extend(dependencies.iter().map(|before| *before as usize));
     }
     panic!("{step} does not wait for {earlier}");
 }
@@ -134,10 +115,9 @@ fn old_machine_waits_for_a_pool_of_another_name() {
     assert_requires(&plan, "delete shop/lb/1", "create shop/entry/1/balancer");
 
     // An unreachable provider creates no machine, so the old one stays.
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("b".to_owned(), Err(error));
+    break_provider(&mut observed, "b");
     let plan = planned(&new, &observed);
-    assert_eq!(titles(&plan), Vec::<String>::new());
+    assert_eq!(titles(&plan), [""; 0]);
     let mut blocked = plan.blocked.iter();
     assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/lb/1"));
 }
@@ -149,8 +129,7 @@ fn pool_moves_off_an_unreachable_provider_under_new_names() {
     let mut new = Manifest::clone(&old);
     new.spec.node_pools[1].provider = "b".to_owned();
     let mut observed = built(&old);
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("a".to_owned(), Err(error));
+    break_provider(&mut observed, "a");
     for is_unreachable in [false, true] {
         if is_unreachable {
             data::break_machine(&mut observed, "w/1", None);
@@ -164,31 +143,26 @@ fn pool_moves_off_an_unreachable_provider_under_new_names() {
 
 #[test]
 fn old_worker_stays_while_its_successor_is_unreachable_and_has_never_joined() {
-    let pools = |count| {
-        small_manifest(&[
-            ("cp", "a", 1, &["control-plane"]),
-            ("w", "a", count, &["worker"]),
-        ])
-    };
+    let pools = |count| small_cluster(1, count);
     let new = with_other_machines(&pools(2));
     let mut observed = built(&pools(2));
     let upgraded = built(&with_other_machines(&pools(4)));
     // w/3 has joined to replace w/1. w/4 was prepared, and became unreachable before it could join.
-    let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(quorate_model::resource::ResourceId::new);
+    let ids = ["w/1", "w/3", "w/4"].map(id);
     let [old, joined, unreachable] = &ids;
     let kept = |id: &_| id != old;
     let listed = upgraded
         .listed()
         .map(|(_, it)| it)
         .filter(|it| it.id == *joined || it.id == *unreachable);
-    let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    let list = resources_at(&mut observed, "a");
     list.retain(|it| kept(&it.id));
     list.extend(listed.cloned());
     observed.machines.remove(old);
     observed
         .machines
         .insert(joined.clone(), upgraded.machines[joined].clone());
-    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let view = view(&mut observed);
     let node = view.nodes.iter_mut().find(|it| it.machine == *old).unwrap();
     node.machine = joined.clone();
     for known in [
@@ -200,14 +174,7 @@ fn old_worker_stays_while_its_successor_is_unreachable_and_has_never_joined() {
     }
     let plan = planned(&new, &observed);
     assert!(!titles(&plan).contains(&"delete shop/w/2".to_owned()));
-    let blocked = plan
-        .blocked
-        .iter()
-        .find(|it| it.resource.as_str() == "shop/w/2");
-    assert!(
-        blocked.unwrap().reason.contains("its replacement machine"),
-        "{blocked:?}"
-    );
+    assert_contains(block_reason(&plan, "shop/w/2"), "its replacement machine");
 }
 
 /// Returns the manifest with the same DNS records at another provider.
@@ -237,15 +204,13 @@ fn old_records_are_deleted_a_ttl_after_the_new_ones_exist() {
     let plan = planned(&new, &observed);
     for old in NAMES {
         for new in NAMES {
-            let (delete, create) = (
-                format!("delete shop/dns.cf/{old}"),
-                format!("create shop/dns.names/{new}"),
-            );
+            let delete = format!("delete shop/dns.cf/{old}");
+            let create = format!("create shop/dns.names/{new}");
             assert_requires(&plan, &delete, &create);
         }
     }
     // Their TTL is 60 s, and name servers need up to another minute for a change.
-    let wait = &plan.steps[at(&plan, "await shop/dns.cf/www.example.com")];
+    let wait = find_step(&plan, "await shop/dns.cf/www.example.com");
     let two_minutes = Span::from_secs(120);
     assert_eq!(wait.until, Some(WaitCondition::Elapsed(two_minutes)));
     assert!(critical_path(&plan.steps) > two_minutes);
@@ -259,11 +224,8 @@ fn old_records_are_deleted_a_ttl_after_the_new_ones_exist() {
     let plan = planned(&new, &observed);
     assert_eq!(plan.steps.len(), 2 * NAMES.len(), "{:#?}", titles(&plan));
     for name in NAMES {
-        let (delete, wait) = (
-            format!("delete shop/dns.cf/{name}"),
-            format!("await shop/dns.cf/{name}"),
-        );
-        assert_requires(&plan, &delete, &wait);
+        let delete = format!("delete shop/dns.cf/{name}");
+        assert_requires(&plan, &delete, &format!("await shop/dns.cf/{name}"));
     }
 }
 
@@ -271,10 +233,9 @@ fn old_records_are_deleted_a_ttl_after_the_new_ones_exist() {
 fn old_records_stay_while_new_ones_cannot_be_created() {
     let old = three_clouds();
     let mut observed = built(&old);
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("names".to_owned(), Err(error));
+    break_provider(&mut observed, "names");
     let plan = planned(&with_other_name_servers(&old), &observed);
-    assert_eq!(titles(&plan), Vec::<String>::new());
+    assert_eq!(titles(&plan), [""; 0]);
     let mut blocked = plan.blocked.iter();
     assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/dns.cf/shop.example.com"));
 }
@@ -284,7 +245,7 @@ fn moved_records_and_their_load_balancers_stay_until_the_zone_is_delegated() {
     let old = three_clouds();
     let new = with_other_machines(&with_other_name_servers(&old));
     let mut observed = built(&old);
-    let records = observed.providers.get_mut("cf").unwrap().as_mut().unwrap();
+    let records = resources_at(&mut observed, "cf");
     for record in records.iter_mut().filter(|it| it.kind == Kind::RecordSet) {
         let delegated = ProviderResource::DELEGATED.to_owned();
         record.fields.insert(delegated, "true".to_owned());
@@ -314,7 +275,7 @@ fn records_without_a_successor_are_deleted_at_once() {
     let mut new = old.clone();
     new.spec.dns.clear();
     let plan = planned(&new, &built(&old));
-    let delete = &plan.steps[at(&plan, "delete shop/dns.cf/shop.example.com")];
+    let delete = find_step(&plan, "delete shop/dns.cf/shop.example.com");
     assert!(delete.after.is_empty() && delete.settled.is_empty());
 }
 
@@ -336,7 +297,7 @@ fn record_does_not_move_to_another_zone_of_its_provider() {
     new.spec.dns[0].zone = "shop.example.com".to_owned();
     new.spec.dns[0].hostname = "api".to_owned();
     let plan = planned(&new, &built(&old));
-    assert_eq!(titles(&plan), Vec::<String>::new());
+    assert_eq!(titles(&plan), [""; 0]);
     assert_eq!(plan.blocked.len(), 1);
     let blocked = &plan.blocked[0];
     assert_eq!(

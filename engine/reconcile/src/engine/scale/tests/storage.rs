@@ -32,11 +32,8 @@ fn pods_that_the_storage_ties_to_a_node_need_no_other_one() {
 #[test]
 fn pod_that_does_not_fit_beside_the_storage_buys_no_machine() {
     let mut it = pools(&[("w", 1, json!({}))]);
-    it.add_running(
-        "shop/w/1",
-        1,
-        with_label(cores(0.5), "longhorn.io/component", "instance-manager"),
-    );
+    let manager = with_label(cores(0.5), "longhorn.io/component", "instance-manager");
+    it.add_running("shop/w/1", 1, manager);
     it.add_pending(1, cores(3.5));
     assert_eq!(it.round(), ["w/1"]);
     assert_eq!(it.why_waiting(), "a new node of w lacks CPU");

@@ -4,6 +4,7 @@
 
 use super::TestWorld;
 use crate::quorum::{FailureTolerance, MemberChange};
+use crate::tests::provider_resource;
 use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ClusterView, ErrorClass, MachineReport, MachineState,
     MemberView, ProviderResource, Reply, Verb,
@@ -145,21 +146,12 @@ impl TestWorld {
             .and_then(|instances| instances.first());
         let without_address = made.is_some_and(|(_, at)| *at + self.without_address > self.now);
         let address = Ipv4Addr::new(203, 0, 113, (id.stable_hash() % 250) as u8);
+        let state = self.broken.get(id).copied();
         ProviderResource {
-            id: id.clone(),
-            kind: Kind::Machine,
             provider_id: format!("ext-{id}"),
-            fingerprint: 0,
-            state: self
-                .broken
-                .get(id)
-                .copied()
-                .unwrap_or(MachineState::Running),
+            state: state.unwrap_or(MachineState::Running),
             address: (!without_address).then_some(address),
-            private: None,
-            powered_off: false,
-            host_key: None,
-            fields: std::collections::BTreeMap::new(),
+            ..provider_resource(id.clone(), Kind::Machine)
         }
     }
 }

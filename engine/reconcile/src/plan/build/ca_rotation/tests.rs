@@ -1,16 +1,17 @@
 //! Tests of the plans for nodes at each stage of a CA rotation.
 
 use crate::plan::Plan;
-use crate::plan::build::tests::{self, cluster, planned, titles};
 use crate::quorum::MemberChange;
-use quorate_fixtures::manifest;
+use crate::tests::{
+    self, assert_contains, kubernetes, planned, report_of, small_cluster, titles, view,
+};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{CaReport, CaRotationStage, CertificateAge};
 use quorate_model::observation::Observation;
 use quorate_model::resource::{CaRotationStep, ResourceId};
-use std::sync::Arc;
 
 use CaRotationStage::{Alone, Known, Trusted, Used};
+use CaRotationStep::{Forget, Make, Trust, Use};
 
 const NODES: [&str; 5] = [
     "shop/cp/1",
@@ -34,13 +35,11 @@ fn report(issued_s: u64, stage: CaRotationStage) -> CaReport {
 }
 
 /// A cluster in its desired state, whose nodes send these reports in the order of [`NODES`].
-fn built(reports: &[CaReport; 5]) -> (Arc<Manifest>, Observation) {
-    let control_planes = ("cp", "a", 3, &["control-plane"][..]);
-    let manifest = manifest(&[control_planes, ("w", "a", 2, &["worker"])]);
+fn built(reports: &[CaReport; 5]) -> (Manifest, Observation) {
+    let manifest = small_cluster(3, 2);
     let mut observed = tests::built(&manifest);
     for (id, report) in NODES.iter().zip(reports) {
-        let machine = observed.machines.get_mut(&ResourceId::new(id)).unwrap();
-        machine.as_mut().unwrap().cas = Some(*report);
+        report_of(&mut observed, &ResourceId::new(id)).cas = Some(*report);
     }
     (manifest, observed)
 }
@@ -71,15 +70,12 @@ fn due_cas_are_made_once_and_trusted_by_all_nodes() {
     old[1].age = CertificateAge::Due;
     let (manifest, observed) = built(&old);
     let plan = planned(&manifest, &observed);
-    let mut expected = on(CaRotationStep::Make, &NODES[..1]);
-    expected.extend(on(CaRotationStep::Trust, &NODES));
+    let mut expected = on(Make, &NODES[..1]);
+    expected.extend(on(Trust, &NODES));
     assert_eq!(rotation_steps(&plan), expected);
     let reason = &plan.steps[0].reason;
-    assert!(reason.contains("less than a third"), "{reason}");
-    assert!(
-        reason.contains("existing kubeconfigs stop working"),
-        "{reason}"
-    );
+    assert_contains(reason, "less than a third");
+    assert_contains(reason, "existing kubeconfigs stop working");
 
     // Control plane nodes go one at a time, each under the quorum guard, and workers follow.
     let updates = plan.steps.iter().enumerate().skip(1);
@@ -100,13 +96,11 @@ fn due_cas_are_made_once_and_trusted_by_all_nodes() {
 fn manifest_requires_newer_cas_by_a_date() {
     let mut old = [report(OLD, Alone); 5];
     old[0].age = CertificateAge::Due;
-    let (manifest, observed) = built(&old);
-    let mut newer = Manifest::clone(&manifest);
-    let kubernetes = newer.spec.kubernetes.as_mut().unwrap();
-    kubernetes.ca_issued_after = Some("2027-03-14".parse().unwrap());
-    let plan = planned(&Arc::new(newer), &observed);
+    let (mut newer, observed) = built(&old);
+    kubernetes(&mut newer).ca_issued_after = Some("2027-03-14".parse().unwrap());
+    let plan = planned(&newer, &observed);
     let reason = &plan.steps[0].reason;
-    assert!(reason.contains("issued after 2027-03-14"), "{reason}");
+    assert_contains(reason, "issued after 2027-03-14");
 }
 
 #[test]
@@ -115,38 +109,34 @@ fn next_step_begins_when_every_node_has_taken_the_last_one() {
     let old = report(OLD, Alone);
     for (reports, step, nodes) in [
         // Interrupted after the first control plane node created the new CAs.
-        (
-            [report(NEW, Known), old, old, old, old],
-            CaRotationStep::Trust,
-            &NODES[..],
-        ),
+        ([report(NEW, Known), old, old, old, old], Trust, &NODES[..]),
         (
             [report(NEW, Trusted), report(NEW, Known), old, old, old],
-            CaRotationStep::Trust,
+            Trust,
             &NODES[1..],
         ),
-        (new([Trusted; 5]), CaRotationStep::Use, &NODES),
+        (new([Trusted; 5]), Use, &NODES),
         (
             new([Used, Used, Trusted, Trusted, Trusted]),
-            CaRotationStep::Use,
+            Use,
             &NODES[2..],
         ),
         // A worker that has joined since.
         (
             new([Used, Used, Trusted, Trusted, Known]),
-            CaRotationStep::Trust,
+            Trust,
             &NODES[4..],
         ),
-        (new([Used; 5]), CaRotationStep::Forget, &NODES),
+        (new([Used; 5]), Forget, &NODES),
         (
             new([Alone, Used, Used, Alone, Used]),
-            CaRotationStep::Forget,
+            Forget,
             &["shop/cp/2", "shop/cp/3", "shop/w/2"],
         ),
         // Workers that joined while the control plane nodes dropped the old CAs.
         (
             new([Alone, Alone, Alone, Known, Known]),
-            CaRotationStep::Forget,
+            Forget,
             &NODES[3..],
         ),
     ] {
@@ -171,17 +161,17 @@ fn rotation_waits_for_every_node_and_for_other_changes() {
     };
     let wait = |why: &str| Some(format!("shop/certificate-authorities: {why}"));
     assert_eq!(
-        waits(|observed| cluster(observed).nodes[4].ready = false),
+        waits(|observed| view(observed).nodes[4].ready = false),
         wait("shop/w/2 must be healthy first")
     );
     assert_eq!(
-        waits(|observed| cluster(observed).members[1].healthy = false),
+        waits(|observed| view(observed).members[1].healthy = false),
         wait("every etcd member must be healthy first")
     );
     let stranger = |observed: &mut Observation| {
-        let mut node = cluster(observed).nodes[4].clone();
+        let mut node = view(observed).nodes[4].clone();
         node.machine = ResourceId::new("shop/old/1");
-        cluster(observed).nodes.push(node);
+        view(observed).nodes.push(node);
     };
     assert_eq!(
         waits(stranger),
@@ -192,14 +182,13 @@ fn rotation_waits_for_every_node_and_for_other_changes() {
     let mut old = [report(OLD, Alone); 5];
     old[0].age = CertificateAge::Due;
     let (manifest, mut observed) = built(&old);
-    cluster(&mut observed).nodes[4].ready = false;
+    view(&mut observed).nodes[4].ready = false;
     let plan = planned(&manifest, &observed);
     assert_eq!((plan.postponed.len(), plan.blocked.len()), (1, 0));
 
-    let (manifest, observed) = built(&reports);
-    let mut larger = Manifest::clone(&manifest);
+    let (mut larger, observed) = built(&reports);
     larger.spec.node_pools[1].count = Some(3);
-    let plan = planned(&Arc::new(larger), &observed);
+    let plan = planned(&larger, &observed);
     assert!(
         !plan.is_empty() && rotation_steps(&plan).is_empty(),
         "{plan:#?}"
@@ -213,11 +202,7 @@ fn expired_cas_need_manual_recovery() {
     let (manifest, observed) = built(&old);
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(
-        plan.blocked[0].reason.contains("have expired"),
-        "{:?}",
-        plan.blocked
-    );
+    assert_contains(&plan.blocked[0].reason, "have expired");
 }
 
 #[test]
@@ -228,7 +213,7 @@ fn cas_that_only_a_worker_knows_are_made_again() {
     }
     reports[3] = report(NEW, Known);
     let (manifest, observed) = built(&reports);
-    let made = on(CaRotationStep::Make, &NODES[..1]);
-    let expected = [made, on(CaRotationStep::Trust, &NODES)].concat();
+    let made = on(Make, &NODES[..1]);
+    let expected = [made, on(Trust, &NODES)].concat();
     assert_eq!(rotation_steps(&planned(&manifest, &observed)), expected);
 }

@@ -1,13 +1,11 @@
 //! Tests of the plans for certificates of different ages.
 
 use crate::plan::Plan;
-use crate::plan::build::tests::{self, cluster, planned, titles};
-use quorate_fixtures::manifest;
+use crate::tests::{self, planned, report_of, retryable, small_cluster, titles, view};
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass, MemberView};
+use quorate_model::call::{CertificateAge, CertificateReport, MemberView};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use std::sync::Arc;
 
 use CertificateAge::{Due, Expired, Fresh};
 
@@ -16,13 +14,11 @@ fn control_plane(number: usize) -> ResourceId {
 }
 
 /// A cluster in its desired state, whose control plane nodes have certificates of these ages.
-fn built(ages: &[CertificateAge]) -> (Arc<Manifest>, Observation) {
-    let control_planes = ("cp", "a", ages.len() as u32, &["control-plane"][..]);
-    let manifest = manifest(&[control_planes, ("w", "a", 1, &["worker"])]);
+fn built(ages: &[CertificateAge]) -> (Manifest, Observation) {
+    let manifest = small_cluster(ages.len() as u32, 1);
     let mut observed = tests::built(&manifest);
     for (number, age) in (1..).zip(ages) {
-        let report = observed.machines.get_mut(&control_plane(number)).unwrap();
-        report.as_mut().unwrap().certificates = Some(CertificateReport {
+        report_of(&mut observed, &control_plane(number)).certificates = Some(CertificateReport {
             expires_s: 1,
             age: *age,
         });
@@ -32,7 +28,7 @@ fn built(ages: &[CertificateAge]) -> (Arc<Manifest>, Observation) {
 
 fn member(observed: &mut Observation, number: usize) -> &mut MemberView {
     let machine = control_plane(number);
-    let mut members = cluster(observed).members.iter_mut();
+    let mut members = view(observed).members.iter_mut();
     members.find(|member| member.machine == machine).unwrap()
 }
 
@@ -84,7 +80,7 @@ fn renewal_needs_no_spare_member_of_etcd() {
 #[test]
 fn only_expired_certificates_are_renewed_without_the_cluster() {
     let (manifest, mut observed) = built(&[Expired, Due, Expired]);
-    let error = ApiError::new(ErrorClass::Retryable, "certificate has expired");
+    let error = retryable("certificate has expired");
     observed.cluster = Some(Err(error));
     let plan = planned(&manifest, &observed);
     assert_renews(&plan, &[1, 3]);
@@ -95,7 +91,7 @@ fn only_expired_certificates_are_renewed_without_the_cluster() {
 #[test]
 fn certificates_of_an_unreachable_machine_are_left_alone() {
     let (manifest, mut observed) = built(&[Fresh, Due, Fresh]);
-    let error = ApiError::new(ErrorClass::Retryable, "no ssh");
+    let error = retryable("no ssh");
     observed.machines.insert(control_plane(2), Err(error));
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 }

@@ -2,24 +2,20 @@
 
 use super::*;
 use crate::plan::Step;
-use crate::plan::build::tests::{self, cluster, planned};
-use quorate_fixtures::manifest;
+use crate::tests::{self, kubernetes, planned, resources_at, small_cluster, view};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::NodeView;
 use quorate_model::observation::Observation;
 
-fn built(change: impl FnOnce(&mut Manifest)) -> (Arc<Manifest>, Observation) {
-    let mut manifest = manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", 11, &["worker"]),
-    ]);
-    change(Arc::make_mut(&mut manifest));
+fn built(change: impl FnOnce(&mut Manifest)) -> (Manifest, Observation) {
+    let mut manifest = small_cluster(1, 11);
+    change(&mut manifest);
     let observed = tests::built(&manifest);
     (manifest, observed)
 }
 
 fn worker(observed: &mut Observation) -> &mut NodeView {
-    let mut nodes = cluster(observed).nodes.iter_mut();
+    let mut nodes = view(observed).nodes.iter_mut();
     nodes.find(|it| it.machine.as_str() == "shop/w/1").unwrap()
 }
 
@@ -42,7 +38,7 @@ fn node_gets_the_type_that_its_provider_shows() {
     worker(&mut observed).missing.provider_id = true;
     assert_eq!(types(&observed), [""]);
     worker(&mut observed).missing.provider_id = false;
-    let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    let listed = resources_at(&mut observed, "a");
     let machine = listed.iter_mut().find(|it| it.id.as_str() == "shop/w/1");
     let fields = &mut machine.unwrap().fields;
     fields.insert("machine_type".to_owned(), "spare".to_owned());
@@ -58,7 +54,7 @@ fn serving_certificates_are_renewed_one_at_a_time() {
         (false, CertificateAge::Expired, (0, 0)),
     ] {
         let (manifest, mut observed) = built(|it| {
-            let kubelet = &mut it.spec.kubernetes.as_mut().unwrap().kubelet;
+            let kubelet = &mut kubernetes(it).kubelet;
             kubelet.insert("serverTLSBootstrap".to_owned(), is_on.into());
         });
         for report in observed.machines.values_mut() {
@@ -82,7 +78,7 @@ fn no_other_kubelet_restarts_while_one_is_down_after_its_renewal() {
     for (has_failed, is_ready, expected) in [(true, false, 0), (true, true, 10), (false, false, 10)]
     {
         let (manifest, mut observed) = built(|it| {
-            let kubelet = &mut it.spec.kubernetes.as_mut().unwrap().kubelet;
+            let kubelet = &mut kubernetes(it).kubelet;
             kubelet.insert("serverTLSBootstrap".to_owned(), true.into());
         });
         for report in observed.machines.values_mut() {
@@ -90,10 +86,8 @@ fn no_other_kubelet_restarts_while_one_is_down_after_its_renewal() {
         }
         worker(&mut observed).ready = is_ready;
         let id = worker(&mut observed).machine.kubelet_certificate();
-        observed
-            .history
-            .failed_renewals
-            .extend(has_failed.then_some((id, 1)));
+        let failed_renewals = &mut observed.history.failed_renewals;
+        failed_renewals.extend(has_failed.then_some((id, 1)));
         let plan = planned(&manifest, &observed);
         let renewals = plan
             .steps

@@ -1,16 +1,14 @@
 //! Tests of the plans for machines that are waiting for maintenance.
 
 use crate::plan::Plan;
-use crate::plan::build::tests::{self, cluster, titles};
 use crate::quorum::MemberChange;
-use quorate_fixtures::manifest;
+use crate::tests::{self, report_of, small_cluster, titles, view, with_version};
 use quorate_manifest::manifest::{
     Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday,
 };
 use quorate_model::call::{ClusterView, MaintenanceReport, VolumeSystem};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use std::sync::Arc;
 
 /// The report of a machine that requires a reboot, while the window is open.
 const DUE: MaintenanceReport = MaintenanceReport {
@@ -24,9 +22,8 @@ const DUE: MaintenanceReport = MaintenanceReport {
 const OPENS_S: u64 = 1_795_226_400;
 
 /// A cluster in its desired state, whose machines send these reports.
-fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) {
-    let control_planes = ("cp", "a", 3, &["control-plane"][..]);
-    let mut manifest = Manifest::clone(&manifest(&[control_planes, ("w", "a", 2, &["worker"])]));
+fn built(reports: &[(&str, MaintenanceReport)]) -> (Manifest, Observation) {
+    let mut manifest = small_cluster(3, 2);
     manifest.spec.maintenance = Some(Maintenance {
         window: MaintenanceWindow {
             days: vec![Weekday::Sat],
@@ -36,11 +33,9 @@ fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) 
         },
         updates: SystemUpdates::Security,
     });
-    let manifest = Arc::new(manifest);
     let mut observed = tests::built(&manifest);
     for (machine, report) in reports {
-        let machine = observed.machines.get_mut(&ResourceId::new(machine));
-        machine.unwrap().as_mut().unwrap().maintenance = Some(*report);
+        report_of(&mut observed, &ResourceId::new(machine)).maintenance = Some(*report);
     }
     (manifest, observed)
 }
@@ -99,7 +94,7 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
     };
     let waits = |reports: &[(&str, MaintenanceReport)], change: fn(&mut ClusterView)| {
         let (manifest, mut observed) = built(reports);
-        change(cluster(&mut observed));
+        change(view(&mut observed));
         let plan = planned(&manifest, &observed);
         assert_eq!(titles(&plan), [""; 0]);
         plan.postponed[0].reason.clone()
@@ -121,9 +116,7 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
 
     // A new release comes first, and drains the same nodes.
     let (manifest, observed) = built(&[("shop/w/1", DUE)]);
-    let mut newer = Manifest::clone(&manifest);
-    newer.spec.kubernetes.as_mut().unwrap().version = "1.36.3".to_owned();
-    let plan = planned(&Arc::new(newer), &observed);
+    let plan = planned(&with_version(&manifest, "1.36.3"), &observed);
     assert!(!titles(&plan).contains(&"update shop/w/1/system".to_owned()));
     assert_eq!(
         plan.postponed[0].reason,
@@ -148,7 +141,7 @@ fn interrupted_maintenance_ends_outside_of_the_window() {
     // Quorate has drained the node, and was killed before the reboot.
     let (manifest, mut observed) = built(&[]);
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
-    cluster(&mut observed).nodes[4].drained = true;
+    view(&mut observed).nodes[4].drained = true;
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["update shop/w/2/system"]);
 }
@@ -157,7 +150,7 @@ fn interrupted_maintenance_ends_outside_of_the_window() {
 fn reboot_waits_while_a_volume_needs_its_machine() {
     let (manifest, mut observed) = built(&[("shop/w/1", DUE)]);
     let with_replicas = |observed: &mut Observation, workers| {
-        cluster(observed).data =
+        view(observed).data =
             crate::data_guard::tests::cluster(VolumeSystem::Longhorn, (2, 1), workers).data;
         planned(&manifest, observed)
     };

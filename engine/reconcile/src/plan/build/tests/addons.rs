@@ -1,10 +1,7 @@
 //! Add-ons are applied in order, block nothing else, and are never deleted.
 
-use super::data::view;
 use super::*;
-use crate::check::check;
 use crate::plan::Reversibility;
-use crate::quorum::Policy;
 use quorate_fixtures::with_addons;
 use quorate_model::call::{ChartPreview, ReleaseView, UnenforcedPolicies, Verb};
 use quorate_model::etcd_version::EtcdVersion;
@@ -46,11 +43,7 @@ fn only_a_changed_or_unfinished_addon_is_updated() {
     assert_eq!(titles(&plan), ["update shop/addon.web"]);
     assert!(plan.steps[0].reason.ends_with("stay in the cluster"));
     manifest.spec.addons[0].prune = true;
-    assert!(
-        planned(&manifest, &observed).steps[0]
-            .reason
-            .contains("DELETED")
-    );
+    assert_contains(&planned(&manifest, &observed).steps[0].reason, "DELETED");
 
     // The edit was partly applied, and is now reverted.
     let web = view(&mut observed).addons.installed.get_mut("web");
@@ -111,12 +104,8 @@ fn check_refuses_invalid_steps_of_addons() {
     let refuses = |text: &str, change: &dyn Fn(&mut Vec<Step>)| {
         let mut plan = valid.clone();
         change(&mut plan.steps);
-        let policy = Policy {
-            declared: 3,
-            scale_down: false,
-            force: false,
-        };
-        let problems = check(&plan, &empty_world(), EtcdVersion::new(3, 6, 11), &policy);
+        let version = EtcdVersion::new(3, 6, 11);
+        let problems = check(&plan, &empty_world(), version, &policy(3));
         let is_named = problems.iter().any(|it| it.text.contains(text));
         assert!(is_named, "{text}: {problems:?}");
     };
@@ -194,13 +183,8 @@ fn plan_names_what_a_chart_deletes_and_replaces() {
     assert_ne!(plan.fingerprint(), without_deletions);
 
     manifest.spec.addons[0].digest = Some("edited again".to_owned());
-    assert!(
-        planned(&manifest, &observed).steps[0]
-            .addon()
-            .unwrap()
-            .deletes
-            .is_empty()
-    );
+    let plan = planned(&manifest, &observed);
+    assert!(plan.steps[0].addon().unwrap().deletes.is_empty());
 }
 
 #[test]

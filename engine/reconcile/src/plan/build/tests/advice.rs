@@ -12,10 +12,10 @@ type Edit = fn(&mut Manifest);
 fn assert_helps(
     old: &Manifest,
     observed: &Observation,
-    (words, break_input, follow): (&str, Edit, Edit),
+    (words, mistake, follow): (&str, Edit, Edit),
 ) {
     let mut new = old.clone();
-    break_input(&mut new);
+    mistake(&mut new);
     let before = planned(&new, observed);
     let blocked = before.blocked.iter().find(|it| it.reason.contains(words));
     let blocked = blocked.unwrap_or_else(|| panic!("{words}: {:#?}", before.blocked));
@@ -25,10 +25,6 @@ fn assert_helps(
     let left = left.find(|it| it.resource == blocked.resource || it.reason == blocked.reason);
     assert_eq!(left, None, "{words}");
     assert!(!after.is_empty(), "{words}");
-}
-
-fn set_version(manifest: &mut Manifest, version: &str) {
-    manifest.spec.kubernetes.as_mut().unwrap().version = version.to_owned();
 }
 
 /// Declares a provider a second time, under the name `second`.
@@ -43,13 +39,13 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
     let cases: [(&str, Edit, Edit); 6] = [
         (
             "upgrade to 1.36 first",
-            |it| set_version(it, "1.37.0"),
-            |it| set_version(it, "1.36.0"),
+            |it| *it = with_version(it, "1.37.0"),
+            |it| *it = with_version(it, "1.36.0"),
         ),
         (
             "set the version to 1.35 or newer",
-            |it| set_version(it, "1.34.0"),
-            |it| set_version(it, "1.35.3"),
+            |it| *it = with_version(it, "1.34.0"),
+            |it| *it = with_version(it, "1.35.3"),
         ),
         (
             "give this host `number: 2`",
@@ -194,18 +190,12 @@ fn advice_on_address_ranges_helps() {
             |it| it.spec.mesh.cidr = "10.88.0.0/20".parse().unwrap(),
         ),
     ];
-    let with = |count| {
-        small_manifest(&[
-            ("cp", "a", 1, &["control-plane"]),
-            ("w", "a", count, &["worker"]),
-        ])
-    };
-    let mut observed = built(&with(1));
+    let mut observed = built(&small_cluster(1, 1));
     observed
         .providers
         .insert("second".to_owned(), Ok(Vec::new()));
     for case in cases {
-        assert_helps(&with(2), &observed, case);
+        assert_helps(&small_cluster(1, 2), &observed, case);
     }
 }
 
@@ -213,7 +203,7 @@ fn advice_on_address_ranges_helps() {
 #[test]
 fn machine_in_may_lose_is_removed_without_waiting_for_its_evacuation() {
     let mut observed = built(&with_data(Some("longhorn"), &[("w", 3)]));
-    super::data::view(&mut observed).data.nodes[2].evacuating = true;
+    view(&mut observed).data.nodes[2].evacuating = true;
     let mut new = with_data(Some("longhorn"), &[("w", 2)]);
     let wait = "read shop/w/3/storage".to_owned();
     assert_requires(&planned(&new, &observed), "delete shop/w/3", &wait);

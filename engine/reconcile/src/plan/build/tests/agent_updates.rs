@@ -2,13 +2,10 @@
 
 use super::*;
 use quorate_model::call::{AgentKind, AgentVersion, SoftwareReport};
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::resource::Kind;
 
 fn with_workers(count: u32) -> Manifest {
-    let mut manifest = Manifest::clone(&small_manifest(&[
-        ("cp", "a", 3, &["control-plane"]),
-        ("w", "a", count, &["worker"]),
-    ]));
+    let mut manifest = small_cluster(3, count);
     manifest.spec.failover = serde_json::from_str("{}").unwrap();
     manifest
 }
@@ -26,10 +23,7 @@ fn with_old_agents(manifest: &Manifest, desired: Option<&str>) -> Observation {
 }
 
 fn software<'a>(observed: &'a mut Observation, machine: &str) -> &'a mut SoftwareReport {
-    let report = observed
-        .machines
-        .get_mut(&ResourceId::new(format!("shop/{machine}")));
-    &mut report.unwrap().as_mut().unwrap().software
+    &mut report_of(observed, &id(machine)).software
 }
 
 #[test]
@@ -61,7 +55,7 @@ fn updates_wait_for_other_changes_and_for_failed_nodes() {
     let manifest = with_workers(2);
     let mut observed = with_old_agents(&manifest, Some("new"));
     let growing = planned(&with_workers(3), &observed);
-    observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes[4].ready = false;
+    view(&mut observed).nodes[4].ready = false;
     for plan in [growing, planned(&manifest, &observed)] {
         assert!(plan.steps.iter().all(|it| !it.resource.is_agents()));
         assert_eq!(plan.postponed.len(), 5);

@@ -91,7 +91,7 @@ fn an_old_control_plane_stays_for_a_worker_whose_proxy_cannot_be_changed() {
 
 #[test]
 fn proxies_keep_the_old_control_planes_while_the_cluster_is_unreachable() {
-    let unreachable = || Some(Err(ApiError::new(ErrorClass::Retryable, "no answer")));
+    let unreachable = || Some(Err(retryable("no answer")));
     let plan = replacement(|observed| observed.cluster = unreachable());
     assert_eq!(
         lists(&plan, "shop/x/1/api-proxy"),
@@ -111,8 +111,7 @@ fn proxies_keep_the_old_control_planes_while_the_cluster_is_unreachable() {
 fn firewall_keeps_its_ssh_port_until_a_machine_responds_on_the_new_one() {
     let old = small_manifest(&[("cp", "a", 1, &["control-plane"])]);
     let mut observed = built(&old);
-    let topology = Topology::resolve(&old, &TopologyInputs::default()).unwrap();
-    let desired = Desired::of(Arc::new(topology));
+    let desired = desired(&old);
     for listed in observed.providers.values_mut().flatten().flatten() {
         let rules = FirewallRules::of(&desired.get(&listed.id).unwrap().spec);
         listed
@@ -130,8 +129,8 @@ fn firewall_keeps_its_ssh_port_until_a_machine_responds_on_the_new_one() {
     let plan = planned(&new, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     let firewall = "shop/firewall.a/fsn1";
-    let why = super::data::block_reason(&plan, firewall);
-    assert!(why.contains("would close tcp 22"), "{why}");
+    let why = block_reason(&plan, firewall);
+    assert_contains(why, "would close tcp 22");
     assert!(why.contains("set spec.ssh.port back, or keep both ports open"));
     let blocked = planned(&old, &observed).blocked;
     assert!(blocked.iter().all(|it| it.resource.as_str() != firewall));
@@ -150,12 +149,8 @@ fn network_stays_with_a_machine_that_stays() {
         ("in", "c", 1, &["load-balancer"]),
     ]);
     let mut observed = built(&old);
-    assert_requires(
-        &planned(&new, &observed),
-        "delete shop/network.b/fsn1",
-        "delete shop/lb/1",
-    );
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("c".to_owned(), Err(error));
+    let plan = planned(&new, &observed);
+    assert_requires(&plan, "delete shop/network.b/fsn1", "delete shop/lb/1");
+    break_provider(&mut observed, "c");
     assert_eq!(titles(&planned(&new, &observed)), [""; 0]);
 }

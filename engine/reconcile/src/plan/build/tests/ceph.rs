@@ -1,6 +1,6 @@
 //! Workarounds for Rook: restarts for new workers, and moves of monitors.
 
-use super::data::{break_machine, view};
+use super::data::break_machine;
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::resource::ResourceId;

@@ -4,24 +4,16 @@ use super::*;
 
 const UPDATE: &str = "update shop/cluster-dns";
 
-fn cluster() -> Arc<Manifest> {
-    small_manifest(&[
-        ("cp", "a", 3, &["control-plane"]),
-        ("w", "a", 1, &["worker"]),
-    ])
-}
-
 /// A cluster in its desired state, except that somebody has restored kubeadm's default CoreDNS.
 fn with_default_coredns(manifest: &Manifest) -> Observation {
     let mut observed = built(manifest);
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.dns.as_mut().unwrap().on_each_node = false;
+    view(&mut observed).dns.as_mut().unwrap().on_each_node = false;
     observed
 }
 
 #[test]
 fn coredns_gets_onto_each_node_again() {
-    let manifest = cluster();
+    let manifest = small_cluster(3, 1);
     let plan = planned(&manifest, &with_default_coredns(&manifest));
     assert_eq!(titles(&plan), [UPDATE]);
     assert_eq!(plan.steps[0].kind, Kind::ClusterDns);
@@ -29,18 +21,16 @@ fn coredns_gets_onto_each_node_again() {
 
     // A cluster without CoreDNS stays without it.
     let mut observed = with_default_coredns(&manifest);
-    observed.cluster.as_mut().unwrap().as_mut().unwrap().dns = None;
+    view(&mut observed).dns = None;
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 }
 
 #[test]
 fn coredns_is_left_to_changes_of_control_planes() {
-    let manifest = cluster();
+    let manifest = small_cluster(3, 1);
     let observed = with_default_coredns(&manifest);
     for (version, changes) in [("1.36.3", true), ("1.38.0", false)] {
-        let mut new = Manifest::clone(&manifest);
-        new.spec.kubernetes.as_mut().unwrap().version = version.to_owned();
-        let plan = planned(&new, &observed);
+        let plan = planned(&with_version(&manifest, version), &observed);
         let titles = titles(&plan);
         assert!(!titles.contains(&UPDATE.to_owned()), "{titles:#?}");
         let update = "update shop/cp/1/control-plane".to_owned();

@@ -1,19 +1,16 @@
 //! Machines with volume replicas: how they are removed, upgraded and blocked.
 
 use super::*;
+use crate::plan::DataEffect;
 use quorate_fixtures::with_data;
 use quorate_model::call::{ClusterView, MachineState, VolumeReplicaState};
 use quorate_model::observation::Revival;
 use quorate_model::resource::ResourceId;
 
-pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
-    observed.cluster.as_mut().unwrap().as_mut().unwrap()
-}
-
 /// Makes a machine unreachable and its node not ready. Without a `state`, its provider does not list it.
 pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Option<MachineState>) {
     let machine = ResourceId::new(format!("shop/{name}"));
-    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    let unreachable = retryable("no ssh");
     observed.machines.insert(machine.clone(), Err(unreachable));
     for list in observed.providers.values_mut().flatten() {
         list.retain(|listed| listed.id != machine || state.is_some());
@@ -25,11 +22,8 @@ pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Optio
     for node in &mut view.nodes {
         node.ready &= node.machine != machine;
     }
-    let replicas = view
-        .data
-        .volumes
-        .iter_mut()
-        .flat_map(|volume| &mut volume.replicas);
+    let volumes = view.data.volumes.iter_mut();
+    let replicas = volumes.flat_map(|volume| &mut volume.replicas);
     for replica in replicas.filter(|replica| replica.machine == machine) {
         replica.state = VolumeReplicaState::Unknown;
     }
@@ -43,23 +37,17 @@ pub(super) fn lose(observed: &mut Observation, name: &str) {
     observed.history.revivals.insert(machine, Revival::Failed);
 }
 
-pub(super) fn block_reason<'a>(plan: &'a Plan, resource: &str) -> &'a str {
-    let found = plan
-        .blocked
-        .iter()
-        .find(|blocked| blocked.resource.as_str() == resource);
-    found.map_or_else(
-        || panic!("{resource}: {:#?}", plan.blocked),
-        |blocked| &blocked.reason,
-    )
-}
-
 /// The machines that a plan deletes or resets.
 pub(super) fn removed(plan: &Plan) -> Vec<String> {
     let steps = plan.steps.iter().filter(|step| step.removes_machine());
     steps
         .map(|step| step.resource.machine().to_string())
         .collect()
+}
+
+/// What the step with this title does to data.
+fn data_effect<'a>(plan: &'a Plan, title: &str) -> &'a DataEffect {
+    find_step(plan, title).data.as_ref().unwrap()
 }
 
 pub(super) fn upgraded(manifest: &Manifest) -> Manifest {
@@ -86,20 +74,11 @@ fn storage_workers_are_evacuated_and_removed_one_at_a_time() {
             assert_requires(&plan, step, earlier);
         }
         // 60 GiB at 125 MB/s.
-        assert_eq!(
-            plan.steps[at(&plan, "read shop/w/1/storage")]
-                .expected
-                .as_secs(),
-            525
-        );
-        let last = plan.steps[at(&plan, "delete shop/w/3")]
-            .data
-            .as_ref()
-            .unwrap();
-        assert_eq!(
-            (&last.tolerance, &last.lost[..]),
-            (&plan.data_tolerance, &[][..])
-        );
+        let wait = find_step(&plan, "read shop/w/1/storage");
+        assert_eq!(wait.expected.as_secs(), 525);
+        let last = data_effect(&plan, "delete shop/w/3");
+        assert_eq!(last.tolerance, plan.data_tolerance);
+        assert!(last.lost.is_empty(), "{:?}", last.lost);
         assert_eq!(plan.data_tolerance.as_ref().unwrap().durable, 2);
     }
 }
@@ -119,10 +98,7 @@ fn machine_with_a_local_volume_stays_until_the_manifest_allows_its_loss() {
     for name in ["w/1", "default/data-db-0"] {
         new.spec.volumes.may_lose = vec![name.to_owned()];
         let plan = planned(&new, &built(&old));
-        let delete = plan.steps[at(&plan, "delete shop/w/1")]
-            .data
-            .as_ref()
-            .unwrap();
+        let delete = data_effect(&plan, "delete shop/w/1");
         assert_eq!(delete.lost, ["default/data-db-0"]);
     }
 }
@@ -135,23 +111,16 @@ fn plan_names_lost_local_volumes_before_and_after_the_repair() {
     break_machine(&mut observed, "w/1", Some(MachineState::Stopped));
     assert_eq!(lost(&observed), []);
     break_machine(&mut observed, "w/1", None);
-    assert!(
-        lost(&observed)[0]
-            .reason
-            .contains("gone, with the data of default/data-db-0")
-    );
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("a".to_owned(), Err(error));
+    let reason = &lost(&observed)[0].reason;
+    assert_contains(reason, "gone, with the data of default/data-db-0");
+    break_provider(&mut observed, "a");
     assert_eq!(lost(&observed), []);
 
     let mut repaired = built(&manifest);
     let data = &mut view(&mut repaired).data;
     data.stranded.insert(data.volumes[0].name.clone());
-    assert!(
-        lost(&repaired)[0]
-            .reason
-            .contains("default/data-db-0 do not start")
-    );
+    let reason = &lost(&repaired)[0].reason;
+    assert_contains(reason, "default/data-db-0 do not start");
     view(&mut repaired).data.volumes[0].claims.clear();
     assert_eq!(lost(&repaired), []);
 }
@@ -177,10 +146,8 @@ fn old_workers_that_are_cut_off_keep_their_replicas() {
 fn ready_node_is_drained_although_ssh_does_not_respond() {
     let old = with_data(None, &[("w", 2)]);
     let mut observed = built(&old);
-    let refused = ApiError::new(ErrorClass::Retryable, "connection refused");
-    observed
-        .machines
-        .insert(ResourceId::new("shop/w/2"), Err(refused));
+    let refused = retryable("connection refused");
+    observed.machines.insert(id("w/2"), Err(refused));
     let plan = planned(&with_data(None, &[("w", 1)]), &observed);
     assert_requires(&plan, "delete shop/w/2", "drain shop/w/2/worker");
 }
@@ -210,10 +177,7 @@ fn lost_worker_with_the_last_replica_is_blocked() {
     lose(&mut observed, "w/1");
     lose(&mut observed, "w/2");
     // Kubernetes has not noticed the loss of the third worker yet.
-    let (nodes, data) = (
-        view(&mut observed).nodes.clone(),
-        view(&mut observed).data.clone(),
-    );
+    let ClusterView { nodes, data, .. } = view(&mut observed).clone();
     break_machine(&mut observed, "w/3", Some(MachineState::Stopped));
     (view(&mut observed).nodes, view(&mut observed).data) = (nodes, data);
     let plan = planned(&manifest, &observed);
@@ -230,15 +194,11 @@ fn lost_worker_is_blocked_while_its_replicas_are_unknown() {
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
     view(&mut observed).data.unread = Some("no answer".to_owned());
-    assert!(
-        block_reason(&planned(&manifest, &observed), "shop/w/1")
-            .contains("cannot be read (no answer)")
-    );
-    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
-    assert!(
-        block_reason(&planned(&manifest, &observed), "shop/w/1")
-            .contains("may have the last replica")
-    );
+    let plan = planned(&manifest, &observed);
+    assert!(block_reason(&plan, "shop/w/1").contains("cannot be read (no answer)"));
+    observed.cluster = Some(Err(retryable("no leader")));
+    let plan = planned(&manifest, &observed);
+    assert!(block_reason(&plan, "shop/w/1").contains("may have the last replica"));
     manifest.spec.volumes.may_lose = vec!["w/1".to_owned()];
     assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
 }
@@ -267,7 +227,7 @@ fn worker_is_not_recreated_before_longhorn_can_forget_it() {
     break_machine(&mut observed, "w/1", None);
     view(&mut observed).data.unread = Some("no answer".to_owned());
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
-    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
+    observed.cluster = Some(Err(retryable("no leader")));
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
@@ -302,10 +262,7 @@ fn upgrade_drains_one_worker_with_replicas_at_a_time_across_pools() {
     let plan = planned(&upgraded(&old), &built(&old));
     assert_requires(&plan, "drain shop/y/1/worker", "update shop/x/1/worker");
     assert_requires(&plan, "drain shop/z/1/worker", "update shop/y/1/worker");
-    let drain = plan.steps[at(&plan, "drain shop/z/1/worker")]
-        .data
-        .as_ref()
-        .unwrap();
+    let drain = data_effect(&plan, "drain shop/z/1/worker");
     assert_eq!(drain.tolerance.as_ref().unwrap().writable, 0);
 }
 
@@ -320,18 +277,13 @@ fn upgrade_stops_no_writes_unless_the_manifest_allows_it() {
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     new.spec.volumes.may_interrupt = vec!["w/1".to_owned()];
     let plan = planned(&new, &observed);
-    let drain = plan.steps[at(&plan, "drain shop/w/1/worker")]
-        .data
-        .as_ref()
-        .unwrap();
+    let drain = data_effect(&plan, "drain shop/w/1/worker");
     assert_eq!(drain.interrupted, ["Ceph's monitors", "default/data-db-0"]);
 
     // A local volume is left to the disruption budget of its pod.
     let local = with_data(None, &[("w", 1)]);
-    at(
-        &planned(&upgraded(&local), &built(&local)),
-        "drain shop/w/1/worker",
-    );
+    let plan = planned(&upgraded(&local), &built(&local));
+    at(&plan, "drain shop/w/1/worker");
 }
 
 #[test]
@@ -339,10 +291,8 @@ fn upgrade_does_not_start_if_a_control_plane_cannot_be_drained() {
     let mut old = with_data(Some("rook-ceph"), &[("w", 2)]);
     old.spec.node_pools[0].roles.push(Role::Worker);
     let mut observed = built(&old);
-    at(
-        &planned(&upgraded(&old), &observed),
-        "drain shop/cp/1/control-plane",
-    );
+    let plan = planned(&upgraded(&old), &observed);
+    at(&plan, "drain shop/cp/1/control-plane");
     break_machine(&mut observed, "w/2", Some(MachineState::Running));
     let plan = planned(&upgraded(&old), &observed);
     assert_eq!(titles(&plan), [""; 0]);
@@ -356,7 +306,8 @@ fn upgrade_does_not_start_if_a_control_plane_cannot_be_drained() {
     );
     let mut new = upgraded(&old);
     new.spec.volumes.may_interrupt = vec!["cp/1".to_owned()];
-    at(&planned(&new, &observed), "drain shop/cp/1/control-plane");
+    let plan = planned(&new, &observed);
+    at(&plan, "drain shop/cp/1/control-plane");
 }
 
 #[test]
@@ -377,10 +328,8 @@ fn cluster_does_not_converge_while_its_storage_cannot_provision_a_volume() {
 
 #[test]
 fn another_storage_engine_is_refused() {
-    let (old, new) = (
-        with_data(Some("longhorn"), &[("w", 3)]),
-        with_data(Some("rook-ceph"), &[("w", 3)]),
-    );
+    let old = with_data(Some("longhorn"), &[("w", 3)]);
+    let new = with_data(Some("rook-ceph"), &[("w", 3)]);
     let preview = Preview::of(&Arc::new(new.clone()), &built(&old)).unwrap();
     assert_eq!(preview.plan.steps, []);
     assert_eq!(
@@ -402,11 +351,8 @@ fn remains_of_a_machine_are_replaced_under_its_name() {
     listed
         .filter(|it| it.state == MachineState::Error)
         .for_each(|it| it.fingerprint = 0);
-    assert_requires(
-        &planned(&manifest, &observed),
-        "create shop/w/1",
-        "delete shop/w/1/storage",
-    );
+    let plan = planned(&manifest, &observed);
+    assert_requires(&plan, "create shop/w/1", "delete shop/w/1/storage");
 }
 
 /// The manifest that replaces three workers, and a cluster that has both them and their successors.
@@ -433,11 +379,8 @@ fn old_worker_stays_if_its_successor_has_stopped_while_it_joined() {
         break_machine(&mut observed, "w/4", Some(MachineState::Stopped));
         let made = parts.iter().map(|it| ResourceId::new("shop/w/4").child(it));
         observed.history.created.extend(made);
-        assert_eq!(
-            removed(&planned(&new, &observed)).len(),
-            removals,
-            "{parts:?}"
-        );
+        let plan = planned(&new, &observed);
+        assert_eq!(removed(&plan).len(), removals, "{parts:?}");
     }
 }
 

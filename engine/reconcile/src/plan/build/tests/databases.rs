@@ -1,6 +1,6 @@
 //! Databases on local volumes: how their machines are removed, upgraded and blocked.
 
-use super::data::{block_reason, break_machine, removed, upgraded, view};
+use super::data::{break_machine, removed, upgraded};
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::call::{MachineState, ReplicaState, ReplicaView, RetainedVolumes, Verb};
@@ -105,38 +105,20 @@ fn replica_whose_successor_has_no_node_is_blocked_unless_workers_join() {
     smaller.spec.node_pools[1].count = Some(2);
     let plan = planned(&smaller, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(
-        plan.blocked[0]
-            .reason
-            .contains("no node can take a new replica")
-    );
-    assert_eq!(
-        removed(&planned(&with_other_machines(&old), &observed)).len(),
-        3
-    );
+    assert_contains(&plan.blocked[0].reason, "no node can take a new replica");
+    let replacement = planned(&with_other_machines(&old), &observed);
+    assert_eq!(removed(&replacement).len(), 3);
 }
 
 #[test]
 fn upgrade_switches_the_primary_away_and_takes_one_replica_at_a_time() {
     let old = with_database();
     let mut new = upgraded(&old);
-    new.spec
-        .kubernetes
-        .as_mut()
-        .unwrap()
-        .upgrade
-        .max_unavailable = 2;
+    kubernetes(&mut new).upgrade.max_unavailable = 2;
     let plan = planned(&new, &built(&old));
-    assert_requires(
-        &plan,
-        "drain shop/w/2/worker",
-        "switch-over shop/w/2/replicas",
-    );
-    assert_requires(
-        &plan,
-        "switch-over shop/w/2/replicas",
-        "update shop/w/1/worker",
-    );
+    let switchover = "switch-over shop/w/2/replicas";
+    assert_requires(&plan, "drain shop/w/2/worker", switchover);
+    assert_requires(&plan, switchover, "update shop/w/1/worker");
     assert!(plan.steps.iter().all(|step| step.verb != Verb::Retire));
 }
 
@@ -177,11 +159,6 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
     let old = with_database();
     let observed = built(&old);
     let valid = planned(&with_other_machines(&old), &observed);
-    let policy = crate::quorum::Policy {
-        declared: 1,
-        scale_down: false,
-        force: false,
-    };
     for (title, problem) in [
         (
             "switch-over shop/w/3/replicas",
@@ -196,12 +173,8 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
         let mut plan = valid.clone();
         let step = &mut plan.steps[at(&valid, title)];
         (step.verb, step.until, step.data) = (Verb::Read, None, None);
-        let version = quorate_model::etcd_version::etcd_version(&old);
-        let found = crate::check::check(&plan, &observed, version, &policy);
-        assert!(
-            found.iter().any(|it| it.text.contains(problem)),
-            "{title}: {found:?}"
-        );
+        let found = problems(&plan, &observed, &old, 1);
+        assert_contains(&found.join("\n"), problem);
     }
 }
 

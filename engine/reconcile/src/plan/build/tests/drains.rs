@@ -4,13 +4,6 @@ use super::*;
 use quorate_model::call::{BlockingBudget, BudgetCause};
 use quorate_model::resource::ResourceId;
 
-fn with_version(manifest: &Manifest, version: &str) -> Manifest {
-    let mut new = manifest.clone();
-    let kubernetes = new.spec.kubernetes.as_mut().expect("it has one");
-    kubernetes.version = version.to_owned();
-    new
-}
-
 fn drains(plan: &Plan) -> Vec<String> {
     let mut titles = titles(plan);
     titles.retain(|title| title.starts_with("drain "));
@@ -19,10 +12,7 @@ fn drains(plan: &Plan) -> Vec<String> {
 
 #[test]
 fn control_planes_are_drained_one_by_one_before_a_new_minor_version() {
-    let old = small_manifest(&[
-        ("cp", "a", 3, &["control-plane"]),
-        ("w", "a", 1, &["worker"]),
-    ]);
+    let old = small_cluster(3, 1);
     let plan = planned(&with_version(&old, "1.36.3"), &built(&old));
     for number in 1..=3 {
         let machine = format!("shop/cp/{number}");
@@ -81,11 +71,10 @@ fn unreachable_leader_hands_over_before_its_member_is_removed() {
     let new = small_manifest(&[pool("one", "a"), pool("two", "b"), pool("new", "c")]);
     let mut observed = built(&old);
     let unreachable = ResourceId::new("shop/old/1");
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    for member in &mut cluster.members {
+    for member in &mut view(&mut observed).members {
         member.leader = member.machine == unreachable;
     }
-    let error = ApiError::new(ErrorClass::Retryable, "it does not answer");
+    let error = retryable("it does not answer");
     observed.machines.insert(unreachable, Err(error));
     let plan = planned(&new, &observed);
     let removal = "remove-member shop/old/1/etcd";
@@ -99,26 +88,18 @@ fn unreachable_leader_hands_over_before_its_member_is_removed() {
 
 #[test]
 fn drain_names_the_budgets_that_would_block_it() {
-    let old = small_manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", 2, &["worker"]),
-    ]);
+    let old = small_cluster(1, 2);
     let mut observed = built(&old);
     let budget = BlockingBudget {
         name: "default/db".to_owned(),
         cause: BudgetCause::Never,
     };
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    let mut nodes = cluster.nodes.iter_mut();
+    let mut nodes = view(&mut observed).nodes.iter_mut();
     let node = nodes.find(|node| node.machine.as_str() == "shop/w/2");
     node.unwrap().budgets.push(budget.clone());
 
     let plan = planned(&with_version(&old, "1.35.3"), &observed);
-    let named: Vec<_> = plan
-        .steps
-        .iter()
-        .filter(|step| !step.budgets.is_empty())
-        .collect();
+    let named = Vec::from_iter(plan.steps.iter().filter(|step| !step.budgets.is_empty()));
     assert_eq!(named.len(), 1);
     assert_eq!(named[0].title(), "drain shop/w/2/worker");
     assert_eq!(named[0].budgets, [budget]);
@@ -183,12 +164,10 @@ fn three_pools() -> (Manifest, Observation) {
         ("z", "c", 1, &["worker"]),
     ]);
     let mut observed = built(&cluster);
-    nodes(&mut observed).iter_mut().for_each(|it| it.pods = 2);
+    for node in &mut view(&mut observed).nodes {
+        node.pods = 2;
+    }
     (Manifest::clone(&cluster), observed)
-}
-
-fn nodes(observed: &mut Observation) -> &mut [quorate_model::call::NodeView] {
-    &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes
 }
 
 #[test]
@@ -199,20 +178,12 @@ fn upgrade_drains_few_workers_of_all_pools_and_never_all() {
     assert_requires(&plan, "drain shop/y/1/worker", "update shop/x/1/worker");
     assert_requires(&plan, "drain shop/z/1/worker", "update shop/y/1/worker");
 
-    new.spec
-        .kubernetes
-        .as_mut()
-        .unwrap()
-        .upgrade
-        .max_unavailable = 5;
+    kubernetes(&mut new).upgrade.max_unavailable = 5;
     let plan = planned(&new, &observed);
     assert_requires(&plan, "drain shop/z/1/worker", "update shop/x/1/worker");
-    let second = &plan.steps[at(&plan, "drain shop/y/1/worker")];
-    assert!(
-        !second
-            .after
-            .contains(&(at(&plan, "update shop/x/1/worker") as u32))
-    );
+    let first = at(&plan, "update shop/x/1/worker") as u32;
+    let second = find_step(&plan, "drain shop/y/1/worker");
+    assert!(!second.after.contains(&first));
 }
 
 #[test]
@@ -228,7 +199,7 @@ fn removed_workers_are_drained_one_at_a_time() {
 fn last_worker_that_works_is_neither_upgraded_nor_removed() {
     let (old, mut observed) = three_pools();
     for at in [4, 5] {
-        let node = &mut nodes(&mut observed)[at];
+        let node = &mut view(&mut observed).nodes[at];
         node.ready = false;
         let machine = node.machine.clone();
         observed.machines.remove(&machine);
@@ -238,12 +209,7 @@ fn last_worker_that_works_is_neither_upgraded_nor_removed() {
     for new in [with_version(&old, "1.35.3"), smaller] {
         let plan = planned(&new, &observed);
         assert_eq!(drains(&plan), [""; 0]);
-        let mut blocked = plan.blocked.iter();
-        assert!(blocked.any(|blocked| {
-            blocked
-                .reason
-                .contains("another worker node can take its pods")
-        }));
+        assert_blocks_with(&plan, "another worker node can take its pods");
     }
 }
 
@@ -254,7 +220,7 @@ fn node_that_was_left_drained_is_uncordoned() {
         (3, "update shop/x/1/worker"),
     ] {
         let (cluster, mut observed) = three_pools();
-        let node = &mut nodes(&mut observed)[at];
+        let node = &mut view(&mut observed).nodes[at];
         (node.schedulable, node.drained) = (false, true);
         let plan = planned(&cluster, &observed);
         assert_eq!(titles(&plan).last().map(String::as_str), Some(update));
@@ -264,28 +230,19 @@ fn node_that_was_left_drained_is_uncordoned() {
 #[test]
 fn workers_keep_their_minor_version_while_a_control_plane_does() {
     let (old, mut observed) = three_pools();
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.members[2].healthy = false;
-    assert_eq!(
-        drains(&planned(&with_version(&old, "1.36.0"), &observed)),
-        [""; 0]
-    );
-    assert_eq!(
-        drains(&planned(&with_version(&old, "1.35.3"), &observed)).len(),
-        3
-    );
+    view(&mut observed).members[2].healthy = false;
+    let drains_for = |version| drains(&planned(&with_version(&old, version), &observed));
+    assert_eq!(drains_for("1.36.0"), [""; 0]);
+    assert_eq!(drains_for("1.35.3").len(), 3);
 }
 
 #[test]
 fn surge_node_stays_while_a_node_reports_its_old_version() {
-    let mut cluster = Manifest::clone(&small_manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", 2, &["worker"]),
-    ]));
+    let mut cluster = small_cluster(1, 2);
     let mut observed = built(&cluster);
-    nodes(&mut observed)[1].version = "v1.35.1".to_owned();
+    view(&mut observed).nodes[1].version = "v1.35.1".to_owned();
     cluster.spec.node_pools[1].count = Some(1);
-    cluster.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 1;
+    kubernetes(&mut cluster).upgrade.max_surge = 1;
     let plan = planned(&cluster, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert_eq!(plan.blocked[0].resource.as_str(), "shop/w/1/worker");
@@ -295,7 +252,7 @@ fn surge_node_stays_while_a_node_reports_its_old_version() {
 fn node_of_a_machine_that_is_gone_and_not_desired_is_deleted() {
     let (mut cluster, mut observed) = three_pools();
     cluster.spec.node_pools.pop();
-    nodes(&mut observed)[5].ready = false;
+    view(&mut observed).nodes[5].ready = false;
     observed.machines.remove(&ResourceId::new("shop/z/1"));
     observed.providers.insert("c".to_owned(), Ok(Vec::new()));
     let plan = planned(&cluster, &observed);

@@ -20,8 +20,8 @@ fn with_own_server() -> Manifest {
 }
 
 fn reason(plan: &Plan, machine: &str) -> String {
-    let step = at(plan, &format!("update shop/{machine}/peer"));
-    plan.steps[step].reason.clone()
+    let step = find_step(plan, &format!("update shop/{machine}/peer"));
+    step.reason.clone()
 }
 
 #[test]
@@ -30,8 +30,7 @@ fn first_host_firewall_says_what_it_closes() {
     let mut observed = built(&manifest);
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
     for machine in ["shop/cp/1", "shop/own/1"] {
-        let report = observed.machines.get_mut(&ResourceId::new(machine));
-        let report = report.unwrap().as_mut().unwrap();
+        let report = report_of(&mut observed, &ResourceId::new(machine));
         report.unfiltered = true;
         let mut peer = report.installed.iter_mut();
         peer.find(|(kind, _)| *kind == Kind::Peer).unwrap().1 = 0;

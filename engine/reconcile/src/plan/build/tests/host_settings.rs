@@ -5,10 +5,7 @@ use quorate_model::resource::{NodeSettings, ResourceId};
 use serde_json::json;
 
 fn plain() -> Manifest {
-    Manifest::clone(&small_manifest(&[
-        ("cp", "a", 3, &["control-plane"]),
-        ("w", "a", 3, &["worker"]),
-    ]))
+    small_cluster(3, 3)
 }
 
 fn tuned() -> Manifest {
@@ -31,8 +28,7 @@ fn rolled_to(machines: &[&str]) -> Observation {
 }
 
 fn with_failed_worker(mut observed: Observation) -> Observation {
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    for node in &mut cluster.nodes {
+    for node in &mut view(&mut observed).nodes {
         node.ready = node.machine != ResourceId::new("shop/w/1");
     }
     observed
@@ -71,7 +67,7 @@ fn a_broken_machine_stops_the_rollout_and_can_be_reverted() {
 #[test]
 fn an_unreachable_cluster_stops_the_rollout_and_can_be_reverted() {
     let mut observed = rolled_to(&["w/1", "w/2", "w/3", "cp/1"]);
-    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "timeout")));
+    observed.cluster = Some(Err(retryable("timeout")));
     assert_eq!(titles(&planned(&tuned(), &observed)), [""; 0]);
     assert_eq!(titles(&planned(&plain(), &observed))[0], update("cp/1"));
 }
@@ -79,8 +75,8 @@ fn an_unreachable_cluster_stops_the_rollout_and_can_be_reverted() {
 #[test]
 fn an_unfinished_update_is_repeated_first_for_any_manifest() {
     let mut observed = built(&plain());
-    let report = observed.machines.get_mut(&ResourceId::new("shop/cp/2"));
-    *report.unwrap().as_mut().unwrap().host_settings = NodeSettings::parse(["update unfinished"]);
+    let report = report_of(&mut observed, &id("cp/2"));
+    *report.host_settings = NodeSettings::parse(["update unfinished"]);
     for manifest in [plain(), tuned()] {
         assert_eq!(titles(&planned(&manifest, &observed))[0], update("cp/2"));
     }
@@ -98,7 +94,7 @@ fn a_new_machine_gets_its_settings_before_it_joins() {
 #[test]
 fn etcd_members_restart_only_after_the_settings_have_shown_their_effect() {
     let mut new = tuned();
-    let kubelet = &mut new.spec.kubernetes.as_mut().unwrap().kubelet;
+    let kubelet = &mut kubernetes(&mut new).kubelet;
     kubelet.insert("podPidsLimit".to_owned(), json!(4096));
     let plan = planned(&new, &built(&plain()));
     assert_follows(&plan, "update shop/cp/1/control-plane", &update("w/1"));
@@ -108,21 +104,14 @@ fn etcd_members_restart_only_after_the_settings_have_shown_their_effect() {
 fn registries_change_one_machine_at_a_time_even_while_a_node_is_down() {
     let mut new = plain();
     let registries = json!([{"name": "ghcr.io", "credentials": {"env": "LOGIN"}}]);
-    new.spec.kubernetes.as_mut().unwrap().registries = serde_json::from_value(registries).unwrap();
+    kubernetes(&mut new).registries = serde_json::from_value(registries).unwrap();
     let observed = with_failed_worker(built(&plain()));
     let mut plan = planned(&new, &observed);
     assert_eq!(plan.steps.len(), 6, "{:?}", titles(&plan));
     assert_requires(&plan, &update("cp/3"), &update("w/1"));
 
     plan.steps[1].after.clear();
-    let policy = crate::quorum::Policy {
-        declared: 3,
-        scale_down: false,
-        force: false,
-    };
-    let version = quorate_model::etcd_version::etcd_version(&new);
-    let problems = crate::check::check(&plan, &observed, version, &policy);
-    assert!(problems[0].text.ends_with("does not wait for step 1"));
+    assert!(problems(&plan, &observed, &new, 3)[0].ends_with("does not wait for step 1"));
 }
 
 #[test]

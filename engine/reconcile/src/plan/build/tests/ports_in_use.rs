@@ -28,8 +28,7 @@ fn set_observed_firewall(observed: &mut Observation, spec: &ResourceSpec) {
 }
 
 fn built_with_rules(manifest: &Manifest) -> Observation {
-    let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
-    let desired = Desired::of(Arc::new(topology.unwrap()));
+    let desired = desired(manifest);
     let firewall = desired.resources().find(|it| it.id.as_str() == FIREWALL);
     let mut observed = built(manifest);
     set_observed_firewall(&mut observed, &firewall.unwrap().spec);
@@ -41,10 +40,8 @@ fn updates(plan: &Plan, id: &str) -> Vec<(ResourceSpec, Vec<String>)> {
     let steps = plan.steps.iter().filter(|it| it.resource.as_str() == id);
     let update = |step: &Step| {
         let before = step.after.iter().map(|it| plan.steps[*it as usize].title());
-        (
-            step.desired.as_ref().unwrap().spec.clone(),
-            before.collect(),
-        )
+        let spec = step.desired.as_ref().unwrap().spec.clone();
+        (spec, before.collect())
     };
     steps.map(update).collect()
 }
@@ -58,12 +55,11 @@ fn api_port_closes_after_the_first_load_balancer_works() {
         assert_requires(&plan, &format!("update {id}"), "create shop/lb/1/balancer");
     }
 
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("b".to_owned(), Err(error));
+    break_provider(&mut observed, "b");
     let plan = planned(&new, &observed);
     for id in [FIREWALL, PEER] {
         assert_eq!(updates(&plan, id), []);
-        assert!(data::block_reason(&plan, id).contains("keeps port 6443 open"));
+        assert!(block_reason(&plan, id).contains("keeps port 6443 open"));
     }
 }
 

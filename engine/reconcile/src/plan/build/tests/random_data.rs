@@ -1,11 +1,12 @@
 //! Random changes to clusters with data and random failures. The check must accept every plan, and no plan may delete
 //! all replicas of a volume that it has not moved.
 
-use super::data::{break_machine, lose, view};
+use super::data::{break_machine, lose};
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::call::{
-    MachineState, MaintenanceReport, ReplicaState, VolumeReplicaState, VolumeSystem,
+    MachineState, MaintenanceReport, ReplicaState, VolumeReplicaState, VolumeReplicaView,
+    VolumeSystem,
 };
 use quorate_model::random::{Seed, SeededRng};
 use quorate_model::resource::ResourceId;
@@ -21,11 +22,8 @@ fn cluster(rng: &mut SeededRng) -> Manifest {
     manifest.spec.workloads[0].replicas = pick(rng, &[1, 3]);
     if rng.below(2) == 0 {
         let replication = serde_json::from_value(json!({"lag": "0s", "failover": "30s"}));
-        manifest.spec.workloads[0]
-            .data
-            .as_mut()
-            .unwrap()
-            .replication = replication.unwrap();
+        let data = manifest.spec.workloads[0].data.as_mut().unwrap();
+        data.replication = replication.unwrap();
     }
     manifest.spec.repair.max_unhealthy = 5;
     let window = json!({"window": {"start": "02:00", "duration": "4h"}});
@@ -76,9 +74,9 @@ fn damage(observed: &mut Observation, rng: &mut SeededRng) {
         5 => {
             let volumes = view(observed).data.volumes.iter_mut();
             let replicated = volumes.filter(|volume| volume.system != VolumeSystem::Local);
-            for copy in replicated.flat_map(|volume| &mut volume.replicas) {
-                if copy.machine == machine && copy.state == VolumeReplicaState::Good {
-                    copy.state = VolumeReplicaState::Rebuilding;
+            for replica in replicated.flat_map(|volume| &mut volume.replicas) {
+                if replica.machine == machine && replica.state == VolumeReplicaState::Good {
+                    replica.state = VolumeReplicaState::Rebuilding;
                 }
             }
         }
@@ -107,16 +105,11 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
     let effects = plan.steps.iter().filter_map(|step| step.data.as_ref());
     let lost: Vec<_> = effects.flat_map(|data| &data.lost).collect();
     let volumes = observed.cluster().unwrap().data.volumes.iter();
-    let touched =
-        volumes.filter(|volume| volume.replicas.iter().any(|copy| is_deleted(&copy.machine)));
+    let touched = volumes.filter(|volume| volume.replicas.iter().any(|it| is_deleted(&it.machine)));
     let checked = touched.inspect(|volume| {
-        let good = || {
-            volume
-                .replicas
-                .iter()
-                .filter(|copy| copy.state == VolumeReplicaState::Good)
-        };
-        let stays = good().any(|copy| !is_deleted(&copy.machine));
+        let is_good = |replica: &&VolumeReplicaView| replica.state == VolumeReplicaState::Good;
+        let good = || volume.replicas.iter().filter(is_good);
+        let stays = good().any(|replica| !is_deleted(&replica.machine));
         let is_replica = replicas.iter().any(|it| it.volumes.contains(&volume.name));
         let until = match volume.system {
             VolumeSystem::Local => is_replica.then_some(WaitCondition::Replicated),
@@ -126,7 +119,7 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
             Some(_) => step.until == until,
             None => step.moves_volumes() && step.resource.moved_volume() == Some(&volume.name),
         };
-        let moves = good().any(|copy| has_step(&copy.machine, &waits));
+        let moves = good().any(|replica| has_step(&replica.machine, &waits));
         let is_reported = crate::data_guard::describe_volume(volume)
             .iter()
             .all(|name| lost.contains(&name));

@@ -1,26 +1,18 @@
 //! Broken machines are started or restarted first, then replaced a few at a time, but never during an outage.
 
-use super::data::{block_reason, break_machine, lose, removed};
+use super::data::{break_machine, lose, removed};
 use super::*;
 use quorate_model::call::MachineState;
 use quorate_model::observation::Revival;
 use quorate_model::resource::ResourceId;
 
-fn workers(count: u32) -> Manifest {
-    let pools = [
-        ("cp", "a", 1, &["control-plane"][..]),
-        ("w", "a", count, &["worker"][..]),
-    ];
-    Manifest::clone(&small_manifest(&pools))
-}
-
 #[test]
 fn machine_that_its_provider_shows_as_failed_stays_while_its_node_is_ready() {
-    let manifest = workers(3);
+    let manifest = small_cluster(1, 3);
     let mut observed = built(&manifest);
     break_machine(&mut observed, "w/1", Some(MachineState::Error));
     assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
-    for node in &mut super::data::view(&mut observed).nodes {
+    for node in &mut view(&mut observed).nodes {
         node.ready = true;
     }
     assert!(block_reason(&planned(&manifest, &observed), "shop/w/1").contains("but it is running"));
@@ -28,23 +20,20 @@ fn machine_that_its_provider_shows_as_failed_stays_while_its_node_is_ready() {
 
 #[test]
 fn stopped_machines_are_started_all_at_once() {
-    let manifest = workers(3);
+    let manifest = small_cluster(1, 3);
     let mut observed = built(&manifest);
     let names = ["cp/1", "w/1", "w/2", "w/3"];
     for name in names {
         break_machine(&mut observed, name, Some(MachineState::Stopped));
     }
-    observed.cluster = Some(Err(ApiError::new(
-        ErrorClass::Retryable,
-        "no control plane",
-    )));
+    observed.cluster = Some(Err(retryable("no control plane")));
     let expected = names.map(|name| [format!("start shop/{name}"), format!("await shop/{name}")]);
     assert_eq!(titles(&planned(&manifest, &observed)), expected.concat());
 }
 
 #[test]
 fn spot_machines_are_replaced_without_a_start_and_without_limits() {
-    let mut manifest = workers(4);
+    let mut manifest = small_cluster(1, 4);
     manifest.spec.node_pools[1].spot = true;
     let mut observed = built(&manifest);
     break_machine(&mut observed, "w/1", Some(MachineState::Stopped));
@@ -57,7 +46,7 @@ fn spot_machines_are_replaced_without_a_start_and_without_limits() {
 
 #[test]
 fn unreachable_machine_is_restarted_before_it_is_replaced() {
-    let manifest = workers(2);
+    let manifest = small_cluster(1, 2);
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
     let machine = ResourceId::new("shop/w/1");
@@ -72,20 +61,20 @@ fn unreachable_machine_is_restarted_before_it_is_replaced() {
 
 #[test]
 fn node_is_not_restarted_while_only_the_cluster_could_say_that_it_works() {
-    let manifest = workers(2);
+    let manifest = small_cluster(1, 2);
     let mut observed = built(&manifest);
     lose(&mut observed, "cp/1");
     observed.history.revivals.clear();
-    observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no ssh")));
+    observed.cluster = Some(Err(retryable("no ssh")));
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 }
 
 #[test]
 fn worker_whose_node_was_deleted_joins_again() {
-    let manifest = workers(2);
+    let manifest = small_cluster(1, 2);
     let mut observed = built(&manifest);
-    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    view.nodes.retain(|it| it.machine.as_str() != "shop/w/2");
+    let nodes = &mut view(&mut observed).nodes;
+    nodes.retain(|it| it.machine.as_str() != "shop/w/2");
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["update shop/w/2/worker"]);
 }
@@ -95,7 +84,7 @@ fn node_of_a_lost_control_plane_is_deleted_only_after_its_member() {
     let manifest = small_manifest(&[("cp", "a", 3, &["control-plane"])]);
     let mut observed = built(&manifest);
     lose(&mut observed, "cp/3");
-    observed.cluster.as_mut().unwrap().as_mut().unwrap().members[2].healthy = false;
+    view(&mut observed).members[2].healthy = false;
     let plan = planned(&manifest, &observed);
     let removal = "remove-member shop/cp/3/etcd";
     assert_requires(&plan, "delete shop/cp/3/control-plane", removal);
@@ -103,7 +92,7 @@ fn node_of_a_lost_control_plane_is_deleted_only_after_its_member() {
 
 #[test]
 fn many_unreachable_machines_are_an_outage_although_another_one_responds() {
-    let mut manifest = workers(4);
+    let mut manifest = small_cluster(1, 4);
     let mut observed = built(&manifest);
     for name in ["w/1", "w/2", "w/3"] {
         lose(&mut observed, name);
@@ -124,7 +113,7 @@ fn many_unreachable_machines_are_an_outage_although_another_one_responds() {
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 
     // In a large cluster, three broken machines are not an outage.
-    let large = workers(20);
+    let large = small_cluster(1, 20);
     let mut observed = built(&large);
     for name in ["w/1", "w/2", "w/3"] {
         lose(&mut observed, name);

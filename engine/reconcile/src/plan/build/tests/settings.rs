@@ -18,10 +18,7 @@ fn reason<'a>(plan: &'a Plan, title: &str) -> &'a str {
 
 #[test]
 fn kubelet_settings_change_one_node_after_the_other() {
-    let old = small_manifest(&[
-        ("cp", "a", 3, &["control-plane"]),
-        ("w", "a", 3, &["worker"]),
-    ]);
+    let old = small_cluster(3, 3);
     let old = with_settings(&old, json!({"kubelet": {"podPidsLimit": 2048}}));
     let new = with_settings(&old, json!({"kubelet": {"podPidsLimit": 4096}}));
     assert_eq!(titles(&planned(&old, &built(&old))), [""; 0]);
@@ -31,11 +28,7 @@ fn kubelet_settings_change_one_node_after_the_other() {
     for number in 1..=3 {
         let leader = format!("move-leader shop/cp/{number}/etcd");
         assert_requires(&plan, &control_plane(number), &leader);
-        assert!(
-            plan.steps[at(&plan, &control_plane(number))]
-                .change
-                .is_some()
-        );
+        assert!(find_step(&plan, &control_plane(number)).change.is_some());
         for title in [control_plane(number), worker(number)] {
             let expected = "differs from the manifest: kubelet.podPidsLimit 2048 -> 4096";
             assert_eq!(reason(&plan, &title), expected);
@@ -59,10 +52,7 @@ fn settings_of_the_api_server_leave_workers_alone() {
     let plan = planned(&with_settings(&old, fields), &built(&old));
     assert_eq!(titles(&plan), ["update shop/cp/1/control-plane"]);
     let reason = reason(&plan, "update shop/cp/1/control-plane");
-    assert!(
-        reason.contains("apiServer.audit.level unset -> Metadata"),
-        "{reason}"
-    );
+    assert_contains(reason, "apiServer.audit.level unset -> Metadata");
 }
 
 #[test]

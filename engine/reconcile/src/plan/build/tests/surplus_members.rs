@@ -1,17 +1,13 @@
 //! Members of etcd that are no longer desired, while others are not healthy or cannot join.
 
-use super::{assert_requires, at, built, planned, small_manifest, titles};
-use crate::plan::Plan;
-use quorate_model::call::{ApiError, ErrorClass};
-use quorate_model::observation::Observation;
+use super::*;
 use quorate_model::resource::ResourceId;
 
 /// Returns the members that a scale-down from five to three removes, in order. All machines respond; `cp/3` is leader.
 fn removed(unhealthy: &[&str]) -> Vec<String> {
     let members = |count| small_manifest(&[("cp", "a", count, &["control-plane"])]);
     let mut observed = built(&members(5));
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    for member in &mut cluster.members {
+    for member in &mut view(&mut observed).members {
         let name = member.machine.as_str().trim_start_matches("shop/");
         (member.healthy, member.leader) = (!unhealthy.contains(&name), name == "cp/3");
     }
@@ -33,7 +29,7 @@ fn removed(unhealthy: &[&str]) -> Vec<String> {
 #[test]
 fn surplus_members_stay_while_the_quorum_needs_them() {
     assert_eq!(removed(&["cp/1"]), ["shop/cp/4", "shop/cp/5"]);
-    assert_eq!(removed(&["cp/1", "cp/2"]), Vec::<String>::new());
+    assert_eq!(removed(&["cp/1", "cp/2"]), [""; 0]);
 }
 
 #[test]
@@ -51,8 +47,7 @@ fn old_member_stays_while_its_replacement_cannot_be_created() {
         control("far", "b", 1),
     ]);
     let mut observed = built(&old);
-    let error = ApiError::new(ErrorClass::Retryable, "503");
-    observed.providers.insert("b".to_owned(), Err(error));
+    break_provider(&mut observed, "b");
     let mut changes = titles(&planned(&new, &observed));
     changes.retain(|title| title.starts_with("promote") || title.starts_with("remove-member"));
     assert_eq!(
@@ -65,12 +60,8 @@ fn old_member_stays_while_its_replacement_cannot_be_created() {
 fn learner_that_lags_is_promoted_once_it_has_caught_up() {
     let manifest = small_manifest(&[("cp", "a", 3, &["control-plane"])]);
     let mut observed = built(&manifest);
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    let new = cluster
-        .members
-        .iter_mut()
-        .find(|member| !member.leader)
-        .unwrap();
+    let mut members = view(&mut observed).members.iter_mut();
+    let new = members.find(|member| !member.leader).unwrap();
     (new.learner, new.healthy) = (true, false);
     let promotion = format!("promote {}/etcd", new.machine);
     assert_eq!(titles(&planned(&manifest, &observed)), [promotion]);
@@ -84,16 +75,13 @@ fn lost_member_is_not_added_again_while_a_learner_is_unreachable() {
     observed
         .machines
         .retain(|id, _| ![&lost, &learner].contains(&id));
-    let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    let listed = resources_at(&mut observed, "a");
     listed.retain(|it| it.id != lost);
-    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let view = view(&mut observed);
     view.nodes
         .retain(|it| ![&lost, &learner].contains(&&it.machine));
-    (
-        view.members[0].healthy,
-        view.members[0].leader,
-        view.members[1].leader,
-    ) = (false, false, true);
+    (view.members[0].healthy, view.members[0].leader) = (false, false);
+    view.members[1].leader = true;
     (view.members[3].healthy, view.members[3].learner) = (false, true);
     let titles = titles(&planned(&cluster, &observed));
     assert!(titles.contains(&"remove-member shop/cp/1/etcd".to_owned()));
@@ -108,8 +96,7 @@ fn plan_with_unreachable_member(
     let control = |pool, provider| small_manifest(&[(pool, provider, count, &["control-plane"])]);
     let (mut observed, unreachable) = (built(&control("old", "a")), ResourceId::new("shop/old/2"));
     observed.machines.remove(&unreachable);
-    let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    view.members[1].healthy = false;
+    view(&mut observed).members[1].healthy = false;
     change(&mut observed, &unreachable);
     planned(&control("new", "b"), &observed)
 }
@@ -122,10 +109,7 @@ fn unreachable_member_stays_until_a_new_machine_is_ready() {
     assert_requires(&plan, REMOVE_OLD_2, "create shop/new/1/links");
     assert!(at(&plan, REMOVE_OLD_2) < at(&plan, "add-learner shop/new/1/etcd"));
 
-    let plan = plan_with_unreachable_member(3, |observed, _| {
-        let error = ApiError::new(ErrorClass::Retryable, "503");
-        observed.providers.insert("b".to_owned(), Err(error));
-    });
+    let plan = plan_with_unreachable_member(3, |observed, _| break_provider(observed, "b"));
     assert!(!titles(&plan).contains(&REMOVE_OLD_2.to_owned()));
 }
 
@@ -135,8 +119,7 @@ fn member_that_cannot_save_the_quorum_is_removed_immediately() {
         observed.history.lost.insert(unreachable.clone());
     });
     let gone = plan_with_unreachable_member(3, |observed, unreachable| {
-        let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
-        listed.retain(|it| it.id != *unreachable);
+        resources_at(observed, "a").retain(|it| it.id != *unreachable);
     });
     for plan in [lost, gone, plan_with_unreachable_member(4, |_, _| {})] {
         assert_eq!(plan.steps[at(&plan, REMOVE_OLD_2)].after, [0u32; 0]);
@@ -147,7 +130,7 @@ fn member_that_cannot_save_the_quorum_is_removed_immediately() {
 fn broken_member_on_a_running_machine_is_removed_before_the_first_learner_joins() {
     let control = |pool| small_manifest(&[(pool, "a", 3, &["control-plane"])]);
     let mut observed = built(&control("old"));
-    observed.cluster.as_mut().unwrap().as_mut().unwrap().members[1].healthy = false;
+    view(&mut observed).members[1].healthy = false;
     let plan = planned(&control("new"), &observed);
     assert!(at(&plan, REMOVE_OLD_2) < at(&plan, "add-learner shop/new/1/etcd"));
 }

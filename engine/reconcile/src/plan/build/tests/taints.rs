@@ -1,9 +1,7 @@
 //! A new NoExecute taint requires a drain, and is blocked while the evicted pods fit on no other node.
 
 use super::*;
-use crate::check::check;
 use crate::plan::PlanOverview;
-use crate::quorum::Policy;
 use quorate_fixtures::with_data;
 use quorate_model::call::{PodGroup, PodsView, Verb};
 use quorate_placement::{PodTemplate, Toleration};
@@ -42,14 +40,12 @@ fn tolerating(manifest: &Manifest, toleration: Value) -> Manifest {
 
 fn running(manifest: &Manifest) -> Observation {
     let mut observed = built(manifest);
-    let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
-    observed.assume_pods(&topology.unwrap());
+    observed.assume_pods(&desired(manifest).topology);
     observed
 }
 
 fn pods(observed: &mut Observation) -> &mut PodsView {
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    cluster.pods.as_mut().unwrap()
+    view(observed).pods.as_mut().unwrap()
 }
 
 /// Puts one more pod on the last node, `shop/w/3`.
@@ -102,7 +98,7 @@ fn nodes_are_drained_and_tainted_one_by_one_after_new_workers_have_joined() {
         for earlier in &WORKERS[..number] {
             assert_requires(&plan, &drain, &format!("update {earlier}"));
         }
-        let step = &plan.steps[at(&plan, &drain)];
+        let step = find_step(&plan, &drain);
         assert_eq!(
             step.reason,
             format!("pods that do not tolerate {TAINT} are evicted")
@@ -112,18 +108,13 @@ fn nodes_are_drained_and_tainted_one_by_one_after_new_workers_have_joined() {
     let overview = PlanOverview::of(&plan, &[], &observed)
         .sentences()
         .join(" ");
-    assert!(
-        overview.contains("Drains shop/w/1, shop/w/2 and shop/w/3 of"),
-        "{overview}"
-    );
+    assert_contains(&overview, "Drains shop/w/1, shop/w/2 and shop/w/3 of");
 }
 
 #[test]
 fn another_value_or_effect_is_a_new_taint_and_other_changes_are_not() {
-    let open = tolerating(
-        &cluster(1),
-        json!({"key": "dedicated", "operator": "Exists"}),
-    );
+    let toleration = json!({"key": "dedicated", "operator": "Exists"});
+    let open = tolerating(&cluster(1), toleration);
     let with = |(value, effect)| with_taint(&open, 1, value, effect);
     let batch = ("batch", "NoExecute");
     for (old, new, is_drained) in [
@@ -139,11 +130,8 @@ fn another_value_or_effect_is_a_new_taint_and_other_changes_are_not() {
             .insert("tier".into(), "gold".into());
         let plan = planned(&manifest, &running(&with(old)));
         at(&plan, "update shop/w/1/worker");
-        assert_eq!(
-            drained(&plan).len(),
-            if is_drained { 3 } else { 0 },
-            "{old:?} {new:?}"
-        );
+        let expected = if is_drained { 3 } else { 0 };
+        assert_eq!(drained(&plan).len(), expected, "{old:?} {new:?}");
     }
 }
 
@@ -159,10 +147,8 @@ fn no_node_gets_the_taint_while_one_pod_fits_nowhere() {
     assert_eq!(drained(&planned(&tainted(&open), &running(&open))), WORKERS);
 
     // The new worker has capacity for three cores, but not for four.
-    assert_eq!(
-        drained(&planned(&tainted(&cluster(1)), &running(&cluster(0)))),
-        WORKERS
-    );
+    let plan = planned(&tainted(&cluster(1)), &running(&cluster(0)));
+    assert_eq!(drained(&plan), WORKERS);
     let mut crowded = cluster(0);
     crowded.spec.workloads[0].replicas = 4;
     let plan = planned(&tainted(&cluster(1)), &running(&crowded));
@@ -189,12 +175,10 @@ fn pod_on_a_local_volume_blocks_the_taint_unless_it_tolerates_it_for_ever() {
     let old = with_data(None, &[("w", 3), ("other", 0)]);
     let new = tainted(&with_data(None, &[("w", 3), ("other", 3)]));
     let why = block_reasons(&planned(&new, &running(&old)));
-    assert!(why.contains("it would evict a pod of db"), "{why}");
+    assert_contains(&why, "it would evict a pod of db");
 
-    let mut observed = running(&tolerating(
-        &old,
-        json!({"key": "dedicated", "value": "batch"}),
-    ));
+    let toleration = json!({"key": "dedicated", "value": "batch"});
+    let mut observed = running(&tolerating(&old, toleration));
     assert_eq!(drained(&planned(&new, &observed)), WORKERS);
     for template in &mut pods(&mut observed).templates {
         Arc::make_mut(template).tolerations[0].seconds = Some(600);
@@ -207,7 +191,7 @@ fn node_that_was_left_drained_gets_its_taint_although_the_others_wait_for_it() {
     let toleration = json!({"key": "dedicated", "operator": "Exists"});
     let old = tolerating(&super::databases::with_database(), toleration);
     let mut observed = running(&old);
-    let node = &mut super::data::view(&mut observed).nodes[2];
+    let node = &mut view(&mut observed).nodes[2];
     (node.drained, node.schedulable) = (true, false);
     let plan = planned(&tainted(&old), &observed);
     assert_requires(&plan, "update shop/w/2/worker", "drain shop/w/2/worker");
@@ -254,16 +238,11 @@ fn unknown_pods_and_critical_daemons_block_the_taint() {
     assert!(block_reasons(&planned(&new, &observed)).contains("because it has resource claims"));
 
     let mut observed = running(&cluster(0));
-    let daemon = PodTemplate::default().of_daemon_set();
+    let mut daemon = PodTemplate::default().of_daemon_set();
     add_pod(&mut observed, daemon.clone());
     assert_eq!(drained(&planned(&new, &observed)), WORKERS);
-    add_pod(
-        &mut observed,
-        PodTemplate {
-            priority: 2_000_001_000,
-            ..daemon
-        },
-    );
+    daemon.priority = 2_000_001_000;
+    add_pod(&mut observed, daemon);
     let why = block_reasons(&planned(&new, &observed));
     assert!(why.contains("ops/extra, which is critical for the node; add a toleration"));
     let critical = pods(&mut observed).templates.last_mut().unwrap();
@@ -290,7 +269,7 @@ fn control_plane_node_with_workloads_is_drained_once() {
 #[test]
 fn upgrade_with_a_new_taint_drains_all_pods_once() {
     let mut new = tainted(&cluster(1));
-    new.spec.kubernetes.as_mut().unwrap().version = "1.35.3".to_owned();
+    kubernetes(&mut new).version = "1.35.3".to_owned();
     let plan = planned(&new, &running(&cluster(0)));
     assert_eq!(drained(&plan), WORKERS);
     assert_eq!(plan.steps[at(&plan, "drain shop/w/1/worker")].desired, None);
@@ -303,22 +282,6 @@ fn check_reports_a_new_taint_without_a_drain() {
     let mut plan = planned(&new, &observed);
     let drain = at(&plan, "drain shop/w/2/worker");
     plan.steps[drain].verb = Verb::Read;
-    let policy = Policy {
-        declared: 3,
-        scale_down: false,
-        force: false,
-    };
-    let problems = check(
-        &plan,
-        &observed,
-        quorate_model::etcd_version::etcd_version(&new),
-        &policy,
-    );
-    let texts: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
-    assert_eq!(
-        texts,
-        [format!(
-            "update shop/w/2/worker sets the taint {TAINT} without a drain"
-        )]
-    );
+    let expected = format!("update shop/w/2/worker sets the taint {TAINT} without a drain");
+    assert_eq!(problems(&plan, &observed, &new, 3), [expected]);
 }

@@ -1,6 +1,6 @@
 //! Machines whose local volumes are copied to other nodes.
 
-use super::data::{block_reason, removed, view};
+use super::data::removed;
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::call::{MovePhase, MoveProgress, VolumePlacement};

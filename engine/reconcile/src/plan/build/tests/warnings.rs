@@ -1,22 +1,17 @@
 //! A plan warns of the losses and outages that no guard blocks.
 
-use super::data::view;
 use super::explanations::explained;
 use super::*;
 use quorate_model::call::PodLoss;
-use quorate_model::resource::ResourceId;
 
 /// A cluster whose nodes all run pods.
 fn running(workers: u32) -> (Manifest, Observation) {
-    let cluster = small_manifest(&[
-        ("cp", "a", 1, &["control-plane"]),
-        ("w", "a", workers, &["worker"]),
-    ]);
+    let cluster = small_cluster(1, workers);
     let mut observed = built(&cluster);
     for node in &mut view(&mut observed).nodes {
         node.pods = 1;
     }
-    (Manifest::clone(&cluster), observed)
+    (cluster, observed)
 }
 
 fn only_warning(plan: &Plan) -> &str {
@@ -34,7 +29,7 @@ fn losses_are_named_only_for_the_nodes_that_are_drained() {
     ] {
         let (mut manifest, mut observed) = running(2);
         let on = |number| {
-            let machine = ResourceId::new(format!("shop/w/{number}"));
+            let machine = id(&format!("w/{number}"));
             (machine, [(loss, format!("web/on-{number}"))].into())
         };
         view(&mut observed).pod_risks.losses = [1, 2].map(on).into();
@@ -47,7 +42,7 @@ fn losses_are_named_only_for_the_nodes_that_are_drained() {
 #[test]
 fn drain_of_the_only_worker_is_an_outage_until_there_is_another() {
     let (mut manifest, observed) = running(1);
-    manifest.spec.kubernetes.as_mut().unwrap().version = "1.36.0".to_owned();
+    kubernetes(&mut manifest).version = "1.36.0".to_owned();
     let plan = planned(&manifest, &observed);
     assert!(only_warning(&plan).starts_with("shop/w/1 is the only worker node"));
     manifest.spec.node_pools[1].count = Some(2);
@@ -78,13 +73,7 @@ fn listener_that_is_handed_to_services_is_named_once_in_the_overview() {
 fn zone_that_moves_at_once_is_named_until_both_providers_have_its_entries() {
     let (old, mut new) = (three_clouds(), three_clouds());
     let mut observed = built(&old);
-    for record in observed
-        .providers
-        .get_mut("cf")
-        .unwrap()
-        .iter_mut()
-        .flatten()
-    {
+    for record in resources_at(&mut observed, "cf") {
         let fields = [
             (ProviderResource::DELEGATED, "true"),
             ("zone", "example.com"),
