@@ -48,6 +48,14 @@ fn of_app(name: &str) -> Option<LabelSelector> {
     Some(LabelSelector::of(labels(&[("app", name)])))
 }
 
+fn in_zone_of(name: &str) -> PodAffinityTerm {
+    PodAffinityTerm {
+        selector: of_app(name),
+        topology_key: label::ZONE.to_owned(),
+        ..PodAffinityTerm::default()
+    }
+}
+
 fn pods(template: TemplateId, count: usize) -> impl Iterator<Item = Pod> {
     (0..count).map(move |id| Pod { template, id })
 }

@@ -2,14 +2,6 @@
 
 use super::*;
 
-fn in_zone_of(name: &str) -> PodAffinityTerm {
-    PodAffinityTerm {
-        selector: of_app(name),
-        topology_key: label::ZONE.to_owned(),
-        ..PodAffinityTerm::default()
-    }
-}
-
 fn with_affinity(name: &str, others: &[&str]) -> PodTemplate {
     let mut pod = app(name, 1);
     pod.pod_affinity.required = others.iter().map(|it| in_zone_of(it)).collect();
@@ -25,17 +17,12 @@ fn with_anti_affinity(name: &str, term: PodAffinityTerm) -> PodTemplate {
 #[test]
 fn anti_affinity_works_in_both_directions() {
     let mut cluster = cluster(&["a1", "a2", "b1", "c1"]);
-    put(
-        &mut cluster,
-        with_anti_affinity("db", in_zone_of("batch")),
-        &[0],
-    );
+    let db = with_anti_affinity("db", in_zone_of("batch"));
+    put(&mut cluster, db, &[0]);
     put(&mut cluster, app("web", 1), &[2]);
     assert_eq!(fitting(&mut cluster, app("batch", 1)), "b1 c1");
-    assert_eq!(
-        fitting(&mut cluster, with_anti_affinity("batch", in_zone_of("web"))),
-        "c1"
-    );
+    let batch = with_anti_affinity("batch", in_zone_of("web"));
+    assert_eq!(fitting(&mut cluster, batch), "c1");
 }
 
 #[test]
@@ -65,22 +52,16 @@ fn terms_see_their_own_namespace_unless_they_name_others() {
             namespaces,
             ..in_zone_of("db")
         };
-        assert_eq!(
-            fitting(&mut cluster, with_anti_affinity("web", term)),
-            nodes
-        );
+        let web = with_anti_affinity("web", term);
+        assert_eq!(fitting(&mut cluster, web), nodes);
     }
 }
 
 #[test]
 fn first_pod_of_a_group_goes_anywhere_and_the_others_follow() {
     let mut cluster = cluster(&["a1", "b1"]);
-    assert_eq!(
-        deploy(&mut cluster, with_affinity("job", &["job"]), 5)
-            .pending
-            .len(),
-        1
-    );
+    let scheduled = deploy(&mut cluster, with_affinity("job", &["job"]), 5);
+    assert_eq!(scheduled.pending.len(), 1);
     assert!(loads(&cluster).contains(&0));
 }
 

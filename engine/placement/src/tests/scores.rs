@@ -45,11 +45,7 @@ fn pods_of_one_owner_spread_over_zones_by_default() {
 #[test]
 fn preferences_of_bound_pods_count_too() {
     let mut cluster = cluster(&["a1", "a2", "b1"]);
-    let term = PodAffinityTerm {
-        selector: of_app("web"),
-        topology_key: label::ZONE.to_owned(),
-        ..PodAffinityTerm::default()
-    };
+    let term = in_zone_of("web");
     let mut db = app("db", 0);
     db.pod_anti_affinity.preferred = vec![Weighted { weight: 1, term }];
     put(&mut cluster, db, &[0]);

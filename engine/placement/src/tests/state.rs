@@ -66,14 +66,7 @@ fn cluster_with_counting_rules() -> Cluster {
             ..SpreadConstraint::default()
         });
     }
-    templates[3]
-        .pod_anti_affinity
-        .required
-        .push(PodAffinityTerm {
-            selector: of_app("apart"),
-            topology_key: label::ZONE.to_owned(),
-            ..PodAffinityTerm::default()
-        });
+    templates[3].pod_anti_affinity.required = vec![in_zone_of("apart")];
     for template in templates {
         cluster.add_template(template);
     }
