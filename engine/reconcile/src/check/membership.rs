@@ -9,10 +9,8 @@ use quorate_model::resource::ResourceId;
 impl PlanCheck<'_> {
     /// Membership changes run one at a time, and each leaves a quorum.
     pub(super) fn membership(&mut self, version: EtcdVersion, policy: &Policy) {
-        let mut members = self
-            .observed
-            .cluster()
-            .map_or(Vec::new(), |members| members.members.clone());
+        let cluster = self.observed.cluster();
+        let mut members = cluster.map_or(Vec::new(), |cluster| cluster.members.clone());
         let mut previous: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
             let initialises = step.verb == Verb::Init;
