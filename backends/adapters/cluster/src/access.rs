@@ -286,7 +286,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let pool = machine.as_str().split('/').nth(1);
         let pools = &self.manifest.spec.node_pools;
         let mut with_role = pools.iter().filter(|pool| pool.roles.contains(&role));
-        with_role.any(|with_role| Some(with_role.name.as_str()) == pool)
+        with_role.any(|it| Some(it.name.as_str()) == pool)
     }
 
     pub(crate) fn cluster(&self) -> &str {

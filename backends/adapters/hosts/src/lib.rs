@@ -355,8 +355,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         program: &str,
     ) -> Result<(), ApiError> {
         let parts = [scripts::PACKAGES, scripts::INSTALL_PROGRAM];
-        let limit = std::time::Duration::from_secs(600);
-        let job = MachineJob::changing("install a package", &parts, limit);
+        let job = MachineJob::changing("install a package", &parts, PREPARE_LIMIT);
         let job = job.with("Q_PROGRAM", program.to_owned());
         let machine = self.machine(machine, addresses)?;
         machine.run_with_packages(job).await.map(drop)

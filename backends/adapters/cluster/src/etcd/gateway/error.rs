@@ -1,26 +1,19 @@
 //! Errors of etcd, and what they mean for the engine.
 
 use quorate_model::call::{ApiError, ErrorClass};
-use std::fmt;
 
 /// Why a request failed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum EtcdError {
     /// etcd responded with an error, which has this gRPC code and message.
+    #[error("{message}")]
     Refused { code: i64, message: String },
     /// The request was not sent.
+    #[error("etcd does not respond: {0}")]
     NotSent(String),
     /// The request was sent, but no response arrived.
+    #[error("etcd does not respond: {0}")]
     NoResponse(String),
-}
-
-impl fmt::Display for EtcdError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused { message, .. } => f.write_str(message),
-            Self::NotSent(why) | Self::NoResponse(why) => write!(f, "etcd does not respond: {why}"),
-        }
-    }
 }
 
 impl EtcdError {
