@@ -8,6 +8,8 @@ use quorate_fake_cluster::{
     manifest, serve_control_plane,
 };
 use quorate_manifest::manifest::Manifest;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -25,16 +27,41 @@ pub(crate) async fn serve_api(manifest: Manifest) -> (FakeApi, ClusterAccess<Fak
 /// Control plane 1 with real etcd and a fake API server, and access through it.
 pub(crate) async fn serve_api_with_etcd() -> (TestEtcd, FakeApi, ClusterAccess<FakeRunner>) {
     let etcd = TestEtcd::start_cluster(1);
-    let api = FakeApi::serve(&etcd.pki).await;
-    let here = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-    let mut lab = FakeMachines::default();
-    let member = SocketAddr::from((etcd.address(1), 2379));
-    lab.routes.insert((control_plane(1), here(2379)), member);
-    lab.routes
-        .insert((control_plane(1), here(6443)), api.address);
-    lab.credentials
-        .insert(control_plane(1), credentials(&etcd.pki));
+    let (lab, api) = machines_with_etcd(&etcd, 1).await;
     (etcd, api, access(&Arc::new(lab)))
+}
+
+/// This many control plane nodes, whose tunnels lead to their own members of `etcd` and to one fake API server.
+pub(crate) async fn machines_with_etcd(etcd: &TestEtcd, count: u32) -> (FakeMachines, FakeApi) {
+    let api = FakeApi::serve(&etcd.pki).await;
+    let mut lab = FakeMachines::default();
+    for number in 1..=count {
+        let machine = control_plane(number);
+        let member = SocketAddr::from((etcd.address(number), 2379));
+        for (port, server) in [(2379, member), (6443, api.address)] {
+            let local = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+            lab.routes.insert((machine.clone(), local), server);
+        }
+        lab.credentials.insert(machine, credentials(&etcd.pki));
+    }
+    (lab, api)
+}
+
+/// The public address of control plane node 1.
+pub(crate) fn addresses() -> Vec<(ResourceId, Ipv4Addr)> {
+    vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))]
+}
+
+/// Asserts that an error has this class, and that its message contains `part`.
+#[track_caller]
+pub(crate) fn assert_error(error: &ApiError, class: ErrorClass, part: &str) {
+    assert_eq!(error.class, class, "{error}");
+    assert_contains(&error.detail, part);
+}
+
+#[track_caller]
+pub(crate) fn assert_contains(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in `{text}`");
 }
 
 /// The output of the step that reads files, on a prepared machine with these paths and texts.

@@ -1,9 +1,8 @@
 use super::route::{MACHINE_TIMEOUT, no_control_plane};
 use super::*;
-use crate::fake::access;
+use crate::fake::{access, assert_error, machines_with_etcd};
 use quorate_fake_cluster::{FakeApi, FakeMachines, TestEtcd, control_plane, credentials};
 use quorate_model::call::Verb;
-use std::net::SocketAddr;
 
 impl ClusterAccess<quorate_fake_cluster::FakeRunner> {
     async fn route_machine(
@@ -17,17 +16,8 @@ impl ClusterAccess<quorate_fake_cluster::FakeRunner> {
 
 /// Control plane nodes 1 to 3 with real etcd and one API server, and machine 4, which is not a control plane node.
 async fn lab(etcd: &TestEtcd) -> (FakeMachines, FakeApi) {
-    let api = FakeApi::serve(&etcd.pki).await;
-    let mut lab = FakeMachines::default();
-    for number in 1..=4 {
-        let machine = control_plane(number);
-        let member = SocketAddr::from((etcd.address(number), 2379));
-        lab.routes.insert((machine.clone(), LOCAL_ETCD), member);
-        lab.routes.insert((machine.clone(), LOCAL_API), api.address);
-        if number < 4 {
-            lab.credentials.insert(machine, credentials(&etcd.pki));
-        }
-    }
+    let (mut lab, api) = machines_with_etcd(etcd, 4).await;
+    lab.credentials.remove(&control_plane(4));
     (lab, api)
 }
 
@@ -45,12 +35,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
     let (lab, _api) = lab(&etcd).await;
     let lab = Arc::new(lab);
     let access = access(&lab);
-    let all = addresses_of(&[
-        control_plane(1),
-        control_plane(2),
-        control_plane(3),
-        control_plane(4),
-    ]);
+    let all = addresses_of(&[1, 2, 3, 4].map(control_plane));
 
     let first = access.route_machine(&all, None).await.unwrap();
     assert_ne!(first, control_plane(4), "it is not a control plane node");
@@ -74,11 +59,8 @@ async fn route_is_cached_and_replaced_when_it_fails() {
     let started = Instant::now();
     let found = access.route_machine(&all, None).await.unwrap();
     assert_ne!(found, other);
-    assert!(
-        started.elapsed() < MACHINE_TIMEOUT,
-        "{:?}",
-        started.elapsed()
-    );
+    let elapsed = started.elapsed();
+    assert!(elapsed < MACHINE_TIMEOUT, "{elapsed:?}");
 
     // Without a quorum there is no leader.
     let number = |id: &ResourceId| id.as_str().rsplit('/').next().unwrap().parse().unwrap();
@@ -99,8 +81,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
     };
-    assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(error.detail.contains("has no leader"), "{error}");
+    assert_error(&error, ErrorClass::Retryable, "has no leader");
 }
 
 #[tokio::test]
@@ -118,9 +99,8 @@ async fn route_uses_a_control_plane_missing_from_the_manifest() {
     let lab = Arc::new(lab);
     let all = addresses_of(&[control_plane(1), old.clone()]);
     let access = access(&lab).with_known(KnownCluster {
-        ca: None,
-        next_ca: None,
         control_planes: [old.clone()].into(),
+        ..KnownCluster::default()
     });
     assert_eq!(access.route_machine(&all, None).await.unwrap(), old);
     let order = lab.job_machines.lock().unwrap().clone();
@@ -131,8 +111,7 @@ async fn route_uses_a_control_plane_missing_from_the_manifest() {
     );
     // The node's etcd member responds, but no API server does.
     let error = access.api(&all).await.err().expect("no API server");
-    assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(error.detail.contains("no API server responds"), "{error}");
+    assert_error(&error, ErrorClass::Retryable, "no API server responds");
 }
 
 #[tokio::test]
@@ -149,23 +128,12 @@ async fn route_error_names_every_machine() {
         [],
         "only control planes are asked"
     );
-    let error = access
-        .route_machine(&addresses_of(&[control_plane(1), control_plane(2)]), None)
-        .await
-        .unwrap_err();
-    assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(
-        error
-            .detail
-            .contains("shop/cp/1: it is not a control plane node"),
-        "{error}"
-    );
-    assert!(
-        error
-            .detail
-            .contains("shop/cp/2: it is not a control plane node"),
-        "{error}"
-    );
+    let both = addresses_of(&[1, 2].map(control_plane));
+    let error = access.route_machine(&both, None).await.unwrap_err();
+    for machine in ["shop/cp/1", "shop/cp/2"] {
+        let cause = format!("{machine}: it is not a control plane node");
+        assert_error(&error, ErrorClass::Retryable, &cause);
+    }
 }
 
 #[test]

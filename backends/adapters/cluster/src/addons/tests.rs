@@ -2,7 +2,7 @@ mod labels;
 mod workloads;
 
 use super::*;
-use crate::fake::{serve_api, serve_api_with_etcd};
+use crate::fake::{addresses, assert_contains, assert_error, serve_api, serve_api_with_etcd};
 use quorate_fake_cluster::{FakeApi, TestEtcd, call, control_plane, manifest};
 use quorate_manifest::manifest::{
     CniName, DataSet, Domain, Manifest, Mtu, Preference, ProviderKind, Spread, Storage,
@@ -15,7 +15,6 @@ use quorate_model::scheduling::PROVIDER;
 use quorate_model::storage::local_volumes;
 use quorate_placement::label::{REGION, ZONE};
 use serde_json::Value;
-use std::net::Ipv4Addr;
 
 const FLANNEL: &str = r#"
 kind: ConfigMap
@@ -98,6 +97,34 @@ fn with_storage(engine: StorageEngine, spread: Domain) -> Manifest {
     manifest
 }
 
+/// A node at the provider `own`, in the region `r` and the zone `z`.
+fn located_node() -> NodeMetadata {
+    let labels = [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")];
+    serde_json::from_value(json!({"labels": labels, "taints": []})).unwrap()
+}
+
+fn with_storage_labels(manifest: &Manifest) -> NodeMetadata {
+    node_labels::apply_storage_labels(manifest, &located_node(), &node_labels::Zones::new())
+}
+
+/// The objects of Longhorn's release with Quorate's settings. `defaults` is the data of the release's own settings.
+fn longhorn_settings(
+    defaults: Value,
+    spread: Domain,
+    keeps_pods: bool,
+    version: &str,
+) -> Vec<Value> {
+    let map = |name: &str, data: Value| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data});
+    let class = map("longhorn-storageclass", json!({}));
+    let release = vec![map("longhorn-default-setting", defaults), class];
+    longhorn::settings(release, 2, spread, keeps_pods, version).unwrap()
+}
+
+/// Parses a file of a ConfigMap as JSON.
+fn json_file(map: &Value, name: &str) -> Value {
+    serde_json::from_str(map["data"][name].as_str().unwrap()).unwrap()
+}
+
 #[test]
 fn flannel_uses_the_mesh_interface_and_mtu() {
     for (mtu, mesh, expected) in [
@@ -107,8 +134,7 @@ fn flannel_uses_the_mesh_interface_and_mtu() {
     ] {
         let objects = manifest_text::parse_objects(FLANNEL).unwrap();
         let objects = cni::flannel(objects, &with_network(mtu, mesh)).unwrap();
-        let net = objects[0]["data"]["net-conf.json"].as_str().unwrap();
-        let net: Value = serde_json::from_str(net).unwrap();
+        let net = json_file(&objects[0], "net-conf.json");
         assert_eq!(net["Network"], "10.99.0.0/16");
         assert_eq!(net["Backend"], json!({"Type": "vxlan", "MTU": expected}));
         assert_eq!(net["EnableNFTables"], false, "the rest stays");
@@ -228,41 +254,31 @@ async fn cilium_keeps_the_installed_address_pool() {
     cni.manifest = Some(file.path().to_str().unwrap().to_owned());
 
     let (api, access) = serve_api(manifest).await;
-    let read_call = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
     let path = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
     let pool = || api.get(path).unwrap()["data"]["cluster-pool-ipv4-cidr"].clone();
 
-    access.install_network(&read_call.addresses).await.unwrap();
+    access.install_network(&addresses()).await.unwrap();
     assert_eq!(pool(), "10.99.0.0/16");
     let older = json!({"metadata": {"name": "cilium-config"},
                        "data": {"cluster-pool-ipv4-cidr": "10.0.0.0/8"}});
     api.put(path, older);
-    access.install_network(&read_call.addresses).await.unwrap();
+    access.install_network(&addresses()).await.unwrap();
     assert_eq!(pool(), "10.0.0.0/8");
 }
 
 #[test]
 fn longhorn_spreads_replicas_by_the_manifest() {
-    let map = |name: &str| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": {}});
-    let release = || {
-        vec![
-            map("longhorn-default-setting"),
-            map("longhorn-storageclass"),
-        ]
-    };
     for (spread, soft) in [(Domain::Node, "true"), (Domain::Provider, "false")] {
         let keeps_pods = spread == Domain::Node;
-        let objects = longhorn::settings(release(), 2, spread, keeps_pods, "v1.11.3").unwrap();
-        let settings = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
-        let settings: Value = serde_json::from_str(settings).unwrap();
+        let objects = longhorn_settings(json!({}), spread, keeps_pods, "v1.11.3");
+        let settings = json_file(&objects[0], "default-setting.yaml");
         assert_eq!(settings["replica-zone-soft-anti-affinity"], soft);
         assert_eq!(
             settings["node-down-pod-deletion-policy"] == "do-nothing",
             keeps_pods
         );
         assert_eq!(settings["default-replica-count"], "2");
-        let class = objects[1]["data"]["storageclass.yaml"].as_str().unwrap();
-        let class: Value = serde_json::from_str(class).unwrap();
+        let class = json_file(&objects[1], "storageclass.yaml");
         assert_eq!(class["parameters"]["numberOfReplicas"], "2");
         assert_eq!(class["metadata"]["name"], "longhorn");
     }
@@ -295,17 +311,9 @@ fn longhorn_keeps_the_settings_of_its_release() {
     let own = "priority-class: \"longhorn-critical\"\nbackup-concurrent-limit: 4\n\
                disable-revision-counter: \"{\\\"v1\\\":\\\"true\\\"}\"\ndefault-replica-count: 9";
     let settings = |version| {
-        let map = |name: &str, data| json!({"kind": "ConfigMap", "metadata": {"name": name}, "data": data});
-        let release = vec![
-            map(
-                "longhorn-default-setting",
-                json!({"default-setting.yaml": own}),
-            ),
-            map("longhorn-storageclass", json!({})),
-        ];
-        let objects = longhorn::settings(release, 2, Domain::Node, false, version).unwrap();
-        let text = objects[0]["data"]["default-setting.yaml"].as_str().unwrap();
-        serde_json::from_str::<Value>(text).unwrap()
+        let defaults = json!({"default-setting.yaml": own});
+        let objects = longhorn_settings(defaults, Domain::Node, false, version);
+        json_file(&objects[0], "default-setting.yaml")
     };
     let new = settings("v1.11.3");
     for (name, value) in [
@@ -384,47 +392,33 @@ async fn storage_reads_the_release_from_a_file() {
         (Some("no-such-file.yaml".to_owned()), "no-such-file.yaml"),
     ] {
         let error = of(pool(StorageEngine::Longhorn, bad)).await.unwrap_err();
-        assert_eq!(error.class, ErrorClass::Invalid);
-        assert!(error.detail.contains(why), "{error}");
+        assert_error(&error, ErrorClass::Invalid, why);
     }
 }
 
 #[test]
 fn ceph_spreads_replicas_by_the_manifest() {
-    let shape = |spread| {
+    for (spread, domain, key, count) in [
+        (Domain::Node, "host", "kubernetes.io/hostname", 4),
+        (Domain::Zone, "zone", "topology.kubernetes.io/zone", 4),
+        // The provider with two workers gets its own pool and class.
+        (
+            Domain::Provider,
+            "region",
+            "topology.kubernetes.io/region",
+            6,
+        ),
+    ] {
         let manifest = with_storage(StorageEngine::RookCeph, spread);
         let objects = rook::cluster(&local_volumes(&manifest), 2, spread, "v1.20.6");
-        let pool = objects
-            .iter()
-            .find(|o| o["kind"] == "CephBlockPool")
-            .unwrap();
-        let rule = |part: &str| {
-            let placement = &objects[0]["spec"]["placement"][part];
-            placement["topologySpreadConstraints"][0].clone()
-        };
-        let (mons, managers) = (rule("mon"), rule("mgr"));
-        assert_eq!(mons["topologyKey"], managers["topologyKey"]);
-        (
-            pool["spec"]["failureDomain"].clone(),
-            mons["topologyKey"].clone(),
-            objects.len(),
-        )
-    };
-    let expected = |domain: &str, key: &str, count| (json!(domain), json!(key), count);
-    assert_eq!(
-        shape(Domain::Node),
-        expected("host", "kubernetes.io/hostname", 4)
-    );
-    assert_eq!(
-        shape(Domain::Zone),
-        expected("zone", "topology.kubernetes.io/zone", 4)
-    );
-    let regions = expected("region", "topology.kubernetes.io/region", 6);
-    assert_eq!(
-        shape(Domain::Provider),
-        regions,
-        "a pool with a class for the provider with two workers"
-    );
+        let pool = objects.iter().find(|it| it["kind"] == "CephBlockPool");
+        assert_eq!(pool.unwrap()["spec"]["failureDomain"], domain);
+        for daemon in ["mon", "mgr"] {
+            let rules = &objects[0]["spec"]["placement"][daemon]["topologySpreadConstraints"];
+            assert_eq!(rules[0]["topologyKey"], key);
+        }
+        assert_eq!(objects.len(), count, "{domain}");
+    }
 
     let manifest = with_storage(StorageEngine::RookCeph, Domain::Provider);
     let objects = rook::cluster(&local_volumes(&manifest), 3, Domain::Provider, "v1.20.6");
@@ -434,10 +428,8 @@ fn ceph_spreads_replicas_by_the_manifest() {
         found.unwrap()["spec"].clone()
     };
     let far = pool("replicated-far");
-    assert_eq!(
-        (&far["crushRoot"], &far["replicated"]["size"]),
-        (&json!("far"), &json!(2))
-    );
+    assert_eq!(far["crushRoot"], "far");
+    assert_eq!(far["replicated"]["size"], 2);
     let has_one_replica = |it: &Value| it["spec"]["replicated"]["size"] == 1;
     assert!(!objects.iter().any(has_one_replica));
     let expected = json!({"name": ".mgr", "failureDomain": "region", "enableCrushUpdates": true,
@@ -457,34 +449,18 @@ fn ceph_spreads_replicas_by_the_manifest() {
 
 #[test]
 fn storage_label_is_set_to_the_spread_domain() {
-    let metadata = NodeMetadata {
-        labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
-            .map(|(key, value)| (key.to_owned(), value.to_owned()))
-            .to_vec(),
-        annotations: Vec::new(),
-        taints: Vec::new(),
-    };
     let labels = |engine, spread| {
-        let manifest = with_storage(engine, spread);
-        let metadata =
-            node_labels::apply_storage_labels(&manifest, &metadata, &node_labels::Zones::new());
-        metadata
-            .labels
-            .into_iter()
-            .map(|(_, value)| value)
-            .collect::<Vec<_>>()
-            .join(" ")
+        let labels = with_storage_labels(&with_storage(engine, spread)).labels;
+        let values: Vec<_> = labels.into_iter().map(|(_, value)| value).collect();
+        values.join(" ")
     };
     use StorageEngine::{Longhorn, RookCeph};
     assert_eq!(labels(Longhorn, Domain::Zone), "own r z");
     assert_eq!(labels(Longhorn, Domain::Region), "z own r r");
     assert_eq!(labels(Longhorn, Domain::Provider), "z own r own");
     assert_eq!(labels(RookCeph, Domain::Provider), "own own z");
-    assert_eq!(
-        node_labels::apply_storage_labels(&manifest(), &metadata, &node_labels::Zones::new()),
-        metadata,
-        "without storage"
-    );
+    let without_storage = with_storage_labels(&manifest());
+    assert_eq!(without_storage, located_node());
 }
 
 #[tokio::test]
@@ -502,27 +478,22 @@ async fn apply_objects_writes_the_storage_marker() {
         json!({"apiVersion": "v1", "kind": "Namespace",
         "metadata": {"name": "there"}}),
     ];
-    access
-        .apply_objects(&read_call.addresses, &objects)
-        .await
-        .unwrap();
+    access.apply_objects(&addresses(), &objects).await.unwrap();
     assert!(api.get("/api/v1/namespaces/there").is_some());
     assert_eq!(
         access.observe(&read_call).await.unwrap().storage,
         Some(0xABC)
     );
     let requests = api.store.lock().unwrap().requests.join("\n");
-    assert!(
-        requests.contains("fieldManager=quorate") && requests.contains("force=true"),
-        "{requests}"
-    );
+    assert_contains(&requests, "fieldManager=quorate");
+    assert_contains(&requests, "force=true");
 
     let unknown = [
         json!({"apiVersion": "ceph.rook.io/v1", "kind": "CephCluster",
         "metadata": {"name": "c"}}),
     ];
     let error = access
-        .apply_objects(&read_call.addresses, &unknown)
+        .apply_objects(&addresses(), &unknown)
         .await
         .unwrap_err();
     assert_eq!(
@@ -534,10 +505,8 @@ async fn apply_objects_writes_the_storage_marker() {
 
 #[tokio::test]
 async fn network_plugin_comes_from_the_file_that_a_refusal_asks_for() {
-    let (file, field) = (
-        tempfile::NamedTempFile::new().unwrap(),
-        "spec.kubernetes.cni.manifest",
-    );
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let field = "spec.kubernetes.cni.manifest";
     let with = |name, path: Option<&str>| {
         let mut manifest = with_network(Mtu::Auto, Mtu::Auto);
         let cni = &mut manifest.spec.kubernetes.as_mut().unwrap().cni;

@@ -73,18 +73,17 @@ fn unschedulable_reason(node: Option<&Node>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::serve_api;
-    use quorate_fake_cluster::{control_plane, manifest};
+    use crate::fake::{addresses, assert_error, serve_api};
+    use quorate_fake_cluster::manifest;
     use quorate_manifest::manifest::{CniName, Manifest};
     use serde_json::json;
-    use std::net::Ipv4Addr;
 
     #[tokio::test]
     async fn new_worker_waits_for_the_installed_plugin() {
         let mut manifest = Manifest::clone(&manifest());
         manifest.spec.kubernetes.as_mut().unwrap().cni.name = CniName::Cilium;
         let (api, access) = serve_api(manifest).await;
-        let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
+        let addresses = addresses();
         let (worker, path) = (ResourceId::new("shop/w/1"), "/api/v1/nodes/shop-w-1");
         let wait = |seconds| {
             let timeout = Duration::from_secs(seconds);
@@ -103,8 +102,7 @@ mod tests {
         let settings = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
         api.put(settings, json!({"metadata": {"name": "cilium-config"}}));
         let error = wait(0).await.unwrap_err();
-        assert_eq!(error.class, ErrorClass::Busy);
-        assert!(error.detail.contains("it is not ready"), "{error}");
+        assert_error(&error, ErrorClass::Busy, "it is not ready");
         set("True", "node.cilium.io/agent-not-ready");
         let error = wait(0).await.unwrap_err();
         assert!(error.detail.contains("agent-not-ready"), "{error}");

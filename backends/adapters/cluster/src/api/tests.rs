@@ -1,9 +1,9 @@
 use crate::ClusterAccess;
-use crate::fake::serve_api_with_etcd;
+use crate::fake::{addresses, assert_contains, assert_error, serve_api_with_etcd};
 use quorate_fake_cluster::{FakeApi, FakeRunner, TestEtcd, call, control_plane};
-use quorate_model::call::{Call, ErrorClass, Reply, Verb};
+use quorate_model::call::{ApiError, Call, ErrorClass, Reply, Verb};
 use quorate_model::resource::ResourceId;
-use serde_json::json;
+use serde_json::{Value, json};
 
 const NODE: &str = "/api/v1/nodes/shop-w-1";
 
@@ -20,6 +20,16 @@ async fn start_lab() -> (
     let worker = ResourceId::new("shop/w/1");
     let call = call(Verb::Drain, &worker, &[control_plane(1)]);
     (etcd, api, access, call, worker)
+}
+
+/// Sets the labels of a node, which are given as pairs of a key and a value.
+async fn label(
+    access: &ClusterAccess<FakeRunner>,
+    machine: &ResourceId,
+    labels: Value,
+) -> Result<(), ApiError> {
+    let metadata = serde_json::from_value(json!({"labels": labels, "taints": []})).unwrap();
+    access.label(&addresses(), machine, &metadata).await
 }
 
 #[tokio::test]
@@ -44,12 +54,8 @@ async fn drain_evicts_pods_in_rounds() {
         api.store.lock().unwrap().protected_pods = vec!["db-1".to_owned()];
 
         let error = access.drain(&call, &worker).await.unwrap_err();
-        assert_eq!(error.class, ErrorClass::Busy, "{error}");
-        assert!(error.detail.contains("default/db-1"), "{error}");
-        assert!(
-            error.detail.contains("db-1-pdb"),
-            "the budget is named: {error}"
-        );
+        assert_error(&error, ErrorClass::Busy, "default/db-1");
+        assert_contains(&error.detail, "db-1-pdb");
         assert_eq!(api.get(NODE).unwrap()["spec"]["unschedulable"], true);
         assert_eq!(
             api.get("/api/v1/namespaces/default/pods/web-1"),
@@ -69,15 +75,7 @@ async fn drain_evicts_pods_in_rounds() {
             let path = format!("/api/v1/namespaces/default/pods/{pod}");
             assert!(api.get(&path).is_some(), "{pod} stays");
         }
-        let metadata = quorate_model::resource::NodeMetadata {
-            labels: Vec::new(),
-            annotations: Vec::new(),
-            taints: Vec::new(),
-        };
-        access
-            .label(&call.addresses, &worker, &metadata)
-            .await
-            .unwrap();
+        label(&access, &worker, json!([])).await.unwrap();
         let node = api.get(NODE).unwrap();
         assert_eq!(node["spec"]["unschedulable"], false, "it takes pods again");
         assert_eq!(
@@ -142,33 +140,20 @@ async fn node_is_labelled_and_deleted() {
         return;
     }
     let (_etcd, api, access, call, worker) = start_lab().await;
-    let metadata = quorate_model::resource::NodeMetadata {
-        labels: vec![("quorate.dev/provider".to_owned(), "own".to_owned())],
-        annotations: Vec::new(),
-        taints: Vec::new(),
-    };
-    access
-        .label(&call.addresses, &worker, &metadata)
-        .await
-        .unwrap();
+    let provider = || json!([["quorate.dev/provider", "own"]]);
+    label(&access, &worker, provider()).await.unwrap();
     let labels = &api.get(NODE).unwrap()["metadata"]["labels"];
     let expected = json!({"quorate.dev/provider": "own", "node-role.kubernetes.io/worker": ""});
     assert_eq!(*labels, expected);
     let before = api.store.lock().unwrap().bodies.len();
-    access
-        .label(&call.addresses, &worker, &metadata)
-        .await
-        .unwrap();
+    label(&access, &worker, provider()).await.unwrap();
     assert_eq!(
         api.store.lock().unwrap().bodies.len(),
         before,
         "nothing is left to change"
     );
     let nobody = ResourceId::new("shop/w/7");
-    let error = access
-        .label(&call.addresses, &nobody, &metadata)
-        .await
-        .unwrap_err();
+    let error = label(&access, &nobody, provider()).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy, "{error}");
 
     let map = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";

@@ -1,70 +1,62 @@
 use super::snapshot::{ChangeAttempt, SNAPSHOT_TASK, take_snapshot};
 use crate::detached_jobs::DetachedJob;
-use crate::fake::{access, node_files};
+use crate::fake::{
+    access, addresses, assert_contains, assert_error, machines_with_etcd, node_files,
+};
 use crate::{ClusterAccess, ClusterAdapter, SnapshotDir};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt as _;
 use quorate_fake_cluster::{
-    FakeApi, FakeMachines, TestEtcd, TestPki, call, control_plane, credentials, manifest,
+    FakeApi, FakeMachines, FakeRunner, TestEtcd, TestPki, call, control_plane, credentials,
+    manifest,
 };
-use quorate_model::call::{Call, ClusterView, ErrorClass, MemberView, Reply, Verb};
+use quorate_model::call::{Call, CallResult, ClusterView, ErrorClass, MemberView, Reply, Verb};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-type EtcdLab = (
-    TestEtcd,
-    FakeApi,
-    Arc<FakeMachines>,
-    ClusterAccess<quorate_fake_cluster::FakeRunner>,
-);
+type Access = ClusterAccess<FakeRunner>;
 
 /// Real etcd with this many members, and their nodes.
-async fn start_lab(members: u32) -> EtcdLab {
+async fn start_lab(members: u32) -> (TestEtcd, FakeApi, Access) {
     let etcd = TestEtcd::start_cluster(members);
-    let api = FakeApi::serve(&etcd.pki).await;
-    let mut lab = FakeMachines::default();
-    let here = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+    let (lab, api) = machines_with_etcd(&etcd, 9).await;
     for number in 1..=9 {
-        let machine = control_plane(number);
-        let member = SocketAddr::from((etcd.address(number), 2379));
-        lab.routes.insert((machine.clone(), here(2379)), member);
-        lab.routes
-            .insert((machine.clone(), here(6443)), api.address);
-        lab.credentials.insert(machine, credentials(&etcd.pki));
         let address = etcd.address(number).to_string();
         let labels = json!({"node-role.kubernetes.io/control-plane": ""});
         api.node(&format!("shop-cp-{number}"), &address, labels);
     }
-    let lab = Arc::new(lab);
-    let access = access(&lab);
-    (etcd, api, lab, access)
+    (etcd, api, access(&Arc::new(lab)))
 }
 
 fn machines(count: u32) -> Vec<ResourceId> {
     (1..=count).map(control_plane).collect()
 }
 
-async fn observe(
-    access: &ClusterAccess<quorate_fake_cluster::FakeRunner>,
-    count: u32,
-) -> ClusterView {
+async fn observe(access: &Access, count: u32) -> ClusterView {
     let call = call(Verb::Read, &control_plane(1), &machines(count));
     access.observe(&call).await.unwrap()
 }
 
+/// Makes a call that changes the member with this number. The call has the addresses of `count` machines.
+async fn change(access: &Access, verb: Verb, number: u32, count: u32) -> CallResult {
+    let machine = control_plane(number);
+    let call = call(verb, &machine, &machines(count));
+    match verb {
+        Verb::Promote => access.promote(&call, &machine).await,
+        Verb::MoveLeader => access.move_leader(&call, &machine).await,
+        _ => access.remove_member(&call, &machine).await,
+    }
+}
+
 /// Observes the cluster until a member has died and the others are healthy.
-async fn observe_death(
-    access: &ClusterAccess<quorate_fake_cluster::FakeRunner>,
-    count: u32,
-    dead: u32,
-) -> ClusterView {
+async fn observe_death(access: &Access, count: u32, dead: u32) -> ClusterView {
     let call = call(Verb::Read, &control_plane(1), &machines(count));
     let limit = Instant::now() + Duration::from_secs(60);
     loop {
@@ -94,7 +86,7 @@ async fn observe_reports_member_health_and_leader() {
     if !TestEtcd::is_available() {
         return;
     }
-    let (mut etcd, _api, _lab, access) = start_lab(3).await;
+    let (mut etcd, _api, access) = start_lab(3).await;
     let view = observe(&access, 3).await;
     assert_eq!(view.members.len(), 3);
     assert!(
@@ -125,20 +117,14 @@ async fn observe_reports_member_health_and_leader() {
         assert!(Instant::now() < limit);
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    assert!(
-        started_at.elapsed() > Duration::from_secs(5),
-        "{:?}",
-        started_at.elapsed()
-    );
+    let elapsed = started_at.elapsed();
+    assert!(elapsed > Duration::from_secs(5), "{elapsed:?}");
 
     // A learner cannot be the route, because it refuses most requests.
     access.forget_route();
     let only = call(Verb::Read, &control_plane(4), &[control_plane(4)]);
     let error = access.observe(&only).await.unwrap_err();
-    assert!(
-        error.detail.contains("is not a voting member yet"),
-        "{error}"
-    );
+    assert_contains(&error.detail, "is not a voting member yet");
 
     // A dead member is unhealthy, even after an election.
     etcd.kill(3);
@@ -152,37 +138,30 @@ async fn membership_changes_are_idempotent() {
     if !TestEtcd::is_available() {
         return;
     }
-    let (mut etcd, _api, _lab, access) = start_lab(3).await;
+    let (mut etcd, _api, access) = start_lab(3).await;
     let dir = tempfile::tempdir().unwrap();
     let snapshots = SnapshotDir::new(dir.path().join("snapshots"), 14);
     let access = access.with_snapshots(snapshots.clone());
 
     // The leader hands over. The second time there is nothing to do.
     let leader = etcd.leader();
-    let hand_over = call(Verb::MoveLeader, &control_plane(leader), &machines(3));
-    let done = access.move_leader(&hand_over, &control_plane(leader)).await;
-    assert_eq!(done, Ok(Reply::Done));
+    let hand_over = async || change(&access, Verb::MoveLeader, leader, 3).await;
+    assert_eq!(hand_over().await, Ok(Reply::Done));
     let second = etcd.leader();
     assert_ne!(second, leader);
-    let done = access.move_leader(&hand_over, &control_plane(leader)).await;
+    let done = hand_over().await;
     assert_eq!((done, etcd.leader()), (Ok(Reply::Done), second));
 
     // A promotion is refused until the learner has caught up. A repetition succeeds.
-    let promote = call(Verb::Promote, &control_plane(4), &machines(4));
-    let absent = access
-        .promote(&promote, &control_plane(4))
-        .await
-        .unwrap_err();
+    let promote = async || change(&access, Verb::Promote, 4, 4).await;
+    let absent = promote().await.unwrap_err();
     assert_eq!(absent.class, ErrorClass::NotFound, "{absent}");
     etcd.add_learner(4);
-    let empty = access
-        .promote(&promote, &control_plane(4))
-        .await
-        .unwrap_err();
+    let empty = promote().await.unwrap_err();
     assert_eq!(empty.class, ErrorClass::Busy, "{empty}");
     etcd.start(4, "existing", &[1, 2, 3, 4]);
     let limit = Instant::now() + Duration::from_secs(60);
-    while let Err(error) = access.promote(&promote, &control_plane(4)).await {
+    while let Err(error) = promote().await {
         assert!(Instant::now() < limit, "{error}");
         assert!(
             matches!(error.class, ErrorClass::Busy | ErrorClass::Refused),
@@ -191,23 +170,20 @@ async fn membership_changes_are_idempotent() {
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
     etcd.await_applied();
-    assert_eq!(
-        access.promote(&promote, &control_plane(4)).await,
-        Ok(Reply::Done)
-    );
+    assert_eq!(promote().await, Ok(Reply::Done));
     assert!(!member(&observe(&access, 4).await, 4).learner);
 
     // A removal is never sent to the member itself. A repetition succeeds.
-    let remove = call(Verb::RemoveMember, &control_plane(2), &machines(4));
+    let remove = async || change(&access, Verb::RemoveMember, 2, 4).await;
     let limit = Instant::now() + Duration::from_secs(60);
-    while let Err(error) = access.remove_member(&remove, &control_plane(2)).await {
+    while let Err(error) = remove().await {
         assert!(Instant::now() < limit, "{error}");
         assert_eq!(error.class, ErrorClass::Refused, "{error}");
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
     // If the removed member was the leader, requests fail until a new one is elected.
     let again = loop {
-        match access.remove_member(&remove, &control_plane(2)).await {
+        match remove().await {
             Err(error) if error.class == ErrorClass::Retryable && Instant::now() < limit => {
                 tokio::time::sleep(Duration::from_millis(300)).await;
             }
@@ -298,22 +274,18 @@ async fn remove_member_returns_etcd_s_refusal() {
     if !TestEtcd::is_available() {
         return;
     }
-    let (mut etcd, _api, _lab, access) = start_lab(3).await;
+    let (mut etcd, _api, access) = start_lab(3).await;
     observe(&access, 3).await;
     etcd.kill(3);
     observe_death(&access, 2, 3).await;
     // With 2 of 3 members alive, a healthy one must stay.
-    let remove = call(Verb::RemoveMember, &control_plane(2), &machines(2));
-    let error = access
-        .remove_member(&remove, &control_plane(2))
-        .await
-        .unwrap_err();
-    assert_eq!(error.class, ErrorClass::Refused, "{error}");
-    assert!(error.detail.contains("etcdserver:"), "{error}");
+    let refused = change(&access, Verb::RemoveMember, 2, 2).await;
+    let error = refused.unwrap_err();
+    assert_error(&error, ErrorClass::Refused, "etcdserver:");
     // The dead member can be removed once etcd has noticed that its connections are gone.
-    let remove = call(Verb::RemoveMember, &control_plane(3), &machines(2));
+    let remove = async || change(&access, Verb::RemoveMember, 3, 2).await;
     let limit = Instant::now() + Duration::from_secs(60);
-    while let Err(error) = access.remove_member(&remove, &control_plane(3)).await {
+    while let Err(error) = remove().await {
         assert!(Instant::now() < limit, "{error}");
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
@@ -326,7 +298,7 @@ async fn remove_non_voter_clears_an_interrupted_join() {
     if !TestEtcd::is_available() {
         return;
     }
-    let (mut etcd, _api, _lab, access) = start_lab(1).await;
+    let (mut etcd, _api, access) = start_lab(1).await;
     let dir = tempfile::tempdir().unwrap();
     let snapshots = SnapshotDir::new(dir.path(), 14);
     let access = access.with_snapshots(snapshots.clone());
@@ -355,22 +327,16 @@ async fn remove_non_voter_clears_an_interrupted_join() {
         1,
         "one for all attempts"
     );
-    let only = machines(1);
-    let remove = call(Verb::RemoveMember, &control_plane(1), &only);
-    let error = access
-        .remove_member(&remove, &control_plane(1))
-        .await
-        .unwrap_err();
+
+    let refused = change(&access, Verb::RemoveMember, 1, 1).await;
+    let error = refused.unwrap_err();
     assert_eq!(
         error.class,
         ErrorClass::Retryable,
         "the last one is not asked: {error}"
     );
-    let hand_over = call(Verb::MoveLeader, &control_plane(1), &only);
-    let error = access
-        .move_leader(&hand_over, &control_plane(1))
-        .await
-        .unwrap_err();
+    let refused = change(&access, Verb::MoveLeader, 1, 1).await;
+    let error = refused.unwrap_err();
     assert_eq!(error.class, ErrorClass::Refused, "{error}");
 }
 
@@ -380,7 +346,7 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
     let dir = tempfile::tempdir().unwrap();
     let snapshots = SnapshotDir::new(dir.path(), 14);
     let access = access(&lab).with_snapshots(snapshots.clone());
-    let addresses = call(Verb::Read, &control_plane(1), &machines(1)).addresses;
+    let addresses = addresses();
     let route = access.route(&addresses, None).await.unwrap();
     let gateway = access.local_etcd(&route, &addresses).await.unwrap();
     let attempt = |which| {
@@ -420,7 +386,7 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
 async fn saved_snapshot_is_verified_and_a_lost_one_is_replaced_by_etcd_s_stream() {
     let (_api, lab) = joinable_cluster().await;
     let access = access(&lab);
-    let addresses = call(Verb::Read, &control_plane(1), &machines(1)).addresses;
+    let addresses = addresses();
     let route = access.route(&addresses, None).await.unwrap();
     let gateway = access.local_etcd(&route, &addresses).await.unwrap();
     let sum = Sha256::digest([9_u8; 512]);

@@ -2,6 +2,7 @@
 
 use super::response;
 use super::script::StepScript;
+use crate::fake::assert_contains;
 use quorate_hosts::MachineJob;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -200,13 +201,8 @@ fn a_machine_of_another_cluster_is_not_changed() {
     let (_dir, mut shell) = shell();
     let write = |path: String| NodeStep::Change(vec![FileChange::write(path, "other\n")]);
     shell.run_step(&write(shell.path("etc/owner"))).unwrap();
-    assert_eq!(
-        shell
-            .run_step(&write(shell.path("file")))
-            .unwrap_err()
-            .class,
-        ErrorClass::Exists
-    );
+    let error = shell.run_step(&write(shell.path("file"))).unwrap_err();
+    assert_eq!(error.class, ErrorClass::Exists);
     assert_eq!(shell.read("file"), "");
 }
 
@@ -226,10 +222,8 @@ fn kubeadm_gets_its_files_and_leaves_no_secret() {
         printed.output,
         format!("join|it's $HOME|--config|--kubeconfig\ntoken: {TOKEN}\nadmin\n")
     );
-    assert_eq!(
-        (printed.errors.as_str(), printed.has_failed),
-        ("token: (token)\n", false)
-    );
+    assert_eq!(printed.errors, "token: (token)\n");
+    assert!(!printed.has_failed);
     for fails in [true, false] {
         drop(if fails {
             fs::write(shell.path("fail"), "")
@@ -239,26 +233,16 @@ fn kubeadm_gets_its_files_and_leaves_no_secret() {
         let logged = shell
             .run_step(&kubeadm(KubeadmCommand::Join, done(&shell)))
             .unwrap();
-        assert_eq!(
-            (logged.has_failed, shell.read("done").is_empty()),
-            (fails, fails)
-        );
-        assert!(
-            logged
-                .output
-                .ends_with("token: (token)\nadmin\ntoken: (token)\n"),
-            "{}",
-            logged.output
-        );
+        assert_eq!(logged.has_failed, fails);
+        assert_eq!(shell.read("done").is_empty(), fails);
+        let end = "token: (token)\nadmin\ntoken: (token)\n";
+        assert!(logged.output.ends_with(end), "{}", logged.output);
         assert_eq!(shell.read("run/kubeadm.log"), logged.output);
     }
     for entry in fs::read_dir(shell.path("run")).unwrap() {
         let path = entry.unwrap().path();
-        assert!(
-            !fs::read_to_string(&path).unwrap().contains(TOKEN),
-            "{}",
-            path.display()
-        );
+        let text = fs::read_to_string(&path).unwrap();
+        assert!(!text.contains(TOKEN), "{}", path.display());
     }
 }
 
@@ -333,14 +317,10 @@ fn secrets_that_others_have_changed_meanwhile_count_as_written() {
     ] {
         fs::write(shell.path("errors"), errors).unwrap();
         let response = shell.run_step(&rewrite).unwrap();
-        assert_eq!(
-            (response.has_failed, response.errors.contains("Forbidden")),
-            (fails, fails)
-        );
-        assert_eq!(
-            (response.output.as_str(), shell.read("got").as_str()),
-            ("", "all\n")
-        );
+        assert_eq!(response.has_failed, fails);
+        assert_eq!(response.errors.contains("Forbidden"), fails);
+        assert_eq!(response.output, "");
+        assert_eq!(shell.read("got"), "all\n");
     }
 }
 
@@ -363,14 +343,9 @@ fn requests_name_their_server_and_their_object() {
         assert_eq!(shell.run_step(&step).unwrap().output, expected);
     }
     for list in [ClusterRequest::ListWorkloads, ClusterRequest::ListPods] {
-        let output = shell
-            .run_step(&NodeStep::Api(ApiRoute::Local, list))
-            .unwrap()
-            .output;
-        assert!(
-            output.contains("|-l|app notin (rook-ceph-osd,rook-ceph-mon)|"),
-            "{output}"
-        );
+        let step = NodeStep::Api(ApiRoute::Local, list);
+        let output = shell.run_step(&step).unwrap().output;
+        assert_contains(&output, "|-l|app notin (rook-ceph-osd,rook-ceph-mon)|");
     }
 }
 

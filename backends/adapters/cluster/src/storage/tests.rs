@@ -12,15 +12,16 @@ mod writers;
 
 use super::*;
 use crate::api::Scope;
-use crate::fake::serve_api;
+use crate::fake::{assert_contains, serve_api};
 use quorate_fake_cluster::{
-    FakeApi, FakeRunner, call, control_plane, manifest, merge as merge_json,
+    FakeApi, FakeObjects, FakeRunner, call, control_plane, manifest, merge as merge_json,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::VolumeView;
 use quorate_model::resource::Kind;
 use quorate_node::node_name;
 use serde_json::{Value, json};
+use std::sync::MutexGuard;
 
 /// An API server with a control plane and the workers 1 to 4.
 struct Lab {
@@ -49,25 +50,24 @@ impl Lab {
         }
         let lab = Self { api, access };
         let taint = json!({"key": crate::api::CONTROL_PLANE, "effect": "NoSchedule"});
-        lab.edit(
-            "/api/v1/nodes/shop-cp-1",
-            json!({"spec": {"taints": [taint]}}),
-        );
+        lab.set("/api/v1/nodes/shop-cp-1", "spec.taints", json!([taint]));
         lab
     }
 
     async fn try_data(&self) -> Result<DataView, ApiError> {
         let known = [control_plane(1), worker(9)];
         let read = call(Verb::Read, &control_plane(1), &known);
-        Ok(self
-            .access
-            .kubernetes(&read.addresses, Scope::WithData)
-            .await?
-            .data)
+        let view = self.access.kubernetes(&read.addresses, Scope::WithData);
+        Ok(view.await?.data)
     }
 
     async fn data(&self) -> DataView {
         self.try_data().await.unwrap()
+    }
+
+    /// Observes the replicas of each volume with this name.
+    async fn replicas_of(&self, name: &str) -> Vec<String> {
+        volume_replicas_of(&self.data().await, name)
     }
 
     async fn change(&self, verb: Verb, number: u32) -> CallResult {
@@ -84,6 +84,12 @@ impl Lab {
         self.access.change_storage_node(&call).await
     }
 
+    /// Makes a call that has to succeed.
+    async fn done(&self, verb: Verb, number: u32) {
+        let result = self.change(verb, number).await;
+        assert_eq!(result, Ok(Reply::Done), "{verb} of worker {number}");
+    }
+
     /// Makes a call that has to wait, and returns why.
     async fn busy(&self, verb: Verb, number: u32) -> String {
         let error = self.change(verb, number).await.unwrap_err();
@@ -93,7 +99,7 @@ impl Lab {
 
     /// Whether Quorate has changed an object.
     fn has_written(&self) -> bool {
-        let asked = &self.api.store.lock().unwrap().requests;
+        let asked = &self.store().requests;
         let writes = |it: &String| it.starts_with("PATCH") || it.starts_with("DELETE");
         asked.iter().any(writes)
     }
@@ -104,17 +110,28 @@ impl Lab {
         self.api.put(path, object);
     }
 
+    /// Sets one field of an object, such as `spec.claimRef.uid`, with a merge patch. Null removes the field.
+    fn set(&self, path: &str, field: &str, value: impl Into<Value>) {
+        let nest = |inner: Value, key: &str| json!({key: inner});
+        self.edit(path, field.rsplit('.').fold(value.into(), nest));
+    }
+
+    fn annotate(&self, path: &str, key: &str, value: &str) {
+        self.set(path, "metadata.annotations", json!({key: value}));
+    }
+
+    fn store(&self) -> MutexGuard<'_, FakeObjects> {
+        self.api.store.lock().unwrap()
+    }
+
     fn remove(&self, path: &str) {
-        let removed = self.api.store.lock().unwrap().objects.remove(path);
+        let removed = self.store().objects.remove(path);
         assert!(removed.is_some(), "{path}");
     }
 
     fn make_unreachable(&self, number: u32) {
         let unreachable = json!([{"type": "Ready", "status": "Unknown"}]);
-        self.edit(
-            &node_path(number),
-            json!({"status": {"conditions": unreachable}}),
-        );
+        self.set(&node_path(number), "status.conditions", unreachable);
     }
 
     /// Adds a PersistentVolume of 1 GiB for the claim `default/NAME`.
@@ -174,7 +191,7 @@ fn storage_nodes(data: &DataView) -> Vec<ResourceId> {
 async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
     let lab = Lab::start().await;
     assert_eq!(lab.data().await, DataView::default());
-    let asked = lab.api.store.lock().unwrap().requests.clone();
+    let asked = lab.store().requests.clone();
     let custom = (asked.iter()).filter(|it| it.contains(".io/") && !it.contains(".k8s.io/"));
     assert_eq!(custom.count(), 2, "{asked:?}");
 }
@@ -182,7 +199,7 @@ async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
 #[tokio::test]
 async fn observation_of_data_fails_without_the_list_of_volumes() {
     let lab = Lab::start().await;
-    lab.api.store.lock().unwrap().unlistable = vec!["persistentvolumes"];
+    lab.store().unlistable = vec!["persistentvolumes"];
     let error = lab.try_data().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
     let read = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
@@ -197,8 +214,8 @@ async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
         ("ceph.rook.io", "cephclusters"),
     ] {
         let lab = Lab::start().await;
-        lab.api.store.lock().unwrap().groups = vec![group];
-        lab.api.store.lock().unwrap().unlistable = vec![kind];
+        lab.store().groups = vec![group];
+        lab.store().unlistable = vec![kind];
         let data = lab.data().await;
         assert!(data.unread.as_ref().unwrap().contains("timed out"));
         assert_eq!(
@@ -211,14 +228,11 @@ async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
 
 #[tokio::test]
 async fn both_systems_are_guarded_if_both_are_installed() {
-    let lab = Lab::start().await;
-    lab.install_longhorn();
+    let lab = Lab::with_longhorn().await;
     lab.install_ceph();
     let data = lab.data().await;
-    assert_eq!(volume_replicas_of(&data, "pv-db"), ["1:Good 2:Good 3:Good"]);
-    assert_eq!(
-        volume_replicas_of(&data, "replicated"),
-        ["1:Good 2:Good 3:Good"]
-    );
+    for name in ["pv-db", "replicated"] {
+        assert_eq!(volume_replicas_of(&data, name), ["1:Good 2:Good 3:Good"]);
+    }
     assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
 }

@@ -1,6 +1,7 @@
 use super::existing::respect;
 use super::local_path::IS_DEFAULT;
 use super::*;
+use crate::fake::assert_error;
 use quorate_model::call::ErrorClass;
 use serde_json::json;
 
@@ -38,12 +39,8 @@ fn kube_router_leaves_the_pod_network_and_other_pods_alone() {
         router["image"],
         "docker.io/cloudnativelabs/kube-router:v2.10.0"
     );
-    let has = |argument: &str| {
-        router["args"]
-            .as_array()
-            .unwrap()
-            .contains(&json!(argument))
-    };
+    let arguments = router["args"].as_array().unwrap();
+    let has = |argument: &str| arguments.contains(&json!(argument));
     assert!(has("--run-router=false") && !has("--run-router=true") && has("--v=2"));
     assert!(has("--service-cluster-ip-range=10.7.0.0/16"));
     assert!(has("--service-node-port-range=20000-20100"));
@@ -103,13 +100,8 @@ fn local_path_is_the_default_class_only_if_there_is_no_other() {
 fn another_installation_is_not_overwritten() {
     let mut found = [object("APIService", "v1beta1.metrics.k8s.io")];
     let error = respect(&found, Builtin::MetricsServer, &mut []).unwrap_err();
-    assert_eq!(error.class, ErrorClass::Invalid);
-    assert!(
-        error
-            .detail
-            .contains("remove spec.kubernetes.metricsServer"),
-        "{error}"
-    );
+    let advice = "remove spec.kubernetes.metricsServer";
+    assert_error(&error, ErrorClass::Invalid, advice);
     existing::label_as_ours(&mut found[0]);
     assert_eq!(respect(&found, Builtin::MetricsServer, &mut []), Ok(()));
     assert_eq!(respect(&[], Builtin::MetricsServer, &mut []), Ok(()));

@@ -1,8 +1,7 @@
 use super::*;
-use crate::fake::serve_api;
-use quorate_fake_cluster::{control_plane, manifest};
+use crate::fake::{addresses, serve_api};
+use quorate_fake_cluster::manifest;
 use quorate_manifest::manifest::Manifest;
-use std::net::Ipv4Addr;
 
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/kube-system/deployments/coredns";
 const DAEMON_SET: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/coredns";
@@ -88,7 +87,7 @@ async fn coredns_moves_to_all_nodes_and_stays_there() {
                       "kind": "DaemonSet", "verbs": ["get", "patch"]});
     let kinds = json!({"kind": "APIResourceList", "groupVersion": "apps/v1", "resources": [kind]});
     api.put("/apis/apps/v1", kinds);
-    let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
+    let addresses = addresses();
     let on_each_node = async || {
         let client = access.api(&addresses).await.unwrap();
         access.cluster_dns_on_each_node(&client).await.unwrap()

@@ -1,13 +1,12 @@
 use super::*;
 use crate::addons::addon_marker::observe_addons;
 use crate::addons::helm_history::{REVISION_LABEL, encode_release};
-use crate::fake::serve_api;
-use quorate_fake_cluster::{FakeApi, FakeRunner, control_plane, manifest};
+use crate::fake::{addresses, serve_api};
+use quorate_fake_cluster::{FakeApi, FakeRunner, manifest};
 use quorate_manifest::manifest::{AddonFile, AddonFiles, HelmChart, Manifest};
 use quorate_model::call::AddonView;
-use quorate_model::resource::{AddonSpec, ResourceId, ResourceSpec};
+use quorate_model::resource::{AddonSpec, ResourceSpec};
 use serde_json::{Value, json};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 const JOB: &str = "/apis/batch/v1/namespaces/shop/jobs/seed";
@@ -17,7 +16,6 @@ const RELEASE: &str = "/api/v1/namespaces/shop/secrets/release";
 struct Fixture {
     api: FakeApi,
     access: ClusterAccess<FakeRunner>,
-    addresses: Vec<(ResourceId, Ipv4Addr)>,
 }
 
 fn object(version: &str, kind: &str, name: &str) -> String {
@@ -41,11 +39,7 @@ impl Fixture {
             "/apis/batch/v1",
             json!({"groupVersion": "batch/v1", "resources": [jobs]}),
         );
-        Self {
-            api,
-            access,
-            addresses: vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))],
-        }
+        Self { api, access }
     }
 
     /// Repeats the call until the objects are applied. Without `text`, the process has no files, like a standby.
@@ -62,7 +56,7 @@ impl Fixture {
         });
         Arc::make_mut(&mut self.access.manifest).spec.addons = vec![Addon { content, ..addon() }];
         let call = AddonCall {
-            addresses: &self.addresses,
+            addresses: &addresses(),
             name: "shop",
             fingerprint,
             deletes: &[],
@@ -78,8 +72,13 @@ impl Fixture {
         }
     }
 
+    /// Like [`Self::install`], for a call that fails.
+    async fn failure(&mut self, fingerprint: u64, text: Option<&str>) -> ApiError {
+        self.install(fingerprint, text).await.unwrap_err()
+    }
+
     async fn observe(&self) -> AddonView {
-        let client = self.access.api(&self.addresses).await.unwrap();
+        let client = self.access.api(&addresses()).await.unwrap();
         observe_addons(&client).await.installed["shop"].clone()
     }
 
@@ -116,7 +115,7 @@ impl Fixture {
         );
         self.api.put(RELEASE, secret);
         let files = AddonFiles::default();
-        let api = self.access.local_api(&self.addresses).await?;
+        let api = self.access.local_api(&addresses()).await?;
         let input = HelmInput::of(&addon, &HelmChart::default(), &files);
         let mut release = HelmRelease::prepare(&addon, input, api).unwrap();
         let directory = tempfile::tempdir().unwrap();
@@ -133,7 +132,7 @@ impl Fixture {
             echo '{{"name": "shop", "apply_method": {method}}}'"#
         );
         quorate_testing::write_program(&release.program, &script);
-        let client = self.access.api(&self.addresses).await?;
+        let client = self.access.api(&addresses()).await?;
         let named = ["ConfigMap shop/old", "Namespace shop"].map(String::from);
         Ok(release.install(&client, &named, &[]).await?.0)
     }
@@ -142,19 +141,13 @@ impl Fixture {
 #[tokio::test]
 async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
     let (mut it, job) = (Fixture::new().await, object("batch/v1", "Job", "seed"));
+    assert_eq!(it.failure(1, None).await.class, ErrorClass::Invalid);
     assert_eq!(
-        it.install(1, None).await.unwrap_err().class,
-        ErrorClass::Invalid
-    );
-    assert_eq!(
-        it.install(1, Some(&job)).await.unwrap_err().detail,
+        it.failure(1, Some(&job)).await.detail,
         "Job shop/seed is not complete"
     );
     it.finish_job("Failed");
-    assert_eq!(
-        it.install(1, Some(&job)).await.unwrap_err().class,
-        ErrorClass::Invalid
-    );
+    assert_eq!(it.failure(1, Some(&job)).await.class, ErrorClass::Invalid);
     assert_eq!(it.observe().await.fingerprint, None);
     it.finish_job("Complete");
     it.install(1, None).await.unwrap();
@@ -164,9 +157,8 @@ async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
 #[tokio::test]
 async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_marker() {
     let (mut it, new) = (Fixture::new().await, object("v1", "ConfigMap", "new"));
-    it.install(1, Some(&object("v1", "ConfigMap", "old")))
-        .await
-        .unwrap();
+    let old = object("v1", "ConfigMap", "old");
+    it.install(1, Some(&old)).await.unwrap();
     it.install(2, Some(&new)).await.unwrap();
     assert_eq!(
         it.observe().await.objects,
@@ -174,10 +166,7 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_marker() {
     );
     it.api.store.lock().unwrap().objects.remove(OLD).unwrap();
     it.api.store.lock().unwrap().denied.push("new".to_owned());
-    assert_eq!(
-        it.install(3, Some(&new)).await.unwrap_err().class,
-        ErrorClass::Invalid
-    );
+    assert_eq!(it.failure(3, Some(&new)).await.class, ErrorClass::Invalid);
     let seen = it.observe().await;
     assert_eq!((seen.fingerprint, seen.objects.len()), (None, 1));
 }
@@ -185,9 +174,8 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_marker() {
 #[tokio::test]
 async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
     let mut it = Fixture::new().await;
-    it.install(1, Some(&object("v1", "ConfigMap", "old")))
-        .await
-        .unwrap();
+    let old = object("v1", "ConfigMap", "old");
+    it.install(1, Some(&old)).await.unwrap();
     let metadata = |path: &str| it.api.get(path).unwrap()["metadata"].clone();
     let unnamed = "/api/v1/namespaces/shop/configmaps/unnamed";
     it.api
@@ -224,11 +212,8 @@ async fn a_release_of_the_user_is_upgraded_only_with_adopt() {
 #[tokio::test]
 async fn an_expired_job_needs_a_result_and_is_not_run_again() {
     let mut it = Fixture::new().await;
-    let job = format!(
-        "{}spec: {{ttlSecondsAfterFinished: 0}}\n",
-        object("batch/v1", "Job", "seed")
-    );
-    it.install(1, Some(&job)).await.unwrap_err();
+    let job = object("batch/v1", "Job", "seed") + "spec: {ttlSecondsAfterFinished: 0}\n";
+    it.failure(1, Some(&job)).await;
     it.api.store.lock().unwrap().objects.remove(JOB).unwrap();
     let event = |year: &str, reason: &str| {
         json!({"metadata": {"creationTimestamp": format!("{year}-01-01T00:00:00Z")},

@@ -1,16 +1,12 @@
 use super::*;
 use crate::ClusterAccess;
 use crate::addons::installed;
-use crate::fake::access;
-use quorate_fake_cluster::{
-    FakeApi, FakeMachines, FakeRunner, TestPki, call, control_plane, credentials,
-};
-use quorate_manifest::manifest::Domain;
+use crate::fake::{assert_error, serve_api};
+use quorate_fake_cluster::{FakeApi, FakeRunner, call, control_plane, manifest};
+use quorate_manifest::manifest::{Domain, Manifest};
 use quorate_model::call::{Call, Verb};
 use quorate_model::resource::LocalVolumes;
 use serde_json::json;
-use std::net::{Ipv4Addr, SocketAddrV4};
-use std::sync::Arc;
 
 #[test]
 fn storage_keeps_the_installed_release() {
@@ -70,10 +66,7 @@ const MARKER: &str = "/api/v1/namespaces/kube-system/configmaps/quorate-storage"
 
 /// A cluster with all kinds of storage resources, and the call that changes it.
 async fn cluster() -> (FakeApi, ClusterAccess<FakeRunner>, Call) {
-    let pki = TestPki::new(&[]);
-    let api = FakeApi::serve(&pki).await;
-    let member = json!({"header": {"member_id": "7"}, "leader": "7"});
-    api.put("/v3/maintenance/status", member);
+    let (api, access) = serve_api(Manifest::clone(&manifest())).await;
     for (group, kinds) in [
         ("apps", &["DaemonSet", "Deployment"][..]),
         ("storage.k8s.io", &["StorageClass"]),
@@ -91,14 +84,9 @@ async fn cluster() -> (FakeApi, ClusterAccess<FakeRunner>, Call) {
             "resources": kinds.iter().map(resource).collect::<Vec<_>>()});
         api.put(&format!("/apis/{group}/v1"), list);
     }
-    let mut lab = FakeMachines::default();
-    for port in [2379, 6443] {
-        let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        lab.routes.insert((control_plane(1), here), api.address);
-    }
-    lab.credentials.insert(control_plane(1), credentials(&pki));
+
     let update = call(Verb::Update, &control_plane(1), &[control_plane(1)]);
-    (api, access(&Arc::new(lab)), update)
+    (api, access, update)
 }
 
 /// A storage pool whose release is a file with `text`, and with this many local replicas at the provider `own`.
@@ -169,8 +157,7 @@ async fn storage_refuses_an_older_release() {
 
     let (_file, pool) = pool(StorageEngine::Longhorn, LONGHORN, 1);
     let error = access.install_storage(&update, &pool).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Invalid);
-    assert!(error.detail.contains("v1.9.2"), "{error}");
+    assert_error(&error, ErrorClass::Invalid, "v1.9.2");
     assert_eq!(api.get(MANAGER), Some(manager));
 
     assert!(error.detail.ends_with("of that release or of a later one"));

@@ -34,10 +34,6 @@ fn put_osd(api: &FakeApi, region: &str, zone: &str) {
     api.put(&path, json!({"metadata": {"labels": labels}}));
 }
 
-fn addresses() -> Vec<(quorate_model::resource::ResourceId, Ipv4Addr)> {
-    vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))]
-}
-
 #[tokio::test]
 async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
     let locations = [
@@ -57,12 +53,8 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
             ["own-own", "west-1", "north-1", "fsn-a", "2"],
         ),
     ] {
-        let (api, access) = serve_api(with_locations(
-            StorageEngine::RookCeph,
-            Domain::Zone,
-            &locations,
-        ))
-        .await;
+        let manifest = with_locations(StorageEngine::RookCeph, Domain::Zone, &locations);
+        let (api, access) = serve_api(manifest).await;
         let pools = ["cp", "p0", "p1", "p2", "p3"];
         for (pool, location) in pools.iter().zip([("own", "own")].iter().chain(&locations)) {
             put_node(&api, pool, *location);
@@ -80,12 +72,8 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
 #[tokio::test]
 async fn existing_nodes_of_longhorn_get_their_real_zone_for_evictions() {
     let locations = [("fsn", "a"), ("fsn", "b"), ("hel", "c")];
-    let (api, access) = serve_api(with_locations(
-        StorageEngine::Longhorn,
-        Domain::Provider,
-        &locations,
-    ))
-    .await;
+    let manifest = with_locations(StorageEngine::Longhorn, Domain::Provider, &locations);
+    let (api, access) = serve_api(manifest).await;
     put_node(&api, "p0", ("fsn", "own"));
     put_node(&api, "p1", ("fsn", "b"));
     put_node(&api, "p2", ("fsn", "own"));

@@ -21,10 +21,8 @@ fn affinity_prefers_the_data_provider_and_spreads_pods() {
     let expected = json!([{"key": "quorate.dev/provider", "operator": "In", "values": ["own"]}]);
     assert_eq!(preferred["preference"]["matchExpressions"], expected);
     let spread = &fields["topologySpreadConstraints"][0];
-    assert_eq!(
-        (&spread["maxSkew"], &spread["topologyKey"]),
-        (&json!(2), &json!(PROVIDER))
-    );
+    assert_eq!(spread["maxSkew"], 2);
+    assert_eq!(spread["topologyKey"], PROVIDER);
     // As a preference, the constraint would lose to the affinity: the 1.36 scheduler puts all pods at one provider.
     assert_eq!(spread["whenUnsatisfiable"], "DoNotSchedule");
     // A lost provider is not counted, so it does not block pods at the other providers.
@@ -34,10 +32,8 @@ fn affinity_prefers_the_data_provider_and_spreads_pods() {
     let fields = placement::affinity(&manifest(), &web(3, None));
     assert_eq!(fields.get("affinity"), None);
     let even = &fields["topologySpreadConstraints"][0];
-    assert_eq!(
-        (&even["maxSkew"], &even["whenUnsatisfiable"]),
-        (&json!(1), &json!("ScheduleAnyway"))
-    );
+    assert_eq!(even["maxSkew"], 1);
+    assert_eq!(even["whenUnsatisfiable"], "ScheduleAnyway");
     assert_eq!(placement::affinity(&manifest(), &web(1, None)), json!({}));
 }
 
@@ -113,16 +109,7 @@ fn affinity_follows_the_spread_of_the_workload() {
         }
         // Nodes have the label that the constraint reads.
         manifest.spec.workloads = vec![workload(across, 3)];
-        let metadata = NodeMetadata {
-            labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
-                .map(|(key, value)| (key.to_owned(), value.to_owned()))
-                .to_vec(),
-            annotations: Vec::new(),
-            taints: Vec::new(),
-        };
-        let labels =
-            node_labels::apply_storage_labels(&manifest, &metadata, &node_labels::Zones::new())
-                .labels;
+        let labels = with_storage_labels(&manifest).labels;
         let mut values = labels.iter().filter(|(label, _)| label == key);
         let real_location = match across {
             Domain::Node => None,

@@ -37,6 +37,13 @@ fn patched(node: &Node, patch: &Value) -> Node {
     serde_json::from_value(text).unwrap()
 }
 
+/// The node after Quorate has set this metadata. Asserts that a repetition changes nothing.
+fn labelled(node: &Node, metadata: &NodeMetadata, is_worker: bool) -> Node {
+    let node = patched(node, &label_patch(node, metadata, is_worker, None).unwrap());
+    assert_eq!(label_patch(&node, metadata, is_worker, None), None);
+    node
+}
+
 #[test]
 fn a_control_plane_that_has_registered_itself_gets_kubeadms_labels_once() {
     let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
@@ -67,30 +74,15 @@ fn label_patch_never_removes_a_label_of_the_kubelet() {
 fn label_patch_changes_only_owned_labels() {
     let bare = node(json!({"metadata": {"labels": {"theirs": "1"}}, "spec": {}}));
     let first = metadata(&[("disk", "ssd"), ("zone", "a")], &[]);
-    let patch = label_patch(&bare, &first, true, None).unwrap();
-    let labelled = patched(&bare, &patch);
-    let labels = labelled.metadata.labels.clone().unwrap();
-    let expected = [
-        ("disk", "ssd"),
-        (WORKER, ""),
-        ("theirs", "1"),
-        ("zone", "a"),
-    ];
-    assert_eq!(
-        labels,
-        expected.map(|(k, v)| (k.to_owned(), v.to_owned())).into()
-    );
-    assert_eq!(
-        label_patch(&labelled, &first, true, None),
-        None,
-        "a repetition changes nothing"
-    );
+    let node = labelled(&bare, &first, true);
+    let expected = json!({"disk": "ssd", WORKER: "", "theirs": "1", "zone": "a"});
+    assert_eq!(json!(node.metadata.labels), expected);
 
     let second = metadata(&[("zone", "b")], &[]);
-    let patch = label_patch(&labelled, &second, true, None).unwrap();
+    let patch = label_patch(&node, &second, true, None).unwrap();
     let expected = json!({"disk": null, "zone": "b"});
     assert_eq!(patch["metadata"]["labels"], expected);
-    let changed = patched(&labelled, &patch);
+    let changed = patched(&node, &patch);
     assert_eq!(label_patch(&changed, &second, true, None), None);
 }
 
@@ -103,23 +95,16 @@ fn label_patch_changes_only_owned_annotations() {
     let theirs = json!({"labels": {}, "annotations": {"theirs": "1"}});
     let bare = node(json!({"metadata": theirs, "spec": {}}));
     let first = annotated(&[("example.com/rack", "7"), ("example.com/team", "web")]);
-    let there = patched(&bare, &label_patch(&bare, &first, false, None).unwrap());
-    assert_eq!(
-        label_patch(&there, &first, false, None),
-        None,
-        "a repetition changes nothing"
-    );
+    let there = labelled(&bare, &first, false);
 
     let second = annotated(&[("example.com/team", "shop")]);
-    let changed = patched(&there, &label_patch(&there, &second, false, None).unwrap());
-    let mut notes = changed.metadata.annotations.clone().unwrap();
+    let mut notes = labelled(&there, &second, false)
+        .metadata
+        .annotations
+        .unwrap();
     notes.remove(OWNED_KEY);
-    let expected = [("example.com/team", "shop"), ("theirs", "1")];
-    assert_eq!(
-        notes,
-        expected.map(|(k, v)| (k.to_owned(), v.to_owned())).into()
-    );
-    assert_eq!(label_patch(&changed, &second, false, None), None);
+    let expected = json!({"example.com/team": "shop", "theirs": "1"});
+    assert_eq!(json!(notes), expected);
 }
 
 #[test]
@@ -167,12 +152,8 @@ fn label_patch_follows_kubeadm_s_control_plane_taint() {
     let both = json!([{"key": MASTER, "effect": "NoSchedule"},
         {"key": CONTROL_PLANE, "effect": "NoSchedule"}]);
     let both = node(json!({"metadata": {"labels": {}}, "spec": {"taints": both}}));
-    assert_eq!(
-        label_patch(&both, &reserved, false, None)
-            .unwrap()
-            .get("spec"),
-        None
-    );
+    let patch = label_patch(&both, &reserved, false, None).unwrap();
+    assert_eq!(patch.get("spec"), None);
 }
 
 #[test]

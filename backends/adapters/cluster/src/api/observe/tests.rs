@@ -1,25 +1,18 @@
 use super::*;
 use crate::api::pod_state::MIRROR_ANNOTATION;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use quorate_fake_cluster::merge;
 use serde_json::{Value, json};
 
 fn pod(overrides: Value) -> Pod {
     let mut pod = json!({"metadata": {"name": "p"}, "spec": {"containers": []}, "status": {}});
-    for (part, fields) in overrides.as_object().unwrap() {
-        for (key, value) in fields.as_object().unwrap() {
-            pod[part][key] = value.clone();
-        }
-    }
+    merge(&mut pod, &overrides);
     serde_json::from_value(pod).unwrap()
 }
 
 fn node(name: &str, overrides: Value) -> Node {
     let mut node = json!({"metadata": {"name": name}, "spec": {}, "status": {}});
-    for (part, fields) in overrides.as_object().unwrap() {
-        for (key, value) in fields.as_object().unwrap() {
-            node[part][key] = value.clone();
-        }
-    }
+    merge(&mut node, &overrides);
     serde_json::from_value(node).unwrap()
 }
 
@@ -30,12 +23,9 @@ fn is_evictable_excludes_daemon_and_static_pods() {
     assert!(is_evictable(&pod(json!({}))));
     assert!(is_evictable(&owned("ReplicaSet")));
     assert!(!is_evictable(&owned("DaemonSet")));
-    assert!(!is_evictable(&pod(
-        json!({"metadata": {"annotations": {MIRROR_ANNOTATION: "x"}}})
-    )));
-    assert!(!is_evictable(&pod(
-        json!({"status": {"phase": "Succeeded"}})
-    )));
+    let mirror = pod(json!({"metadata": {"annotations": {MIRROR_ANNOTATION: "x"}}}));
+    let completed = pod(json!({"status": {"phase": "Succeeded"}}));
+    assert!(!is_evictable(&mirror) && !is_evictable(&completed));
 }
 
 #[test]

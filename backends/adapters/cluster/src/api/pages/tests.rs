@@ -1,18 +1,12 @@
 //! Lists that take several pages.
 
 use super::*;
-use crate::fake::serve_api;
+use crate::fake::{addresses, assert_contains, serve_api};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_fake_cluster::large::fill;
-use quorate_fake_cluster::{control_plane, manifest};
+use quorate_fake_cluster::manifest;
 use quorate_manifest::manifest::Manifest;
-use quorate_model::resource::ResourceId;
 use serde_json::json;
-use std::net::Ipv4Addr;
-
-fn addresses() -> [(ResourceId, Ipv4Addr); 1] {
-    [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))]
-}
 
 #[tokio::test]
 async fn list_has_all_its_pages_or_fails() {
@@ -36,13 +30,8 @@ async fn list_has_all_its_pages_or_fails() {
     );
     let first = api.store.lock().unwrap().pod_pages[0].clone();
     api.store.lock().unwrap().pod_pages.push(first);
-    assert!(
-        pods()
-            .await
-            .unwrap_err()
-            .detail
-            .contains("returned the same page twice")
-    );
+    let error = pods().await.unwrap_err();
+    assert_contains(&error.detail, "returned the same page twice");
     api.store.lock().unwrap().pod_pages[0].truncate(1_000);
     assert_eq!(pods().await.unwrap_err().class, ErrorClass::Invalid);
 }

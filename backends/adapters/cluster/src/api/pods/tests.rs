@@ -40,6 +40,13 @@ fn view(pods: &[Pod], related: &str) -> PodsView {
     pods_view("shop", &nodes, pods, objects).unwrap()
 }
 
+/// Asserts why a pod with these fields keeps its node.
+fn assert_stays(overrides: &Value, expected: Option<&str>) {
+    let view = view(&[pod("a", overrides)], "");
+    let reason = view.nodes[0].pods[0].stays.as_deref();
+    assert_eq!(reason, expected, "{overrides}");
+}
+
 #[test]
 fn equal_pods_are_one_group_and_only_unschedulable_ones_are_pending() {
     let refused = json!([{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]);
@@ -113,12 +120,7 @@ fn local_data_and_annotations_say_whether_a_pod_may_be_evicted() {
             Some("it has no controller"),
         ),
     ] {
-        let view = view(&[pod("a", &overrides)], "");
-        assert_eq!(
-            view.nodes[0].pods[0].stays.as_deref(),
-            expected,
-            "{overrides}"
-        );
+        assert_stays(&overrides, expected);
     }
 }
 
@@ -138,12 +140,7 @@ fn host_paths_of_the_storage_keep_no_node() {
     ] {
         let overrides = json!({"metadata": {"namespace": namespace, "labels": labels},
                           "spec": {"volumes": [{"name": "host", "hostPath": {"path": "/"}}]}});
-        let view = view(&[pod("a", &overrides)], "");
-        assert_eq!(
-            view.nodes[0].pods[0].stays.as_deref(),
-            expected,
-            "{overrides}"
-        );
+        assert_stays(&overrides, expected);
     }
 }
 

@@ -1,7 +1,7 @@
 //! A node of the fake API server gets a NoExecute taint.
 
 use crate::api::Scope;
-use crate::fake::serve_api;
+use crate::fake::{assert_error, serve_api};
 use quorate_fake_cluster::{call, control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ErrorClass, Reply, Verb};
@@ -51,8 +51,7 @@ async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
         assert!(error.detail.contains("web-pdb"), "{error}");
     }
     let error = label().await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Busy);
-    assert!(error.detail.contains("default/web"), "{error}");
+    assert_error(&error, ErrorClass::Busy, "default/web");
     assert!(error.detail.ends_with("drain the node first"), "{error}");
 
     api.store.lock().unwrap().protected_pods.clear();

@@ -1,9 +1,9 @@
 use super::*;
 use crate::SnapshotDir;
-use crate::fake::access;
+use crate::fake::{access, addresses, assert_error};
 use crate::node::tests::LocalShell;
-use quorate_fake_cluster::{FakeMachines, TestEtcd, call, control_plane, credentials, manifest};
-use quorate_model::call::{ErrorClass, Verb};
+use quorate_fake_cluster::{FakeMachines, TestEtcd, control_plane, credentials, manifest};
+use quorate_model::call::ErrorClass;
 use quorate_node::{
     EtcdPaths, EtcdRestoreSource, NodeSession, RestoreAction, StoppedMember, restore_plan,
 };
@@ -15,10 +15,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
+/// The steps that restore a cluster of `count` control plane nodes on the one with this number.
+fn plan(source: &EtcdRestoreSource, number: u32, count: u32) -> Vec<RestoreStep> {
+    let control_planes: Vec<_> = (1..=count).map(control_plane).collect();
+    restore_plan(source, &control_plane(number), &control_planes)
+}
+
 fn text(source: &EtcdRestoreSource) -> Vec<String> {
-    let control_planes: Vec<_> = (1..=3).map(control_plane).collect();
-    let steps = restore_plan(source, &control_plane(2), &control_planes);
-    steps.iter().map(ToString::to_string).collect()
+    plan(source, 2, 3).iter().map(ToString::to_string).collect()
 }
 
 #[test]
@@ -95,6 +99,11 @@ impl EtcdMachine {
         self.act_for(step, None).await
     }
 
+    /// Starts a step, and kills it after this many milliseconds.
+    async fn interrupt(&self, step: &RestoreStep, ms: u64) {
+        drop(self.act_for(step, Some(Duration::from_millis(ms))).await);
+    }
+
     /// Returns `None` if the machine's member is running.
     async fn survey(&self) -> Option<StoppedMember> {
         let (shell, manifest) = (LocalShell::new(Path::new(&self.kube)), manifest());
@@ -152,7 +161,7 @@ impl LostQuorum {
         let sealed = "k8s:enc:secretbox:v1:key17:x";
         etcd.ctl(1, &["put", "sealed", sealed]).unwrap();
         let to = SnapshotDir::new(dir.path().join("snapshots"), 3);
-        let addresses = call(Verb::Read, &control_plane(1), &[control_plane(1)]).addresses;
+        let addresses = addresses();
         let taken = access.snapshot(&addresses, &to).await.unwrap();
         assert!(taken.revision > 1 && taken.bytes > 10_000, "{taken:?}");
         etcd.ctl(1, &["put", "late", "1"]).unwrap();
@@ -178,11 +187,6 @@ impl LostQuorum {
     fn machine(&self, of: &ResourceId) -> &EtcdMachine {
         let number = of.as_str().rsplit('/').next().unwrap();
         &self.machines[number.parse::<usize>().unwrap() - 1]
-    }
-
-    fn steps(&self, source: &EtcdRestoreSource) -> Vec<RestoreStep> {
-        let control_planes: Vec<_> = (1..=3).map(control_plane).collect();
-        restore_plan(source, &control_plane(1), &control_planes)
     }
 
     /// Starts the new cluster and checks its data. `late` is the expected value of the key that was written after the
@@ -239,7 +243,7 @@ async fn survey_reports_a_lost_quorum_and_revisions() {
         return;
     };
     assert_eq!(lost.machines[0].survey().await, None);
-    let addresses = call(Verb::Read, &control_plane(1), &[control_plane(1)]).addresses;
+    let addresses = addresses();
     let limit = Instant::now() + Duration::from_secs(60);
     let status = loop {
         let status = lost
@@ -257,15 +261,9 @@ async fn survey_reports_a_lost_quorum_and_revisions() {
     lost.etcd.kill(1);
     let found = lost.machines[0].survey().await.unwrap();
     assert_eq!(found.revision, Some(lost.revision));
-    fs::rename(
-        &lost.machines[1].data,
-        format!("{}x", lost.machines[1].data),
-    )
-    .unwrap();
-    assert_eq!(
-        lost.machines[1].survey().await,
-        Some(StoppedMember::default())
-    );
+    let emptied = &lost.machines[1];
+    fs::rename(&emptied.data, format!("{}x", emptied.data)).unwrap();
+    assert_eq!(emptied.survey().await, Some(StoppedMember::default()));
 }
 
 #[tokio::test]
@@ -276,7 +274,7 @@ async fn restore_from_a_snapshot_survives_interruptions() {
     };
     let keys = crate::etcd::needed_keys(&lost.snapshot).unwrap();
     assert_eq!(keys.into_iter().collect::<Vec<_>>(), ["key17"]);
-    let steps = lost.steps(&EtcdRestoreSource::Snapshot(lost.snapshot.clone()));
+    let steps = plan(&EtcdRestoreSource::Snapshot(lost.snapshot.clone()), 1, 3);
     for (index, step) in steps.iter().enumerate() {
         let last_halt = step.machine == control_plane(1) && step.action == RestoreAction::Stop;
         if last_halt {
@@ -288,17 +286,10 @@ async fn restore_from_a_snapshot_survives_interruptions() {
         }
         let machine = lost.machine(&step.machine);
         for ms in [6, 12, 25, 50, 100] {
-            drop(
-                machine
-                    .act_for(step, Some(Duration::from_millis(ms + index as u64)))
-                    .await,
-            );
+            machine.interrupt(step, ms + index as u64).await;
         }
         for _ in 0..2 {
-            machine
-                .act(step)
-                .await
-                .unwrap_or_else(|why| panic!("{step}: {why}"));
+            assert_eq!(machine.act(step).await, Ok(()), "{step}");
         }
     }
     lost.assert_restored("");
@@ -322,17 +313,10 @@ async fn restore_from_the_disk_of_a_member() {
         return;
     };
     lost.etcd.kill(1);
-    for step in lost.steps(&EtcdRestoreSource::Disk) {
+    for step in plan(&EtcdRestoreSource::Disk, 1, 3) {
         let machine = lost.machine(&step.machine);
-        drop(
-            machine
-                .act_for(&step, Some(Duration::from_millis(30)))
-                .await,
-        );
-        machine
-            .act(&step)
-            .await
-            .unwrap_or_else(|why| panic!("{step}: {why}"));
+        machine.interrupt(&step, 30).await;
+        assert_eq!(machine.act(&step).await, Ok(()), "{step}");
     }
     lost.assert_restored("1\n");
 }
@@ -357,12 +341,7 @@ async fn restore_step_waits_for_an_abandoned_one() {
     // The process prints a line when it has the lock.
     let mut word = [0];
     std::io::Read::read_exact(other.stdout.as_mut().unwrap(), &mut word).unwrap();
-    let halt = restore_plan(
-        &EtcdRestoreSource::Disk,
-        &control_plane(1),
-        &[control_plane(1)],
-    )
-    .remove(0);
+    let halt = plan(&EtcdRestoreSource::Disk, 1, 1).remove(0);
     assert_eq!(halt.action, RestoreAction::Stop);
     machine.act(&halt).await.unwrap();
     assert!(
@@ -384,14 +363,7 @@ async fn restore_refuses_a_damaged_snapshot() {
         keep,
         peer: "https://192.0.2.1:2380".to_owned(),
     };
-    let steps = restore_plan(
-        &EtcdRestoreSource::Snapshot(file),
-        &control_plane(1),
-        &[control_plane(1)],
-    );
+    let steps = plan(&EtcdRestoreSource::Snapshot(file), 1, 1);
     let error = machine.act(&steps[0]).await.unwrap_err();
-    assert!(
-        error.class == ErrorClass::Invalid && error.detail.contains("damaged"),
-        "{error}"
-    );
+    assert_error(&error, ErrorClass::Invalid, "damaged");
 }

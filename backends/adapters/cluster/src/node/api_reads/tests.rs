@@ -74,19 +74,12 @@ async fn replaced_credentials_are_not_used() {
     let (pki, other) = (TestPki::new(&[]), TestPki::new(&[]));
     let access = cluster(&pki).await;
     let node = &mut SshNode::new(&access, &control_plane(1), &[], SHORT_TIMEOUT);
+    let write = |server, client| FileChange::write(ADMIN_CONF, admin_conf(server, client));
+    let replace = FileChange::Move("/new".to_owned(), ADMIN_CONF.to_owned());
     for (title, change) in [
-        (
-            "run",
-            FileChange::write(ADMIN_CONF, admin_conf(&other, &pki)),
-        ),
-        (
-            "run",
-            FileChange::write(ADMIN_CONF, admin_conf(&pki, &other)),
-        ),
-        (
-            "run",
-            FileChange::Move("/new".to_owned(), ADMIN_CONF.to_owned()),
-        ),
+        ("run", write(&other, &pki)),
+        ("run", write(&pki, &other)),
+        ("run", replace),
         ("run", FileChange::Remove("/etc/kubernetes".to_owned())),
         ("no response", FileChange::Sync),
     ] {

@@ -43,10 +43,7 @@ async fn cluster(volume_on: u32, files: &str) -> Lab {
     };
     api.store.lock().unwrap().groups = vec!["storage.k8s.io", "postgresql.cnpg.io"];
     api.node(&node(1), "10.88.0.4", json!({}));
-    lab.edit(
-        &node_path(1),
-        json!({"status": {"allocatable": {"pods": "110"}}}),
-    );
+    lab.set(&node_path(1), "status.allocatable.pods", "110");
     api.put(
         "/api/v1/namespaces/default",
         json!({"metadata": {"name": "default"}}),
@@ -66,7 +63,7 @@ async fn cluster(volume_on: u32, files: &str) -> Lab {
 
 fn add_volume(lab: &Lab, on: u32) {
     lab.volume("db", "Bound", super::local::local_on(&node(on)));
-    lab.edit(VOLUME, json!({"spec": {"claimRef": {"uid": "u1"}}}));
+    lab.set(VOLUME, "spec.claimRef.uid", "u1");
     let metadata = json!({"namespace": "default", "name": "db", "uid": "u1"});
     lab.api.put(CLAIM, json!({"metadata": metadata, "spec": {"volumeName": "pv-db"}, "status": {"phase": "Bound"}}));
     let mut pod = super::local::user_of("db");
@@ -120,10 +117,7 @@ async fn claim_is_unprotected_without_a_recent_backup() {
         (json!({"u1": {"time": now - 7_000, "error": "full"}}), None),
     ] {
         let annotations = json!({"quorate.dev/volume-backups": report.to_string()});
-        lab.edit(
-            &node_path(1),
-            json!({"metadata": {"annotations": annotations}}),
-        );
+        lab.set(&node_path(1), "metadata.annotations", annotations);
         assert_eq!(gap(&lab).await, expected, "{report}");
     }
     let backups = lab.data().await.backups;
@@ -134,10 +128,7 @@ async fn claim_is_unprotected_without_a_recent_backup() {
 async fn cloudnative_pg_needs_its_own_backup() {
     let lab = cluster(1, "").await;
     for path in [POD, CLAIM] {
-        lab.edit(
-            path,
-            json!({"metadata": {"labels": {"cnpg.io/cluster": "db"}}}),
-        );
+        lab.set(path, "metadata.labels", json!({"cnpg.io/cluster": "db"}));
     }
     for (phase, expected) in [("failed", Some(BackupGap::Database)), ("completed", None)] {
         let backup = json!({"metadata": {"namespace": "default"}, "spec": {"cluster": {"name": "db"}},
@@ -148,7 +139,7 @@ async fn cloudnative_pg_needs_its_own_backup() {
         );
         assert_eq!(gap(&lab).await, expected);
     }
-    lab.api.store.lock().unwrap().unlistable = vec!["backups"];
+    lab.store().unlistable = vec!["backups"];
     assert_eq!(gap(&lab).await, Some(BackupGap::Unknown));
     let claims = client(&lab).prepare_recovery().await.unwrap();
     assert_eq!((claims.pending.len(), claims.databases.len()), (0, 1));

@@ -27,6 +27,11 @@ pub(super) fn group(id: &str, state: &str, up: &[u32], acting: &[u32], complete:
     })
 }
 
+/// The placement group 1.0, all of whose acting OSDs have every object.
+pub(super) fn complete(state: &str, up: &[u32], acting: &[u32]) -> Value {
+    group("1.0", state, up, acting, acting)
+}
+
 pub(super) fn clean(id: &str, osds: &[u32]) -> Value {
     group(id, "active+clean", osds, osds, &[])
 }
@@ -34,28 +39,30 @@ pub(super) fn clean(id: &str, osds: &[u32]) -> Value {
 /// The placement group of [`FAR`] on OSD 3, with only the object that `rbd pool init` writes.
 pub(super) fn empty_far(state: &str) -> Value {
     let mut group = group("2.0", state, &[3], &[3], &[]);
-    merge_json(
-        &mut group,
-        &json!({"stat_sum": {"num_bytes": 19, "num_objects": 1}}),
-    );
+    group["stat_sum"]["num_bytes"] = json!(19);
+    group["stat_sum"]["num_objects"] = json!(1);
     group
 }
 
 /// The placement group of [`FAR`] as shown by a manager that has never received a report about it.
 pub(super) fn unknown_far() -> Value {
     let mut group = group("2.0", "unknown", &[], &[], &[]);
-    merge_json(
-        &mut group,
-        &json!({"stat_sum": {"num_bytes": 0, "num_objects": 0}}),
-    );
+    group["stat_sum"]["num_bytes"] = json!(0);
+    group["stat_sum"]["num_objects"] = json!(0);
     group
 }
 
 impl Lab {
+    pub(super) async fn with_ceph() -> Self {
+        let lab = Self::start().await;
+        lab.install_ceph();
+        lab
+    }
+
     /// Installs Ceph with an OSD on each worker and monitors on workers 1 to 3. The claim `ceph` is in the default
     /// pool.
     pub(super) fn install_ceph(&self) {
-        self.api.store.lock().unwrap().groups.push("ceph.rook.io");
+        self.store().groups.push("ceph.rook.io");
         let mut manifest = Manifest::clone(&manifest());
         manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
         self.api
@@ -85,10 +92,8 @@ impl Lab {
 
     pub(super) fn daemon(&self, kind: &str, id: &str, number: u32, mut labels: Value) {
         let name = format!("rook-ceph-{kind}-{id}");
-        merge_json(
-            &mut labels,
-            &json!({"app": format!("rook-ceph-{kind}"), "ceph_daemon_id": id}),
-        );
+        labels["app"] = json!(format!("rook-ceph-{kind}"));
+        labels["ceph_daemon_id"] = json!(id);
         let pod = json!({"nodeSelector": {node_lookup::HOSTNAME: node(number)}, "containers": []});
         let spec = json!({"selector": {}, "template": {"spec": pod}});
         let deployment = json!({"spec": spec,
@@ -147,18 +152,18 @@ impl Lab {
     }
 
     pub(super) fn set_ceph_program(&self, command: &str, program: FakeProgram) {
-        let programs = &mut self.api.store.lock().unwrap().programs;
+        let programs = &mut self.store().programs;
         programs.insert(format!("ceph {command}"), program);
     }
 
     /// Sets the behavior of the program that queries Ceph, for all queries.
     pub(super) fn set_query_program(&self, program: FakeProgram) {
-        let programs = &mut self.api.store.lock().unwrap().programs;
+        let programs = &mut self.store().programs;
         programs.insert("python3".to_owned(), program);
     }
 
     /// Returns the commands that have changed Ceph since the previous call.
     pub(super) fn ceph_changes(&self) -> Vec<String> {
-        std::mem::take(&mut self.api.store.lock().unwrap().commands)
+        std::mem::take(&mut self.store().commands)
     }
 }

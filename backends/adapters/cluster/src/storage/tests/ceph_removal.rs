@@ -1,17 +1,11 @@
 use super::ceph_objects::{
-    CLUSTER, FAR, OPERATOR, clean, deployment_path, empty_far, group, pool_path, unknown_far,
+    CLUSTER, FAR, OPERATOR, clean, complete, deployment_path, empty_far, pool_path, unknown_far,
 };
 use super::*;
 use crate::addons::EVACUATING;
 use quorate_fake_cluster::FakeProgram;
 
 const ALL: [u32; 4] = [1, 2, 3, 4];
-
-async fn start() -> Lab {
-    let lab = Lab::start().await;
-    lab.install_ceph();
-    lab
-}
 
 /// Starts a lab whose manifest has `count` workers at the provider `far`.
 async fn with_far_workers(count: u32) -> Lab {
@@ -34,7 +28,7 @@ async fn in_use(lab: &Lab) -> Option<String> {
 
 /// Evacuates worker 3, and updates Ceph's responses to show the result.
 async fn evacuate(lab: &Lab) -> Vec<String> {
-    assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
+    lab.done(Verb::Evacuate, 3).await;
     lab.osds(&ALL, &[], &[3]);
     lab.monitors("ab", "ab");
     lab.ceph_changes()
@@ -42,7 +36,7 @@ async fn evacuate(lab: &Lab) -> Vec<String> {
 
 #[tokio::test]
 async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     let before = lab.api.get(&node_path(3));
     let expected = [
         "ceph osd crush reweight osd.3 0",
@@ -66,30 +60,16 @@ async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
 
 #[tokio::test]
 async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     evacuate(&lab).await;
     let refusal = "OSD(s) 3 have 1 pgs currently mapped to them.";
     lab.set_ceph_program("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
-    lab.groups(&[group(
-        "1.0",
-        "active+clean+remapped",
-        &[1, 2],
-        &[1, 2, 3],
-        &[1, 2, 3],
-    )]);
+    lab.groups(&[complete("active+clean+remapped", &[1, 2], &[1, 2, 3])]);
     let why = in_use(&lab).await.unwrap();
-    assert!(
-        why.contains(refusal) && why.contains("too few failure domains"),
-        "{why}"
-    );
+    assert_contains(&why, refusal);
+    assert_contains(&why, "too few failure domains");
 
-    let mut moving = group(
-        "1.0",
-        "active+remapped+backfilling",
-        &[1, 2, 4],
-        &[1, 2, 3],
-        &[1, 2, 3],
-    );
+    let mut moving = complete("active+remapped+backfilling", &[1, 2, 4], &[1, 2, 3]);
     moving["stat_sum"]["num_objects_misplaced"] = json!(4);
     lab.groups(&[moving]);
     assert_eq!(lab.data().await.bytes_to_copy, 400);
@@ -97,19 +77,12 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
 
     lab.groups(&[clean("1.0", &[1, 2, 4])]);
     lab.set_ceph_program("osd safe-to-destroy 3", FakeProgram::Prints(String::new()));
-    assert!(
-        in_use(&lab)
-            .await
-            .unwrap()
-            .starts_with("Rook has not replaced its monitor")
-    );
+    let why = in_use(&lab).await.unwrap();
+    assert!(why.starts_with("Rook has not replaced its monitor"));
     lab.daemon("mon", "d", 4, json!({}));
     lab.monitors("abd", "abd");
     assert_eq!(in_use(&lab).await, None);
-    assert_eq!(
-        volume_replicas_of(&lab.data().await, "monitors"),
-        ["1:Good 2:Good 4:Good"]
-    );
+    assert_eq!(lab.replicas_of("monitors").await, ["1:Good 2:Good 4:Good"]);
 }
 
 #[tokio::test]
@@ -118,17 +91,17 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
         (|lab| lab.monitors("abc", "ac"), "1 other monitors"),
         (|lab| lab.make_unreachable(4), "add a worker"),
         (
-            |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
+            |lab| lab.set(&node_path(4), "spec.unschedulable", true),
             "add a worker",
         ),
         (
-            |lab| lab.edit(CLUSTER, json!({"spec": {"placement": null}})),
+            |lab| lab.set(CLUSTER, "spec.placement", Value::Null),
             "nodeAffinity",
         ),
         (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
-        let lab = start().await;
+        let lab = Lab::with_ceph().await;
         obstacle(&lab);
         let message = lab.busy(Verb::Evacuate, 3).await;
         assert!(message.contains(why), "{message}");
@@ -136,7 +109,7 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
         assert!(!lab.has_written());
         if why == "add a worker" {
             lab.api.node(&node(5), "10.88.0.5", json!({}));
-            assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
+            lab.done(Verb::Evacuate, 3).await;
         }
     }
 }
@@ -149,17 +122,12 @@ async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
         (|lab| lab.ceph_volume("near", FAR), true),
         (|lab| lab.groups(&[clean("2.0", &[3])]), true),
         (
-            |lab| {
-                lab.edit(
-                    &pool_path(FAR),
-                    json!({"metadata": {"managedFields": null}}),
-                )
-            },
+            |lab| lab.set(&pool_path(FAR), "metadata.managedFields", Value::Null),
             true,
         ),
     ];
     for (change, stays) in uses {
-        let lab = start().await;
+        let lab = Lab::with_ceph().await;
         let class = "/apis/storage.k8s.io/v1/storageclasses/rook-ceph-block-far";
         lab.api.put(class, json!({}));
         change(&lab);
@@ -179,15 +147,9 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
 
     lab.osds(&ALL, &[3], &[]);
     lab.monitors("abc", "ab");
-    let degraded = group(
-        "1.0",
-        "active+undersized+degraded",
-        &[1, 2],
-        &[1, 2],
-        &[1, 2],
-    );
+    let degraded = complete("active+undersized+degraded", &[1, 2], &[1, 2]);
     lab.groups(&[degraded.clone(), empty_far("stale+active+clean")]);
-    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
+    lab.done(Verb::Delete, 3).await;
     let expected = [
         "ceph mon remove c",
         "ceph osd pool rm replicated-far replicated-far",
@@ -202,22 +164,19 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
     lab.osds(&[1, 2, 4], &[], &[]);
     lab.monitors("ab", "ab");
     lab.groups(&[degraded]);
-    assert_eq!(lab.change(Verb::Delete, 3).await, Ok(Reply::Done));
+    lab.done(Verb::Delete, 3).await;
     assert_eq!(lab.ceph_changes().len(), 0);
     let data = lab.data().await;
     assert_eq!(storage_nodes(&data), [1, 2, 4].map(worker));
-    assert!(
-        data.volumes
-            .iter()
-            .all(|it| replicas_text(it) == "1:Good 2:Good"),
-        "{data:?}"
-    );
+    for volume in &data.volumes {
+        assert_eq!(replicas_text(volume), "1:Good 2:Good", "{data:?}");
+    }
 }
 
 #[tokio::test]
 async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_without_a_volume() {
     for (lost, has_volume, is_removed) in [(3, false, true), (4, false, false), (3, true, false)] {
-        let lab = start().await;
+        let lab = Lab::with_ceph().await;
         lab.remove(&node_path(lost));
         lab.osds(&ALL, &[3, 4], &[]);
         lab.groups(&[unknown_far()]);
@@ -233,7 +192,7 @@ async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_wi
 
 #[tokio::test]
 async fn delete_ends_the_evacuation_for_a_successor() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     evacuate(&lab).await;
     lab.remove(&node_path(3));
     lab.osds(&ALL, &[3], &[3]);

@@ -5,7 +5,7 @@ use k8s_openapi::jiff::Timestamp;
 impl Lab {
     fn set_provider(&self, number: u32, provider: &str) {
         let labels = json!({"topology.kubernetes.io/region": provider});
-        self.edit(&node_path(number), json!({"metadata": {"labels": labels}}));
+        self.set(&node_path(number), "metadata.labels", labels);
     }
 
     async fn update(&self, target: ResourceId) -> CallResult {
@@ -16,14 +16,13 @@ impl Lab {
 
     fn monitor_was_created(&self, name: &str, at: &str) {
         let path = deployment_path(&format!("rook-ceph-mon-{name}"));
-        self.edit(&path, json!({"metadata": {"creationTimestamp": at}}));
+        self.set(&path, "metadata.creationTimestamp", at);
     }
 }
 
 /// Monitor `a` and the newer monitor `b` are at the same provider, and the provider of worker 4 has no monitor.
 async fn crowded() -> Lab {
-    let lab = Lab::start().await;
-    lab.install_ceph();
+    let lab = Lab::with_ceph().await;
     for (number, provider) in (1..).zip(["aws", "aws", "gcp", "az"]) {
         lab.set_provider(number, provider);
     }
@@ -52,9 +51,9 @@ async fn monitor_stays_unless_all_are_stable_and_another_provider_has_a_free_nod
         |lab| lab.make_unreachable(4),
         |lab| lab.set_provider(4, "gcp"),
         |lab| lab.monitor_was_created("c", &Timestamp::now().to_string()),
-        |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
-        |lab| lab.edit(CLUSTER, json!({"spec": {"placement": null}})),
-        |lab| lab.edit(CLUSTER, json!({"spec": {"mon": {"count": 5}}})),
+        |lab| lab.set(&node_path(4), "spec.unschedulable", true),
+        |lab| lab.set(CLUSTER, "spec.placement", Value::Null),
+        |lab| lab.set(CLUSTER, "spec.mon.count", 5),
     ];
     for (number, obstacle) in obstacles.into_iter().enumerate() {
         let lab = crowded().await;

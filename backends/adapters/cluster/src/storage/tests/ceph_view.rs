@@ -9,15 +9,9 @@ const NO_QUORUM: FakeProgram = FakeProgram::Fails(
     "Traceback (most recent call last):\nrados.TimedOut: [errno 110] RADOS timed out",
 );
 
-async fn start() -> Lab {
-    let lab = Lab::start().await;
-    lab.install_ceph();
-    lab
-}
-
 #[tokio::test]
 async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     lab.groups(&[
         clean("1.0", &[1, 2, 3]),
         clean("1.1", &[3, 1, 2]),
@@ -27,50 +21,25 @@ async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
     assert_eq!(data.engine, Some(StorageEngine::RookCeph));
     assert_eq!((&data.unread, &data.unusable), (&None, &None));
     assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
-    let shape = |it: &VolumeView| {
-        (
-            it.system,
-            it.bytes,
-            it.desired,
-            it.needed,
-            replicas_text(it),
-        )
-    };
     let expected = [
-        (
-            VolumeSystem::Ceph,
-            2000,
-            3,
-            2,
-            "1:Good 2:Good 3:Good".to_owned(),
-        ),
-        (
-            VolumeSystem::Ceph,
-            1000,
-            3,
-            2,
-            "1:Good 2:Good 4:Good".to_owned(),
-        ),
-        (
-            VolumeSystem::CephMonitors,
-            0,
-            3,
-            2,
-            "1:Good 2:Good 3:Good".to_owned(),
-        ),
+        (VolumeSystem::Ceph, 2000, "1:Good 2:Good 3:Good"),
+        (VolumeSystem::Ceph, 1000, "1:Good 2:Good 4:Good"),
+        (VolumeSystem::CephMonitors, 0, "1:Good 2:Good 3:Good"),
     ];
-    assert_eq!(data.volumes.iter().map(shape).collect::<Vec<_>>(), expected);
+    assert_eq!(data.volumes.len(), expected.len());
+    for (volume, (system, bytes, replicas)) in data.volumes.iter().zip(expected) {
+        assert_eq!((volume.system, volume.bytes), (system, bytes));
+        assert_eq!((volume.desired, volume.needed), (3, 2));
+        assert_eq!(replicas_text(volume), replicas);
+    }
     assert!(data.volumes.iter().all(|it| it.claims == ["default/ceph"]));
-    let asked = lab.api.store.lock().unwrap().requests.join("\n");
-    assert!(
-        asked.contains("%2Fvar%2Flib%2Frook%2Frook-ceph%2Frook-ceph.config"),
-        "{asked}"
-    );
+    let asked = lab.store().requests.join("\n");
+    assert_contains(&asked, "%2Fvar%2Flib%2Frook%2Frook-ceph%2Frook-ceph.config");
 }
 
 #[tokio::test]
 async fn only_an_osd_with_every_object_has_a_good_replica() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     type Osds = &'static [u32];
     #[rustfmt::skip]
     let cases: [(&str, Osds, Osds, Osds, Osds, &str); 8] = [
@@ -89,17 +58,13 @@ async fn only_an_osd_with_every_object_has_a_good_replica() {
     for (state, up, acting, whole, down, expected) in cases {
         lab.osds(&[1, 2, 3, 4], down, &[]);
         lab.groups(&[group("1.0", state, up, acting, whole)]);
-        assert_eq!(
-            volume_replicas_of(&lab.data().await, "replicated"),
-            [expected],
-            "{state}"
-        );
+        assert_eq!(lab.replicas_of("replicated").await, [expected], "{state}");
     }
 }
 
 #[tokio::test]
 async fn replicas_stay_with_a_machine_that_has_neither_node_nor_deployment() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     lab.remove(&node_path(3));
     lab.remove(&deployment_path("rook-ceph-osd-3"));
     lab.monitors("abc", "ab");
@@ -118,10 +83,10 @@ async fn replicas_stay_with_a_machine_that_has_neither_node_nor_deployment() {
 
 #[tokio::test]
 async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
-    let lab = start().await;
-    assert_eq!(volume_replicas_of(&lab.data().await, FAR).len(), 0);
+    let lab = Lab::with_ceph().await;
+    assert_eq!(lab.replicas_of(FAR).await.len(), 0);
     lab.groups(&[clean("2.0", &[3])]);
-    assert_eq!(volume_replicas_of(&lab.data().await, FAR), ["3:Good"]);
+    assert_eq!(lab.replicas_of(FAR).await, ["3:Good"]);
     lab.groups(&[empty_far("active+clean")]);
     lab.ceph_volume("near", FAR);
     let data = lab.data().await;
@@ -131,7 +96,7 @@ async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
 
 #[tokio::test]
 async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provider() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     lab.osds(&[1, 2, 3, 4], &[3], &[]);
     lab.groups(&[unknown_far()]);
     let data = lab.data().await;
@@ -171,7 +136,7 @@ async fn ceph_without_a_complete_response_is_unread_on_every_worker() {
         (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
-        let lab = start().await;
+        let lab = Lab::with_ceph().await;
         lab.remove(&node_path(3));
         lab.remove(&deployment_path("rook-ceph-osd-4"));
         obstacle(&lab);
@@ -183,7 +148,7 @@ async fn ceph_without_a_complete_response_is_unread_on_every_worker() {
 
 #[tokio::test]
 async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     (1..=4).for_each(|id| lab.remove(&deployment_path(&format!("rook-ceph-osd-{id}"))));
     lab.remove("/api/v1/persistentvolumes/pv-ceph");
     lab.osds(&[], &[], &[]);
@@ -197,24 +162,18 @@ async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
     assert_eq!((&data.unread, data.nodes.len()), (&None, 0));
     assert!(data.unusable.unwrap().contains("has not started yet"));
 
-    lab.edit(
-        CLUSTER,
-        json!({"status": {"ceph": {"capacity": {"bytesTotal": 1}}}}),
-    );
+    lab.set(CLUSTER, "status.ceph.capacity.bytesTotal", 1);
     assert!(lab.data().await.unread.is_some(), "it had one");
 }
 
 #[tokio::test]
 async fn unusable_names_an_idle_provisioner_and_inactive_groups() {
-    let lab = start().await;
+    let lab = Lab::with_ceph().await;
     let name = "rook-ceph.rbd.csi.ceph.com-ctrlplugin";
     lab.api
         .put(&deployment_path(name), json!({"metadata": {"name": name}}));
     assert!(lab.data().await.unusable.unwrap().contains(name));
-    lab.edit(
-        &deployment_path(name),
-        json!({"status": {"readyReplicas": 1}}),
-    );
+    lab.set(&deployment_path(name), "status.readyReplicas", 1);
     assert_eq!(lab.data().await.unusable, None);
     lab.groups(&[group("1.0", "undersized+peered", &[1], &[1], &[1])]);
     let why = lab.data().await.unusable.unwrap();

@@ -40,10 +40,8 @@ async fn local_volume_counts_once_it_was_claimed() {
     );
     assert_eq!((replicas_text(db).as_str(), db.bytes), ("1:Good", 1 << 30));
     assert_eq!(db.claims, ["default/db"]);
-    assert_eq!(
-        (replicas_text(old).as_str(), old.claims.len()),
-        ("2:Good", 0)
-    );
+    assert_eq!(replicas_text(old), "2:Good");
+    assert!(old.claims.is_empty());
     assert_eq!((data.engine, data.nodes.len()), (None, 0));
 }
 
@@ -52,15 +50,9 @@ async fn local_volume_stays_on_a_node_that_is_unreachable_or_deleted() {
     let lab = Lab::start().await;
     lab.volume("db", "Bound", local_on(&node(1)));
     lab.make_unreachable(1);
-    assert_eq!(
-        volume_replicas_of(&lab.data().await, "pv-db"),
-        ["1:Unknown"]
-    );
+    assert_eq!(lab.replicas_of("pv-db").await, ["1:Unknown"]);
     lab.remove(&node_path(1));
-    assert_eq!(
-        volume_replicas_of(&lab.data().await, "pv-db"),
-        ["1:Unknown"]
-    );
+    assert_eq!(lab.replicas_of("pv-db").await, ["1:Unknown"]);
 }
 
 #[tokio::test]
@@ -68,23 +60,17 @@ async fn host_path_without_affinity_is_where_its_pods_run_or_else_anywhere() {
     let lab = Lab::start().await;
     lab.volume("db", "Bound", json!({"hostPath": {"path": "/d"}}));
     let anywhere = ["1:Unknown", "2:Unknown", "3:Unknown", "4:Unknown"];
-    assert_eq!(volume_replicas_of(&lab.data().await, "pv-db"), anywhere);
+    assert_eq!(lab.replicas_of("pv-db").await, anywhere);
     lab.api.pod("a", &node(2), user_of("db"));
     lab.api.pod("b", &node(3), user_of("db"));
     lab.api.pod("c", &node(4), user_of("other"));
-    assert_eq!(
-        volume_replicas_of(&lab.data().await, "pv-db"),
-        ["2:Good", "3:Good"]
-    );
+    assert_eq!(lab.replicas_of("pv-db").await, ["2:Good", "3:Good"]);
 }
 
 #[tokio::test]
 async fn affinity_by_another_label_finds_the_node() {
     let lab = Lab::start().await;
-    lab.edit(
-        &node_path(3),
-        json!({"metadata": {"labels": {"disk": "fast"}}}),
-    );
+    lab.set(&node_path(3), "metadata.labels.disk", "fast");
     let driver = |name: &str| json!({"csi": {"driver": name, "volumeHandle": "h"}});
     let path = json!({"local": {"path": "/d"}});
     lab.volume("path", "Bound", bound_to(path, "disk", &["fast"]));

@@ -13,11 +13,12 @@ pub(super) fn replica_path(number: u32) -> String {
 }
 
 impl Lab {
-    /// Installs Longhorn on all workers. The claim `db` is attached to worker 1 and has replicas on workers 1 to 3.
-    pub(super) fn install_longhorn(&self) {
-        self.api.store.lock().unwrap().groups.push("longhorn.io");
+    /// A lab with Longhorn on all workers. The claim `db` is attached to worker 1 and has replicas on workers 1 to 3.
+    pub(super) async fn with_longhorn() -> Self {
+        let lab = Self::start().await;
+        lab.store().groups.push("longhorn.io");
         for app in ["longhorn-manager", "csi-provisioner"] {
-            self.ready_pod("longhorn-system", app);
+            lab.ready_pod("longhorn-system", app);
         }
         let condition = |name| json!({"type": name, "status": "True", "reason": "", "message": ""});
         let conditions = json!([condition("Ready"), condition("Schedulable")]);
@@ -25,20 +26,21 @@ impl Lab {
             let disk = json!({"conditions": conditions, "diskUUID": format!("disk-{number}")});
             let spec = json!({"allowScheduling": true, "evictionRequested": false});
             let status = json!({"conditions": conditions, "diskStatus": {"default-disk": disk}});
-            self.longhorn_object("nodes", &node(number), spec, status);
+            lab.longhorn_object("nodes", &node(number), spec, status);
         }
         let source = json!({"csi": {"driver": "driver.longhorn.io", "volumeHandle": "vol"}});
-        self.volume("db", "Bound", source);
+        lab.volume("db", "Bound", source);
         let spec = json!({"numberOfReplicas": 3, "size": "1073741824"});
         let status = json!({"state": "attached", "actualSize": 1000, "conditions": null});
-        self.longhorn_object("volumes", "vol", spec, status);
+        lab.longhorn_object("volumes", "vol", spec, status);
         let spec = json!({"volumeName": "vol", "nodeID": node(1), "active": true});
         let status =
             json!({"currentState": "running", "replicaModeMap": {}, "rebuildStatus": null});
-        self.longhorn_object("engines", "vol-e-0", spec, status);
+        lab.longhorn_object("engines", "vol-e-0", spec, status);
         for number in 1..=3 {
-            self.replica(number, EARLIER, "RW");
+            lab.replica(number, EARLIER, "RW");
         }
+        lab
     }
 
     /// Adds a replica on a worker, and sets its mode in the engine's status.
@@ -53,15 +55,12 @@ impl Lab {
     }
 
     pub(super) fn set_engine_status(&self, status: Value) {
-        self.edit(&path("engines", "vol-e-0"), json!({"status": status}));
+        self.set(&path("engines", "vol-e-0"), "status", status);
     }
 
     pub(super) fn detach(&self) {
-        self.edit(
-            &path("volumes", "vol"),
-            json!({"status": {"state": "detached"}}),
-        );
-        self.edit(&path("engines", "vol-e-0"), json!({"spec": {"nodeID": ""}}));
+        self.set(&path("volumes", "vol"), "status.state", "detached");
+        self.set(&path("engines", "vol-e-0"), "spec.nodeID", "");
         self.set_engine_status(json!({"currentState": "stopped", "replicaModeMap": null}));
     }
 

@@ -1,20 +1,14 @@
 use super::longhorn_objects::{EARLIER, path, replica_path};
 use super::*;
 
-async fn start() -> Lab {
-    let lab = Lab::start().await;
-    lab.install_longhorn();
-    lab
-}
-
 fn spec_of(lab: &Lab, number: u32) -> Value {
     lab.api.get(&path("nodes", &node(number))).unwrap()["spec"].clone()
 }
 
 #[tokio::test]
 async fn evacuation_shows_its_obstacle_and_its_progress() {
-    let lab = start().await;
-    assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
+    let lab = Lab::with_longhorn().await;
+    lab.done(Verb::Evacuate, 3).await;
     let evicting = json!({"allowScheduling": false, "evictionRequested": true});
     assert_eq!(spec_of(&lab, 3), evicting);
     assert_eq!(
@@ -26,22 +20,18 @@ async fn evacuation_shows_its_obstacle_and_its_progress() {
     let scheduled = |status: &str| {
         let condition = json!({"type": "Scheduled", "status": status,
             "reason": "ReplicaSchedulingFailure", "message": "insufficient storage"});
-        lab.edit(
+        lab.set(
             &path("volumes", "vol"),
-            json!({"status": {"conditions": [condition]}}),
+            "status.conditions",
+            json!([condition]),
         );
     };
     scheduled("False");
     let data = lab.data().await;
     let leaving = data.node(&worker(3)).unwrap();
     assert!(leaving.evacuating);
-    assert!(
-        leaving
-            .in_use
-            .as_ref()
-            .unwrap()
-            .ends_with("insufficient storage")
-    );
+    let why = leaving.in_use.as_ref().unwrap();
+    assert!(why.ends_with("insufficient storage"));
     assert_eq!(data.node(&worker(2)).unwrap().in_use, None);
     assert_eq!(data.bytes_to_copy, 1000);
 
@@ -57,7 +47,7 @@ async fn evacuation_shows_its_obstacle_and_its_progress() {
 
 #[tokio::test]
 async fn update_restores_the_original_spec_after_a_repeated_evacuation() {
-    let lab = start().await;
+    let lab = Lab::with_longhorn().await;
     let closed = json!({"spec": {"allowScheduling": false}});
     lab.edit(&path("nodes", &node(2)), closed);
     for number in [2, 3] {
@@ -68,7 +58,7 @@ async fn update_restores_the_original_spec_after_a_repeated_evacuation() {
         assert_eq!(spec_of(&lab, number), before);
     }
     let by_hand = json!({"allowScheduling": false, "evictionRequested": true});
-    lab.edit(&path("nodes", &node(1)), json!({"spec": by_hand}));
+    lab.set(&path("nodes", &node(1)), "spec", by_hand.clone());
     lab.change(Verb::Update, 1).await.unwrap();
     assert_eq!(spec_of(&lab, 1), by_hand);
     assert!(lab.data().await.nodes.iter().all(|node| !node.evacuating));
@@ -76,36 +66,30 @@ async fn update_restores_the_original_spec_after_a_repeated_evacuation() {
 
 #[tokio::test]
 async fn delete_changes_nothing_while_the_machine_is_a_node() {
-    let lab = start().await;
-    assert!(
-        lab.busy(Verb::Delete, 3)
-            .await
-            .contains("still a Kubernetes node")
-    );
+    let lab = Lab::with_longhorn().await;
+    let why = lab.busy(Verb::Delete, 3).await;
+    assert_contains(&why, "still a Kubernetes node");
     assert!(!lab.has_written());
 }
 
 #[tokio::test]
 async fn delete_removes_replicas_and_node_when_longhorn_allows_it() {
-    let lab = start().await;
+    let lab = Lab::with_longhorn().await;
     lab.remove(&node_path(1));
-    lab.api.store.lock().unwrap().denied = vec!["vol-r-1".to_owned()];
-    assert!(
-        lab.busy(Verb::Delete, 1)
-            .await
-            .contains("admission webhook")
-    );
+    lab.store().denied = vec!["vol-r-1".to_owned()];
+    let why = lab.busy(Verb::Delete, 1).await;
+    assert_contains(&why, "admission webhook");
     assert_eq!(spec_of(&lab, 1)["allowScheduling"], false);
     assert_ne!(
         lab.api.get(&replica_path(1)).unwrap()["spec"]["failedAt"],
         ""
     );
 
-    lab.api.store.lock().unwrap().denied.clear();
+    lab.store().denied.clear();
     assert!(lab.busy(Verb::Delete, 1).await.contains("still attached"));
     lab.detach();
     for _ in 0..2 {
-        assert_eq!(lab.change(Verb::Delete, 1).await, Ok(Reply::Done));
+        lab.done(Verb::Delete, 1).await;
     }
     let data = lab.data().await;
     assert_eq!(volume_replicas_of(&data, "pv-db"), ["2:Good 3:Good"]);
@@ -114,11 +98,8 @@ async fn delete_removes_replicas_and_node_when_longhorn_allows_it() {
 
 #[tokio::test]
 async fn delete_waits_for_the_finalizer_of_a_replica() {
-    let lab = start().await;
+    let lab = Lab::with_longhorn().await;
     lab.remove(&node_path(3));
-    lab.edit(
-        &replica_path(3),
-        json!({"metadata": {"deletionTimestamp": EARLIER}}),
-    );
+    lab.set(&replica_path(3), "metadata.deletionTimestamp", EARLIER);
     assert!(lab.busy(Verb::Delete, 3).await.contains("has not removed"));
 }

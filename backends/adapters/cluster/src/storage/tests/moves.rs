@@ -79,7 +79,7 @@ async fn move_to(lab: &Lab, target: u32) -> String {
     let bind = async {
         loop {
             if lab.api.get(VOLUME).is_some() {
-                lab.edit(VOLUME, json!({"status": {"phase": "Bound"}}));
+                lab.set(VOLUME, "status.phase", "Bound");
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -94,19 +94,13 @@ async fn move_to(lab: &Lab, target: u32) -> String {
 async fn both_copies_are_protected_until_the_pod_is_ready_and_the_claim_is_never_deleted() {
     let lab = lab(ENOUGH_SPACE, "default/db").await;
     let why = move_to(&lab, 2).await;
-    assert!(
-        why.contains("has not created its pod yet; the previous copy stays"),
-        "{why}"
-    );
+    assert_contains(&why, "has not created its pod yet; the previous copy stays");
     // The orchestrator can be killed between the deletion and the creation of a PersistentVolume.
     lab.remove(VOLUME);
-    assert_eq!(
-        volume_replicas_of(&lab.data().await, "pv-db"),
-        ["1:Good", "2:Good"]
-    );
+    assert_eq!(lab.replicas_of("pv-db").await, ["1:Good", "2:Good"]);
     add_pod(&lab, "db", 2, "True");
     assert_eq!(move_to(&lab, 2).await, "");
-    assert_eq!(volume_replicas_of(&lab.data().await, "pv-db"), ["2:Good"]);
+    assert_eq!(lab.replicas_of("pv-db").await, ["2:Good"]);
     assert!(lab.api.get(CLAIM).is_some());
 }
 
@@ -139,6 +133,12 @@ async fn a_move_continues_from_a_record_in_the_released_format() {
 
 #[tokio::test]
 async fn a_pod_is_not_stopped_without_space_permission_budget_or_ready_siblings() {
+    let protect: Change = |lab| lab.store().protected_pods.push("db".to_owned());
+    let add_sibling: Change = |lab| add_pod(lab, "second", 3, "False");
+    let pin: Change = |lab| {
+        let pod = json!({"nodeName": "a", "containers": []});
+        lab.set(SET, "spec.template.spec", pod);
+    };
     let cases: [(&str, &str, Change, &str); 6] = [
         ("1000000 100", "default/db", |_| {}, "can spare 1 MiB"),
         ("9000000 5", "default/db", |_| {}, "can spare 5 inodes"),
@@ -148,36 +148,9 @@ async fn a_pod_is_not_stopped_without_space_permission_budget_or_ready_siblings(
             |_| {},
             "spec.volumes.mayInterrupt",
         ),
-        (
-            ENOUGH_SPACE,
-            "default/db",
-            |lab| {
-                lab.api
-                    .store
-                    .lock()
-                    .unwrap()
-                    .protected_pods
-                    .push("db".to_owned())
-            },
-            "db-pdb",
-        ),
-        (
-            ENOUGH_SPACE,
-            "",
-            |lab| add_pod(lab, "second", 3, "False"),
-            "second of the same workload",
-        ),
-        (
-            ENOUGH_SPACE,
-            "default/db",
-            |lab| {
-                lab.edit(
-                    SET,
-                    json!({"spec": {"template": {"spec": {"nodeName": "a", "containers": []}}}}),
-                )
-            },
-            "nodeName",
-        ),
+        (ENOUGH_SPACE, "default/db", protect, "db-pdb"),
+        (ENOUGH_SPACE, "", add_sibling, "second of the same workload"),
+        (ENOUGH_SPACE, "default/db", pin, "nodeName"),
     ];
     for (free, may_interrupt, change, expected) in cases {
         let lab = lab(free, may_interrupt).await;
@@ -193,11 +166,11 @@ async fn a_pod_is_not_stopped_without_space_permission_budget_or_ready_siblings(
 async fn a_volume_that_cannot_move_says_why() {
     let cases: [(Change, &str); 4] = [
         (
-            |lab| lab.edit(POD, json!({"metadata": {"ownerReferences": null}})),
+            |lab| lab.set(POD, "metadata.ownerReferences", Value::Null),
             "has no controller",
         ),
         (
-            |lab| lab.edit(VOLUME, json!({"spec": {"volumeMode": "Block"}})),
+            |lab| lab.set(VOLUME, "spec.volumeMode", "Block"),
             "is not a `local` or",
         ),
         (
@@ -205,25 +178,15 @@ async fn a_volume_that_cannot_move_says_why() {
             "shares its directory with pv-logs",
         ),
         (
-            |lab| {
-                lab.edit(
-                    VOLUME,
-                    json!({"metadata": {"annotations": {"meta.helm.sh/release-name": "db"}}}),
-                )
-            },
+            |lab| lab.annotate(VOLUME, "meta.helm.sh/release-name", "db"),
             "managed by Helm",
         ),
     ];
     for (change, expected) in cases {
         let lab = lab(ENOUGH_SPACE, "").await;
         change(&lab);
-        let why = lab
-            .data()
-            .await
-            .volume_groups
-            .remove(0)
-            .placement
-            .unwrap_err();
+        let group = lab.data().await.volume_groups.remove(0);
+        let why = group.placement.unwrap_err();
         assert!(why.contains(expected), "{why}");
     }
 }
@@ -236,7 +199,7 @@ async fn the_volumes_of_a_pod_move_together_and_so_do_unused_ones() {
     }
     let volumes =
         ["db", "wal"].map(|it| json!({"name": it, "persistentVolumeClaim": {"claimName": it}}));
-    lab.edit(POD, json!({"spec": {"volumes": volumes}}));
+    lab.set(POD, "spec.volumes", volumes);
     let groups = lab.data().await.volume_groups;
     let groups = Vec::from_iter(
         groups

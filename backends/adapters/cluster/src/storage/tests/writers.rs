@@ -21,11 +21,12 @@ async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
         path
     };
     let [live, evicted, bare] = ["live", "evicted", "bare"].map(|it| pod(it, "StatefulSet", 1));
-    lab.edit(
+    lab.set(
         &evicted,
-        json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}),
+        "metadata.deletionTimestamp",
+        "2026-01-01T00:00:00Z",
     );
-    lab.edit(&bare, json!({"metadata": {"ownerReferences": []}}));
+    lab.set(&bare, "metadata.ownerReferences", json!([]));
     lab.volume("local", "Bound", json!({"hostPath": {"path": "/data"}}));
     let staying = [
         bare,
@@ -37,8 +38,7 @@ async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
         json!(lab.data().await.writers),
         json!({"shop/w/1": ["default/evicted", "default/live"], "shop/w/2": ["default/other"]})
     );
-    let last_grace =
-        || lab.api.store.lock().unwrap().bodies.last().unwrap()["gracePeriodSeconds"].clone();
+    let last_grace = || lab.store().bodies.last().unwrap()["gracePeriodSeconds"].clone();
     lab.change(Verb::Detach, 1).await.unwrap();
     assert!(!lab.has_written(), "its kubelet is back");
     lab.make_unreachable(1);

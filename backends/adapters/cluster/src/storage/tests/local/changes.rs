@@ -6,7 +6,7 @@ use super::*;
 impl Lab {
     /// Returns Quorate's write requests, formatted as `DELETE pods/db-2`.
     pub(super) fn writes(&self) -> Vec<String> {
-        let asked = &self.api.store.lock().unwrap().requests;
+        let asked = &self.store().requests;
         let writes = asked
             .iter()
             .filter(|it| it.starts_with("PATCH") || it.starts_with("DELETE"));
@@ -18,7 +18,7 @@ impl Lab {
     }
 
     fn bodies(&self) -> Vec<Value> {
-        let mut bodies = self.api.store.lock().unwrap().bodies.clone();
+        let mut bodies = self.store().bodies.clone();
         // Ignore the etcd status requests that are sent to find a control plane node.
         bodies.retain(|body| *body != json!({}));
         bodies
@@ -32,23 +32,20 @@ impl Lab {
 
     /// Starts to retire `db-2`, and stops before the object with this name is deleted.
     async fn retire_until(&self, name: &str) {
-        self.api.store.lock().unwrap().denied = vec![name.to_owned()];
+        self.store().denied = vec![name.to_owned()];
         self.change(Verb::Retire, 2).await.unwrap_err();
-        self.api.store.lock().unwrap().denied.clear();
+        self.store().denied.clear();
     }
 
     pub(super) fn release(&self, worker: u32) {
-        self.edit(
-            &volume_path(worker),
-            json!({"status": {"phase": "Released"}}),
-        );
+        self.set(&volume_path(worker), "status.phase", "Released");
     }
 }
 
 #[tokio::test]
 async fn retirement_marks_first_and_deletes_the_claim_before_the_pod() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
-        assert_eq!(lab.change(Verb::Retire, 4).await, Ok(Reply::Done));
+        lab.done(Verb::Retire, 4).await;
         assert!(!lab.has_written(), "it has no replica");
         lab.busy(Verb::Retire, 2).await;
         let writes = [
@@ -66,7 +63,7 @@ async fn retirement_marks_first_and_deletes_the_claim_before_the_pod() {
         // The provisioner deletes the volume, and the successor has the same names.
         lab.remove(&volume_path(2));
         lab.add_instance(2, 4);
-        assert_eq!(lab.change(Verb::Retire, 2).await, Ok(Reply::Done));
+        lab.done(Verb::Retire, 2).await;
         assert_eq!(lab.writes(), writes);
         let replicas = "db-1@1:Primary db-2@2:Retired db-2@4:Current db-3@3:Current";
         assert_eq!(lab.replicas().await, replicas);
@@ -80,11 +77,9 @@ async fn retirement_continues_wherever_it_was_interrupted() {
         lab.retire_until(name).await;
         assert!(lab.replicas().await.contains("db-2@2:Retiring"), "{name}");
         lab.busy(Verb::Retire, 2).await;
-        assert_eq!(
-            (lab.api.get(&claim_path(2)), lab.api.get(&pod_path(2))),
-            (None, None)
-        );
-        assert_eq!(lab.change(Verb::Retire, 2).await, Ok(Reply::Done));
+        assert_eq!(lab.api.get(&claim_path(2)), None);
+        assert_eq!(lab.api.get(&pod_path(2)), None);
+        lab.done(Verb::Retire, 2).await;
     }
 }
 
@@ -97,10 +92,7 @@ async fn replica_stays_unless_the_others_are_current_and_a_successor_is_schedula
             2,
         ),
         (|lab| lab.make_unreachable(4), 2),
-        (
-            |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}})),
-            2,
-        ),
+        (|lab| lab.set(CLUSTER, "status.targetPrimary", "db-2"), 2),
     ];
     for (change, worker) in cases {
         let lab = Lab::with_cnpg().await;
@@ -114,10 +106,8 @@ async fn replica_stays_unless_the_others_are_current_and_a_successor_is_schedula
 async fn marked_replica_stays_after_a_failover_to_it() {
     let lab = Lab::with_cnpg().await;
     lab.retire_until("data-db-2").await;
-    lab.edit(
-        CLUSTER,
-        json!({"status": {"currentPrimary": "db-2", "targetPrimary": "db-2"}}),
-    );
+    let status = json!({"currentPrimary": "db-2", "targetPrimary": "db-2"});
+    lab.set(CLUSTER, "status", status);
     lab.set_role(2, "primary");
     lab.set_wal_senders(&[sender(1, 0, 0.0), sender(3, 0, 0.0)]);
     assert!(lab.replicas().await.contains("db-2@2:Primary"));
@@ -135,44 +125,36 @@ async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_cla
     assert_eq!(volume_replicas_of(&data, "pv-2"), ["2:Good"]);
     lab.remove(&node_path(2));
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-3@3:Current");
-    assert!(volume_replicas_of(&lab.data().await, "pv-2").is_empty());
-    lab.edit(
-        &volume_path(2),
-        json!({"spec": {"claimRef": {"uid": "another"}}}),
-    );
-    assert_eq!(volume_replicas_of(&lab.data().await, "pv-2"), ["2:Unknown"]);
+    assert!(lab.replicas_of("pv-2").await.is_empty());
+    lab.set(&volume_path(2), "spec.claimRef.uid", "another");
+    assert_eq!(lab.replicas_of("pv-2").await, ["2:Unknown"]);
 }
 
 #[tokio::test]
 async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     let lab = Lab::with_cnpg().await;
-    assert_eq!(lab.change(Verb::SwitchOver, 2).await, Ok(Reply::Done));
+    lab.done(Verb::SwitchOver, 2).await;
     lab.set_wal_senders(&[]);
     assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
     lab.set_wal_senders(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
     // The fake API has no controller manager to populate this EndpointSlice.
-    lab.api
-        .store
-        .lock()
-        .unwrap()
-        .groups
-        .push("discovery.k8s.io");
+    lab.store().groups.push("discovery.k8s.io");
     let metadata = json!({"name": "db-rw-1", "labels": {"kubernetes.io/service-name": "db-rw"}});
     let path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/db-rw-1";
     lab.api
         .put(path, json!({"metadata": metadata, "addressType": "IPv4"}));
-    lab.edit(CLUSTER, json!({"status": {"writeService": "db-rw"}}));
-    lab.edit(&pod_path(2), json!({"status": {"podIP": "10.244.2.5"}}));
+    lab.set(CLUSTER, "status.writeService", "db-rw");
+    lab.set(&pod_path(2), "status.podIP", "10.244.2.5");
     let instance = async {
         let deadline = quorate_testing::Deadline::start("the switchover begins");
         while !lab.has_written() {
             deadline.check();
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
-        lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}}));
+        lab.set(CLUSTER, "status.targetPrimary", "db-2");
         tokio::time::sleep(std::time::Duration::from_millis(600)).await;
         assert_eq!(lab.writes(), ["PATCH db/status"], "it is not promoted yet");
-        lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-2"}}));
+        lab.set(CLUSTER, "status.currentPrimary", "db-2");
     };
     tokio::join!(lab.busy(Verb::SwitchOver, 1), instance);
     let [patch, label, slice] = lab.bodies().try_into().unwrap();
@@ -182,19 +164,17 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
         "primary"
     );
     lab.set_role(2, "replica");
-    lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-1"}}));
+    lab.set(CLUSTER, "status.currentPrimary", "db-1");
     assert_eq!(patch["status"]["targetPrimary"], "db-2");
     assert_eq!(patch["metadata"]["resourceVersion"], "7");
 
     lab.edit(CLUSTER, patch);
     lab.busy(Verb::SwitchOver, 1).await;
-    lab.edit(
-        CLUSTER,
-        json!({"status": {"currentPrimary": "db-2", "phase": "Cluster in healthy state"}}),
-    );
+    let status = json!({"currentPrimary": "db-2", "phase": "Cluster in healthy state"});
+    lab.set(CLUSTER, "status", status);
     lab.busy(Verb::SwitchOver, 1).await;
     lab.set_role(2, "primary");
-    assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
+    lab.done(Verb::SwitchOver, 1).await;
     assert_eq!(lab.writes().len(), 3);
 }
 
@@ -204,19 +184,13 @@ async fn primary_of_a_stateful_set_is_deleted_only_once() {
     let mut pod = lab.api.get(&pod_path(1)).unwrap();
     lab.busy(Verb::SwitchOver, 1).await;
     assert_eq!(lab.api.get(&pod_path(1)), None);
-    assert!(
-        lab.busy(Verb::SwitchOver, 1)
-            .await
-            .contains("exactly one primary")
-    );
+    let why = lab.busy(Verb::SwitchOver, 1).await;
+    assert_contains(&why, "exactly one primary");
     pod["metadata"]["uid"] = json!("next");
     lab.api.put(&pod_path(1), pod);
-    assert!(
-        lab.refused(Verb::SwitchOver, 1)
-            .await
-            .contains("move the primary yourself")
-    );
+    let why = lab.refused(Verb::SwitchOver, 1).await;
+    assert_contains(&why, "move the primary yourself");
     lab.set_role(1, "replica");
     lab.set_role(3, "primary");
-    assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
+    lab.done(Verb::SwitchOver, 1).await;
 }

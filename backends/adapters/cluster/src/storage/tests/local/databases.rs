@@ -50,7 +50,7 @@ impl Lab {
         lab.api.put(CLUSTER, cluster);
         lab.ready_pod("cnpg", "operator");
         let labels = json!({"app.kubernetes.io/name": "cloudnative-pg"});
-        lab.edit(OPERATOR, json!({"metadata": {"labels": labels}}));
+        lab.set(OPERATOR, "metadata.labels", labels);
         lab.set_wal_senders(&[sender(2, 0, 0.0), sender(3, 4096, 0.1)]);
         lab
     }
@@ -91,7 +91,7 @@ impl Lab {
         })
         .await;
         let lab = Self::with_nodes(api, ClusterAccess::new(hosts, manifest()));
-        lab.api.store.lock().unwrap().groups = vec!["postgresql.cnpg.io", "storage.k8s.io"];
+        lab.store().groups = vec!["postgresql.cnpg.io", "storage.k8s.io"];
         let class = json!({
             "metadata": {"name": "local"}, "provisioner": "rancher.io/local-path",
             "volumeBindingMode": "WaitForFirstConsumer",
@@ -114,19 +114,18 @@ impl Lab {
         let owners = json!([{"apiVersion": "v1", "kind": "Any", "name": "db", "uid": "owner", "controller": true}]);
         self.volume(&worker.to_string(), "Bound", local_on(&node(worker)));
         let reference = json!({"name": claim, "uid": format!("claim-{worker}")});
-        self.edit(
+        self.set(
             &volume_path(worker),
-            json!({"spec": {"claimRef": reference, "persistentVolumeReclaimPolicy": "Delete"}}),
+            "spec",
+            json!({"claimRef": reference, "persistentVolumeReclaimPolicy": "Delete"}),
         );
         let metadata = json!({
             "name": claim, "namespace": "default", "uid": format!("claim-{worker}"),
             "labels": {"cnpg.io/instanceName": name}, "ownerReferences": owners,
         });
         let spec = json!({"volumeName": format!("pv-{worker}")});
-        (self.api).put(
-            &claim_path(number),
-            json!({"metadata": metadata, "spec": spec}),
-        );
+        let object = json!({"metadata": metadata, "spec": spec});
+        self.api.put(&claim_path(number), object);
         let mut pod = user_of(&claim);
         let apart = json!({"topologyKey": node_lookup::HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}});
         pod["spec"]["affinity"] =
@@ -136,9 +135,9 @@ impl Lab {
         self.api.pod(&name, &node(worker), pod);
     }
 
-    pub(super) fn set_role(&self, number: u32, set_role: &str) {
-        let labels = json!({"cnpg.io/instanceRole": set_role});
-        self.edit(&pod_path(number), json!({"metadata": {"labels": labels}}));
+    pub(super) fn set_role(&self, number: u32, role: &str) {
+        let labels = json!({"cnpg.io/instanceRole": role});
+        self.set(&pod_path(number), "metadata.labels", labels);
     }
 
     pub(super) fn set_wal_senders(&self, senders: &[Value]) {
@@ -147,7 +146,7 @@ impl Lab {
     }
 
     fn psql(&self, program: FakeProgram) {
-        let programs = &mut self.api.store.lock().unwrap().programs;
+        let programs = &mut self.store().programs;
         programs.insert("psql".to_owned(), program);
     }
 
@@ -170,10 +169,8 @@ async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
             "db-1@1:Primary db-2@2:Current db-3@3:Current"
         );
         assert_eq!((database.desired, database.needed), (3, 2));
-        assert_eq!(
-            (database.name.as_str(), &database.unsettled),
-            ("default/db", &None)
-        );
+        assert_eq!(database.name, "default/db");
+        assert_eq!(database.unsettled, None);
         assert_eq!(database.replicas[1].volumes, ["pv-2"]);
         assert_eq!(database.replicas[1].no_successor, None);
         assert_eq!(
@@ -190,7 +187,7 @@ async fn replica_is_current_only_if_it_is_ready_and_the_primary_confirms_it() {
         let container = json!({"name": "c", "image": "", "imageID": "", "ready": false, "restartCount": 0,
             "state": {"waiting": {"reason": reason}}});
         let status = json!({"conditions": [], "containerStatuses": [container]});
-        lab.edit(&pod_path(3), json!({"status": status}));
+        lab.set(&pod_path(3), "status", status);
     }
     let cases: [(Change, &str); 8] = [
         (|lab| lab.set_wal_senders(&[sender(2, 0, 0.0)]), "Unknown"),
@@ -232,21 +229,16 @@ async fn replica_is_current_only_if_it_is_ready_and_the_primary_confirms_it() {
 async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
     let cases: [(Change, &str); 6] = [
         (
-            |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "pending"}})),
+            |lab| lab.set(CLUSTER, "status.targetPrimary", "pending"),
             "switchover",
         ),
         (|lab| lab.set_role(1, "replica"), "switchover"),
         (
-            |lab| lab.edit(CLUSTER, json!({"status": {"phase": "Something new"}})),
+            |lab| lab.set(CLUSTER, "status.phase", "Something new"),
             "Something new",
         ),
         (
-            |lab| {
-                lab.edit(
-                    CLUSTER,
-                    json!({"metadata": {"annotations": {"cnpg.io/fencedInstances": "[\"*\"]"}}}),
-                )
-            },
+            |lab| lab.annotate(CLUSTER, "cnpg.io/fencedInstances", "[\"*\"]"),
             "fencedInstances",
         ),
         (|lab| lab.remove(OPERATOR), "operator"),
@@ -267,21 +259,14 @@ async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
 async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_rollout() {
     let cases: [(Change, &str); 3] = [
         (
-            |lab| {
-                lab.edit(
-                    SET,
-                    json!({"metadata": {"annotations": {"quorate.dev/replicas-needed": "0"}}}),
-                )
-            },
+            |lab| lab.annotate(SET, "quorate.dev/replicas-needed", "0"),
             "from 1 to 3",
         ),
         (|lab| lab.set_role(2, "primary"), "exactly one primary"),
         (
             |lab| {
-                lab.edit(
-                    SET,
-                    json!({"status": {"updateRevision": "b", "updatedReplicas": 1}}),
-                )
+                let status = json!({"updateRevision": "b", "updatedReplicas": 1});
+                lab.set(SET, "status", status);
             },
             "rollout",
         ),
@@ -297,47 +282,36 @@ async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_roll
 #[tokio::test]
 async fn claims_that_the_database_does_not_own_are_not_replicas() {
     let lab = Lab::with_cnpg().await;
-    lab.edit(
-        &claim_path(3),
-        json!({"metadata": {"ownerReferences": null}}),
-    );
+    lab.set(&claim_path(3), "metadata.ownerReferences", Value::Null);
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
 
     let lab = Lab::with_stateful_set().await;
-    lab.edit(SET, json!({"spec": {"replicas": 2}}));
+    lab.set(SET, "spec.replicas", 2);
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
-    lab.edit(SET, json!({"metadata": {"annotations": null}}));
+    lab.set(SET, "metadata.annotations", Value::Null);
     assert_eq!(lab.data().await.databases, []);
 }
 
 #[tokio::test]
 async fn successor_needs_another_node_with_capacity_and_a_volume() {
     fn prepared(lab: &Lab, worker: u32) {
-        lab.edit(
-            CLASS,
-            json!({"provisioner": "kubernetes.io/no-provisioner"}),
-        );
+        lab.set(CLASS, "provisioner", "kubernetes.io/no-provisioner");
         lab.volume("free", "Available", local_on(&node(worker)));
         let spec = json!({"claimRef": null, "storageClassName": "local"});
-        lab.edit("/api/v1/persistentvolumes/pv-free", json!({"spec": spec}));
+        lab.set("/api/v1/persistentvolumes/pv-free", "spec", spec);
     }
     let cases: [(Change, Option<&str>); 8] = [
         (|lab| lab.make_unreachable(4), Some("no other node")),
         (
-            |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
+            |lab| lab.set(&node_path(4), "spec.unschedulable", true),
             Some("no other node"),
         ),
         (
-            |lab| {
-                lab.edit(
-                    &node_path(4),
-                    json!({"status": {"allocatable": {"cpu": "100m"}}}),
-                )
-            },
+            |lab| lab.set(&node_path(4), "status.allocatable.cpu", "100m"),
             Some("no other node"),
         ),
         (
-            |lab| lab.edit(CLASS, json!({"volumeBindingMode": "Immediate"})),
+            |lab| lab.set(CLASS, "volumeBindingMode", "Immediate"),
             Some("WaitForFirstConsumer"),
         ),
         (|lab| lab.remove(CLASS), Some("does not exist")),
@@ -346,10 +320,8 @@ async fn successor_needs_another_node_with_capacity_and_a_volume() {
         // The replica's own pod does not keep its successor out of that topology domain.
         (
             |lab| {
-                lab.edit(
-                    &node_path(4),
-                    json!({"metadata": {"labels": {node_lookup::HOSTNAME: node(2)}}}),
-                )
+                let labels = json!({node_lookup::HOSTNAME: node(2)});
+                lab.set(&node_path(4), "metadata.labels", labels);
             },
             None,
         ),
@@ -359,12 +331,7 @@ async fn successor_needs_another_node_with_capacity_and_a_volume() {
         change(&lab);
         let found = lab.database().await.replicas.remove(1).no_successor;
         assert_eq!(found.is_some(), reason.is_some(), "{number}: {found:?}");
-        assert!(
-            found
-                .unwrap_or_default()
-                .contains(reason.unwrap_or_default()),
-            "{number}"
-        );
+        assert_contains(&found.unwrap_or_default(), reason.unwrap_or_default());
     }
 }
 
@@ -372,7 +339,7 @@ async fn successor_needs_another_node_with_capacity_and_a_volume() {
 async fn primary_whose_pod_is_not_ready_is_not_retired() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
         let conditions = json!([{"type": "Ready", "status": "False"}]);
-        lab.edit(&pod_path(1), json!({"status": {"conditions": conditions}}));
+        lab.set(&pod_path(1), "status.conditions", conditions);
         let database = lab.database().await;
         let refusal = database.reason_not_to_retire(&database.replicas[0].machine);
         assert!(refusal.is_some_and(|it| it.contains("its primary db-1 is not ready")));

@@ -12,19 +12,16 @@ impl Lab {
         let container = json!({"name": "c", "image": "", "imageID": "", "ready": false, "restartCount": 3,
             "state": {"waiting": {"reason": "CrashLoopBackOff"}}});
         let status = json!({"startTime": "2026-01-01T00:00:00Z", "containerStatuses": [container]});
-        self.edit(&pod_path(2), json!({"status": status}));
+        self.set(&pod_path(2), "status", status);
         self.set_ready(2, "False", 0);
-        self.api.store.lock().unwrap().requests.clear();
+        self.store().requests.clear();
         self
     }
 
     fn set_ready(&self, number: u32, status: &str, minute: u32) {
         let since = format!("2026-01-01T00:0{minute}:00Z");
         let ready = json!({"type": "Ready", "status": status, "lastTransitionTime": since});
-        self.edit(
-            &pod_path(number),
-            json!({"status": {"conditions": [ready]}}),
-        );
+        self.set(&pod_path(number), "status.conditions", json!([ready]));
     }
 
     fn policy(&self, worker: u32) -> Value {
@@ -61,7 +58,7 @@ impl Lab {
 async fn old_volume_stays_until_the_successor_is_ready() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
         let lab = lab.fail_successor().await;
-        lab.edit(&node_path(2), json!({"spec": {"unschedulable": false}}));
+        lab.set(&node_path(2), "spec.unschedulable", false);
         let reason = lab.release_retained(2).await.unwrap_err().detail;
         assert!(
             reason.ends_with("the pod db-2 is in CrashLoopBackOff (container c)"),
@@ -77,9 +74,10 @@ async fn old_volume_stays_until_the_successor_is_ready() {
 #[tokio::test]
 async fn release_keeps_a_volume_whose_own_policy_is_retain() {
     let lab = Lab::with_stateful_set().await;
-    lab.edit(
+    lab.set(
         &volume_path(2),
-        json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}}),
+        "spec.persistentVolumeReclaimPolicy",
+        "Retain",
     );
     let lab = lab.fail_successor().await;
     lab.set_ready(2, "True", 1);
@@ -90,18 +88,18 @@ async fn release_keeps_a_volume_whose_own_policy_is_retain() {
 #[tokio::test]
 async fn retained_volume_blocks_its_machine_after_the_annotation_is_removed() {
     let lab = Lab::with_stateful_set().await.fail_successor().await;
-    lab.edit(SET, json!({"metadata": {"annotations": null}}));
-    assert_eq!(volume_replicas_of(&lab.data().await, "pv-2"), ["2:Good"]);
+    lab.set(SET, "metadata.annotations", Value::Null);
+    assert_eq!(lab.replicas_of("pv-2").await, ["2:Good"]);
 }
 
 #[tokio::test]
 async fn rollback_reserves_the_old_volume_first_and_continues_after_an_interruption() {
     for denied in ["", "data-db-2", "db-2"] {
         let lab = Lab::with_stateful_set().await.fail_successor().await;
-        lab.api.store.lock().unwrap().denied = vec![denied.to_owned()];
+        lab.store().denied = vec![denied.to_owned()];
         lab.roll_back(2).await.unwrap_err();
-        lab.api.store.lock().unwrap().denied.clear();
-        lab.edit(&volume_path(2), json!({"status": {"phase": "Available"}}));
+        lab.store().denied.clear();
+        lab.set(&volume_path(2), "status.phase", "Available");
         assert_eq!(lab.roll_back(2).await, Err(ErrorClass::Busy));
         let mut writes = lab.writes();
         writes.dedup();
@@ -124,7 +122,7 @@ async fn rollback_reserves_the_old_volume_first_and_continues_after_an_interrupt
         lab.add_instance(2, 2);
         lab.set_ready(2, "False", 0);
         lab.api.put(&volume_path(2), reserved);
-        lab.edit(&claim_path(2), json!({"metadata": {"uid": "third"}}));
+        lab.set(&claim_path(2), "metadata.uid", "third");
         lab.edit(
             &volume_path(2),
             json!({"spec": {"claimRef": {"uid": "third"}}, "status": {"phase": "Bound"}}),
@@ -175,7 +173,7 @@ async fn rollback_leaves_a_successor_that_may_have_accepted_writes() {
 async fn unschedulable_successor_is_named_and_keeps_its_pending_claim_in_a_rollback() {
     let lab = Lab::with_stateful_set().await.fail_successor().await;
     lab.remove(&volume_path(4));
-    lab.edit(&claim_path(2), json!({"spec": {"volumeName": null}}));
+    lab.set(&claim_path(2), "spec.volumeName", Value::Null);
     let condition = json!({"type": "PodScheduled", "status": "False", "message": "Insufficient cpu. preemption: no"});
     let status = json!({"conditions": [condition], "containerStatuses": null});
     lab.edit(
@@ -199,17 +197,11 @@ async fn replica_stays_without_a_readiness_probe_on_its_container() {
     let mut main = json!({"name": "c", "volumeMounts": [{"name": "data", "mountPath": "/d"}]});
     let set_container = |main: &Value| {
         let containers = json!([main, {"name": "exporter", "readinessProbe": {}}]);
-        lab.edit(
-            SET,
-            json!({"spec": {"template": {"spec": {"containers": containers}}}}),
-        );
+        lab.set(SET, "spec.template.spec.containers", containers);
     };
     set_container(&main);
-    assert!(
-        lab.refused(Verb::Retire, 2)
-            .await
-            .contains("no readiness probe")
-    );
+    let why = lab.refused(Verb::Retire, 2).await;
+    assert_contains(&why, "no readiness probe");
     assert!(!lab.has_written());
     main["readinessProbe"] = json!({});
     set_container(&main);
@@ -232,20 +224,15 @@ async fn replica_stays_unless_its_data_is_known_to_fit() {
 #[tokio::test]
 async fn replica_stays_if_its_claim_is_larger_than_the_disk_of_a_node() {
     let lab = Lab::with_cnpg().await;
-    lab.edit(CLUSTER, json!({"spec": {"storage": {"size": "200Gi"}}}));
-    lab.edit(
+    lab.set(CLUSTER, "spec.storage.size", "200Gi");
+    lab.set(
         &node_path(4),
-        json!({"status": {"allocatable": {"ephemeral-storage": "35Gi"}}}),
+        "status.allocatable",
+        json!({"ephemeral-storage": "35Gi"}),
     );
     let reason = lab.refused(Verb::Retire, 2).await;
     assert!(reason.contains("shop-w-4, which has 35 GiB"), "{reason}");
-    assert!(
-        reason.contains("quorate.dev/ignore-claim-size=true"),
-        "{reason}"
-    );
-    lab.edit(
-        CLUSTER,
-        json!({"metadata": {"annotations": {"quorate.dev/ignore-claim-size": "true"}}}),
-    );
+    assert_contains(&reason, "quorate.dev/ignore-claim-size=true");
+    lab.annotate(CLUSTER, "quorate.dev/ignore-claim-size", "true");
     lab.busy(Verb::Retire, 2).await;
 }
