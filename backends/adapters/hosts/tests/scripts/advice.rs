@@ -1,10 +1,10 @@
 //! A script that fails prints advice. After that advice is followed exactly, it succeeds on the same machine.
 
 use super::binaries::serve;
-use super::release::program;
 use super::repository_key::{FINGERPRINT, OTHER_FINGERPRINT};
+use super::sandbox::{part, program, run_in};
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 const LIBRARIES: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -47,39 +47,44 @@ fn run(sandbox: &Path, tools: &str, script: &str) -> Output {
             text = text.replace(&format!("{before}{top}"), &format!("{before}$SANDBOX{top}"));
         }
     }
-    let mut shell = Command::new("sh");
-    shell
-        .args(["-c", &text])
-        .envs([("Q_KUBERNETES", "1.35.2"), ("Q_TOOLS", tools)])
-        .envs([("KEY", FINGERPRINT), ("OTHER_KEY", OTHER_FINGERPRINT)])
-        .env("PATH", format!("{}/bin:/usr/bin:/bin", sandbox.display()))
-        .env("SANDBOX", sandbox)
-        .current_dir(sandbox);
-    shell.output().expect("there is a shell")
+    let path = format!("{}/bin:/usr/bin:/bin", sandbox.display());
+    let variables = [
+        ("Q_KUBERNETES", "1.35.2"),
+        ("Q_TOOLS", tools),
+        ("KEY", FINGERPRINT),
+        ("OTHER_KEY", OTHER_FINGERPRINT),
+        ("PATH", &path),
+    ];
+    run_in(sandbox, &text, &variables)
 }
 
 fn assert_helps(script: &str, cases: &[Case<'_>]) {
     for (fault, advice, remedies) in cases {
-        for remedy in *remedies {
-            let dir = tempfile::tempdir().expect("a folder");
-            let sandbox = dir.path();
-            let tools = serve(sandbox);
-            program(&sandbox.join("bin/curl"), CURL);
-            let extract =
-                "mkdir -p $3/usr $3/opt/cni/bin; cp -R image/bin $3/usr; cp bridge $3/opt/cni/bin";
-            program(&sandbox.join("bin/dpkg-deb"), extract);
-            for name in ["kubeadm", "kubelet", "kubectl"] {
-                program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
-            }
-            let before = run(sandbox, &tools, &format!("pack; {fault}\n{script}"));
-            let is_advised = String::from_utf8_lossy(&before.stderr).contains(advice);
-            assert!(
-                !before.status.success() && is_advised,
-                "{advice}: {before:?}"
-            );
-            let after = run(sandbox, &tools, &format!("{fault}; {remedy}\n{script}"));
-            assert!(after.status.success(), "{advice}: {remedy}: {after:?}");
+        assert_remedies(script, fault, advice, remedies);
+    }
+}
+
+/// Asserts that the script fails with this advice after the faulty setup, and succeeds after each remedy.
+fn assert_remedies(script: &str, fault: &str, advice: &str, remedies: &[&str]) {
+    for remedy in remedies {
+        let dir = tempfile::tempdir().expect("a folder");
+        let sandbox = dir.path();
+        let tools = serve(sandbox);
+        program(&sandbox.join("bin/curl"), CURL);
+        let extract =
+            "mkdir -p $3/usr $3/opt/cni/bin; cp -R image/bin $3/usr; cp bridge $3/opt/cni/bin";
+        program(&sandbox.join("bin/dpkg-deb"), extract);
+        for name in ["kubeadm", "kubelet", "kubectl"] {
+            program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
         }
+        let before = run(sandbox, &tools, &format!("pack; {fault}\n{script}"));
+        let is_advised = String::from_utf8_lossy(&before.stderr).contains(advice);
+        assert!(
+            !before.status.success() && is_advised,
+            "{advice}: {before:?}"
+        );
+        let after = run(sandbox, &tools, &format!("{fault}; {remedy}\n{script}"));
+        assert!(after.status.success(), "{advice}: {remedy}: {after:?}");
     }
 }
 
@@ -145,12 +150,6 @@ fn advice_on_repositories_helps() {
     assert_helps(INSTALL, &cases);
 }
 
-/// Returns the part of a script from one text up to another.
-fn part(script: &'static str, from: &str, to: &str) -> &'static str {
-    let rest = &script[script.find(from).expect(from)..];
-    &rest[..rest.find(to).expect(to)]
-}
-
 #[test]
 fn advice_on_programs_and_plugins_helps() {
     let script = include_str!("../../scripts/kubernetes.sh");
@@ -171,13 +170,11 @@ fn advice_on_programs_and_plugins_helps() {
 
     let script = include_str!("../../scripts/prepare.sh");
     let by_hand = "stand_in bin/wg :; stand_in bin/ip 'echo iproute2'";
-    assert_helps(
+    assert_remedies(
         part(script, "missing=\n", "# Only the packet filter"),
-        &[(
-            "stand_in bin/ip :",
-            "install wireguard-tools iproute2 yourself",
-            &[by_hand],
-        )],
+        "stand_in bin/ip :",
+        "install wireguard-tools iproute2 yourself",
+        &[by_hand],
     );
 }
 
@@ -186,13 +183,11 @@ fn advice_on_a_damaged_mesh_key_helps() {
     let script = include_str!("../../scripts/install_peer.sh");
     let damage = "stand_in bin/wg 'if [ $1 = genkey ]; then echo valid; else grep -x valid; fi'
         mkdir -p $mesh; echo damaged >$mesh/key";
-    assert_helps(
+    assert_remedies(
         part(script, "# The private key", "# WireGuard of the kernel"),
-        &[(
-            damage,
-            "mesh/key is not a valid key: remove the file",
-            &["rm $mesh/key"],
-        )],
+        damage,
+        "mesh/key is not a valid key: remove the file",
+        &["rm $mesh/key"],
     );
 }
 
@@ -281,39 +276,33 @@ fn advice_on_resolvers_helps() {
             stand_in bin/getent 'grep -rqs 192.0.2.53 etc'; Q_WHAT=outside.example; binaries $Q_WHAT"
         );
         for script in [INSTALL, trial] {
-            assert_helps(
+            assert_remedies(
                 &format!("set_resolvers; {script}"),
-                &[(
-                    &machine,
-                    "set `egress.resolvers`",
-                    &["Q_RESOLVERS=192.0.2.53"],
-                )],
+                &machine,
+                "set `egress.resolvers`",
+                &["Q_RESOLVERS=192.0.2.53"],
             );
         }
     }
-    assert_helps(
+    assert_remedies(
         &format!("set_resolvers; {INSTALL}"),
-        &[(
-            "binaries outside.example; Q_RESOLVERS=192.0.2.53",
-            "write the servers into its",
-            &["mkdir -p etc; echo nameserver $Q_RESOLVERS >etc/resolv.conf"],
-        )],
+        "binaries outside.example; Q_RESOLVERS=192.0.2.53",
+        "write the servers into its",
+        &["mkdir -p etc; echo nameserver $Q_RESOLVERS >etc/resolv.conf"],
     );
 }
 
 #[test]
 fn advice_on_the_network_helps() {
-    assert_helps(
+    assert_remedies(
         concat!(
             "{\n",
             include_str!("../../scripts/rtt.sh"),
             "} | grep 'peer 1.5'"
         ),
-        &[(
-            "rm -f bin/curl; Q_PEERS=peer Q_SAMPLES=1 Q_AT_ONCE=1",
-            "install iputils-ping",
-            &["stand_in bin/ping 'echo time=1.5 ms'"],
-        )],
+        "rm -f bin/curl; Q_PEERS=peer Q_SAMPLES=1 Q_AT_ONCE=1",
+        "install iputils-ping",
+        &["stand_in bin/ping 'echo time=1.5 ms'"],
     );
     let script = include_str!("../../scripts/set_links.sh");
     let attached_late =
@@ -321,13 +310,11 @@ fn advice_on_the_network_helps() {
         set_links() { :; }; stand_in bin/wg :; stand_in bin/ip 'cat addresses'
         boot() { echo 3: eth1 inet 10.0.0.2/32 >addresses; }";
     let (_, links) = script.split_once("\nlock\n").unwrap();
-    assert_helps(
+    assert_remedies(
         &format!("{links}grep -x list $mesh/links"),
-        &[(
-            attached_late,
-            "reboot the machine, and apply again",
-            &["boot"],
-        )],
+        attached_late,
+        "reboot the machine, and apply again",
+        &["boot"],
     );
 }
 
@@ -353,49 +340,42 @@ fn advice_on_iscsi_helps() {
 fn advice_on_unfit_programs_helps() {
     let script = include_str!("../../scripts/container_runtime.sh");
     let check = part(script, "is_older() {", "    for tested in");
-    assert_helps(
+    assert_remedies(
         &format!("{check}}}; check_containerd"),
-        &[(
-            "Q_CONTAINERD_REQUIRED=2.0.0; stand_in bin/containerd 'echo containerd 1.7.33'",
-            "install a newer one there",
-            &["stand_in bin/containerd 'echo containerd containerd.io v2.0.0'"],
-        )],
+        "Q_CONTAINERD_REQUIRED=2.0.0; stand_in bin/containerd 'echo containerd 1.7.33'",
+        "install a newer one there",
+        &["stand_in bin/containerd 'echo containerd containerd.io v2.0.0'"],
     );
     let script = include_str!("../../../cluster/scripts/steps.sh");
     let tool = part(script, "etcd_tool() {", "\n\n");
-    assert_helps(
+    assert_remedies(
         &format!("{tool}\netcd_tool etcd . restore"),
-        &[(
-            "stand_in bin/ctr 'exit 1'",
-            "install etcdutl",
-            &["stand_in bin/etcdutl :"],
-        )],
+        "stand_in bin/ctr 'exit 1'",
+        "install etcdutl",
+        &["stand_in bin/etcdutl :"],
     );
 }
 
 /// Notes do not normally stop a script. Here they do, so success means that the note is gone.
 #[test]
 fn advice_in_notes_helps() {
-    let helps = |script: &str, case: Case<'_>| {
-        assert_helps(&format!("note() {{ fail 1 \"$@\"; }}\n{script}"), &[case]);
+    let helps = |script: &str, fault: &str, advice: &str, remedy: &str| {
+        let script = format!("note() {{ fail 1 \"$@\"; }}\n{script}");
+        assert_remedies(&script, fault, advice, &[remedy]);
     };
     helps(
         INSTALL,
-        (
-            "archive",
-            "put its `sha256` into the manifest",
-            &["Q_SUM=$(sha256 <served/k.tar)"],
-        ),
+        "archive",
+        "put its `sha256` into the manifest",
+        "Q_SUM=$(sha256 <served/k.tar)",
     );
     let script = include_str!("../../scripts/set_access.sh");
     let store = part(script, "store_next() {", "        elif ! why=");
     helps(
         &format!("{store}fi; fi; }}; store_next; [ -s access/next.new/rules ]"),
-        (
-            "access=access Q_RULES=drop",
-            "install the package nftables",
-            &["stand_in bin/nft :"],
-        ),
+        "access=access Q_RULES=drop",
+        "install the package nftables",
+        "stand_in bin/nft :",
     );
     let script = include_str!("../../scripts/other_firewalls.sh");
     let open = part(script, "opened=", "    note \"$firewall is active, and now");
@@ -404,10 +384,8 @@ fn advice_in_notes_helps() {
         touch added; stand_in bin/ufw 'case $2 in added) cat added ;; */udp) exit 1 ;; esac'";
     helps(
         &format!("{open}}}; open_other_firewall"),
-        (
-            refuses,
-            "`ufw allow 51820/udp`: add one like it yourself",
-            &["echo ufw allow 51820/udp >added"],
-        ),
+        refuses,
+        "`ufw allow 51820/udp`: add one like it yourself",
+        "echo ufw allow 51820/udp >added",
     );
 }

@@ -1,10 +1,11 @@
 //! `scripts/kubernetes_release.sh`: the release binaries, as the source and as the fallback for an expired key.
 
-use super::release::{program, script};
+use super::release::get_with;
 use super::repository_key::{FINGERPRINT, KEY};
+use super::sandbox::{program, run_in, stdout_of};
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 const BINARIES: &str = "served/release/v1.35.2/bin/linux/arm64";
 
@@ -25,15 +26,16 @@ pub(super) fn serve(sandbox: &Path) -> String {
         echo cni amd64 0 https://example.com/other.tgz
         for it in bin cni; do echo $it arm64 $(sha256sum <served/$it.tgz | head -c 64) https://example.com/$it.tgz; done"
     );
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-ec", &pack]).current_dir(sandbox).output();
-    String::from_utf8(output.expect("there is a shell").stdout).expect("text")
+    stdout_of(run_in(sandbox, &format!("set -e\n{pack}"), &[]))
 }
 
 fn install(sandbox: &Path, source: &str, binaries: &str, tools: &str) -> Output {
-    let mut script = script(sandbox, source, "https://example.com", FINGERPRINT);
-    script.envs([("Q_BINARIES", binaries), ("Q_TOOLS", tools)]);
-    script.output().expect("there is a shell")
+    let variables = [
+        ("Q_SUM", FINGERPRINT),
+        ("Q_BINARIES", binaries),
+        ("Q_TOOLS", tools),
+    ];
+    get_with(sandbox, source, "https://example.com", &variables)
 }
 
 fn installed(sandbox: &Path) -> Vec<String> {

@@ -1,8 +1,8 @@
 //! `scripts/probe.sh` on a control plane: it prints every certificate that kubeadm renews, and no
 //! key.
 
+use super::sandbox::{run_in, sandbox_with};
 use std::fs;
-use std::process::Command;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -14,39 +14,24 @@ const SCRIPT: &str = concat!(
 
 #[test]
 fn probe_script_prints_certificates_without_keys() {
-    let dir = tempfile::tempdir().unwrap();
-    let sandbox = dir.path().display().to_string();
     let pem =
         |kind: &str, lines: &str| format!("-----BEGIN {kind}-----\n{lines}-----END {kind}-----\n");
     let chain = pem("CERTIFICATE", "AAAA\nBBBB\n") + &pem("CERTIFICATE", "CCCC\n");
     let conf = "users:\n- name: a\n  user:\n    client-certificate-data: DDDD\n    client-key-data: SECRET\n";
-    for (path, text) in [
+    let key = pem("RSA PRIVATE KEY", "SECRET\n");
+    let ca = pem("CERTIFICATE", "AUTHORITY\n");
+    let peer = pem("CERTIFICATE", "EEEE\n");
+    let dir = sandbox_with(&[
         ("var/etcd", "00000000000000d1\n"),
         ("kubernetes/admin.conf", conf),
         ("kubernetes/pki/apiserver.crt", &chain),
-        (
-            "kubernetes/pki/apiserver.key",
-            &pem("RSA PRIVATE KEY", "SECRET\n"),
-        ),
-        ("kubernetes/pki/ca.crt", &pem("CERTIFICATE", "AUTHORITY\n")),
-        (
-            "kubernetes/pki/etcd/peer.crt",
-            &pem("CERTIFICATE", "EEEE\n"),
-        ),
-    ] {
-        let path = dir.path().join(path);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
-    }
+        ("kubernetes/pki/apiserver.key", &key),
+        ("kubernetes/pki/ca.crt", &ca),
+        ("kubernetes/pki/etcd/peer.crt", &peer),
+    ]);
+    let sandbox = dir.path().display().to_string();
     let script = SCRIPT.replace("/etc/kubernetes", &format!("{sandbox}/kubernetes"));
-    let output = || {
-        let output = Command::new("sh")
-            .args(["-c", &script])
-            .env("SANDBOX", &sandbox)
-            .output()
-            .expect("there is a shell");
-        String::from_utf8(output.stdout).unwrap()
-    };
+    let output = || String::from_utf8(run_in(dir.path(), &script, &[]).stdout).unwrap();
     let facts = output();
     let certificates: Vec<_> = facts
         .lines()

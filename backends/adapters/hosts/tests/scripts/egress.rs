@@ -1,9 +1,8 @@
 //! The scripts for egress and for firewalls, with stand-ins for systemd and the firewalls' programs.
 
-use super::release::program;
+use super::sandbox::{program, run_in};
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 const LIBRARIES: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -18,9 +17,7 @@ const LIBRARIES: &str = concat!(
 fn run(sandbox: &Path, script: &str) -> (String, String) {
     let text = LIBRARIES.replace("/var/lib/quorate", "$SANDBOX");
     let text = text.replace("/etc/", "$SANDBOX/etc/") + script;
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &text]).env("SANDBOX", sandbox).output();
-    let output = output.expect("there is a shell");
+    let output = run_in(sandbox, &text, &[]);
     assert!(output.status.success(), "{output:?}");
     let calls = fs::read_to_string(sandbox.join("calls")).unwrap_or_default();
     fs::write(sandbox.join("calls"), "").expect("the folder is ours");

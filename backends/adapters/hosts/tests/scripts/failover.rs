@@ -1,8 +1,8 @@
 //! `scripts/install_failover.sh` replaces and restores the agent, with stand-ins for systemd.
 
+use super::sandbox::run_in;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 /// An agent is a script that prints its name, which tells the stand-ins how it behaves.
 const SCRIPT: &str = concat!(
@@ -32,16 +32,9 @@ const SCRIPT: &str = concat!(
 
 /// Returns the error message, which is empty on success.
 fn install(machine: &Path, agent: &str, update: &str) -> String {
-    let mut shell = Command::new("sh");
-    shell
-        .args(["-c", SCRIPT])
-        .envs([("AGENT", agent), ("Q_UPDATE", update)]);
-    let output = shell.current_dir(machine).output().unwrap();
-    assert_eq!(
-        output.status.success(),
-        output.stderr.is_empty(),
-        "{output:?}"
-    );
+    let output = run_in(machine, SCRIPT, &[("AGENT", agent), ("Q_UPDATE", update)]);
+    let is_silent = output.stderr.is_empty();
+    assert_eq!(output.status.success(), is_silent, "{output:?}");
     String::from_utf8(output.stderr).unwrap()
 }
 

@@ -1,13 +1,12 @@
 //! The inotify limits in `scripts/kubernetes.sh`.
 
-use std::process::Command;
+use super::sandbox::{part, run_in};
 
 const SCRIPT: &str = include_str!("../../scripts/kubernetes.sh");
 
 #[test]
 fn limits_are_raised_unless_they_are_higher_or_set_by_the_node_pool() {
-    let function = &SCRIPT[SCRIPT.find("raise_sysctl() {").unwrap()..];
-    let function = function[..function.find("\n}\n").unwrap()]
+    let function = part(SCRIPT, "raise_sysctl() {", "\n}\n")
         .replace("/proc/sys/", "")
         .replace("/etc/sysctl.d/", "");
     let calls: Vec<_> = SCRIPT
@@ -28,11 +27,7 @@ fn limits_are_raised_unless_they_are_higher_or_set_by_the_node_pool() {
             {change}\nset_sysctl() {{ echo $2; }}\n{function}\n}}\n{}",
             calls.join("\n")
         );
-        let output = Command::new("sh")
-            .args(["-euc", &text])
-            .current_dir(&dir)
-            .output()
-            .unwrap();
+        let output = run_in(dir.path(), &format!("set -eu\n{text}"), &[]);
         assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
     }
 }

@@ -1,9 +1,10 @@
 //! `scripts/iscsi.sh` on machines with and without the programs that Longhorn needs.
 
+use super::sandbox::{part, run_in, sandbox_with};
 use quorate_testing::write_program;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -49,13 +50,8 @@ fn run_script(sandbox: &Path, programs: &[&str], script: &str) -> Output {
         let text = format!("#!/bin/sh\necho \"${{0##*/}} $*\" >>\"$SANDBOX/did\"\n{text}\n");
         write_program(&bin.join(name), &text);
     }
-    let path = std::env::var("PATH").expect("there is a PATH");
-    Command::new("sh")
-        .args(["-c", &script.replace("/var/lib/dpkg", "$SANDBOX/dpkg")])
-        .env("PATH", format!("{}:{path}", bin.display()))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell")
+    let script = script.replace("/var/lib/dpkg", "$SANDBOX/dpkg");
+    run_in(sandbox, &script, &[])
 }
 
 fn calls(sandbox: &Path) -> String {
@@ -66,9 +62,8 @@ const ALL: [&str; 4] = ["apt-get", "modprobe", "multipathd", "systemctl"];
 
 #[test]
 fn iscsi_script_enables_iscsid_and_excludes_volumes_from_multipathd() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = sandbox_with(&[("sources", "")]);
     let sandbox = dir.path();
-    fs::write(sandbox.join("sources"), "").unwrap();
     for attempt in ["for the first time", "again"] {
         let output = run(sandbox, &ALL);
         assert!(output.status.success(), "{attempt}: {output:?}");
@@ -103,19 +98,14 @@ fn iscsi_script_reloads_multipathd_after_an_interrupted_run() {
 #[test]
 fn iscsi_script_installs_packages_in_one_step() {
     let kubernetes = include_str!("../../scripts/kubernetes.sh");
-    let from = kubernetes.find("missing=\n").expect("a list of packages");
-    let to = kubernetes
-        .find("# kubelet does not start")
-        .expect("its end");
     let (common, iscsi) = SCRIPT
         .split_once("# Prepares a machine for Longhorn")
         .expect("two parts");
-    let packages = &kubernetes[from..to];
+    let packages = part(kubernetes, "missing=\n", "# kubelet does not start");
     let given = "check_containerd() { :; }\nQ_SOURCE=directory\nQ_ISCSI=yes\n";
     let script = format!("{common}\n{given}{packages}\n#{iscsi}");
-    let dir = tempfile::tempdir().unwrap();
+    let dir = sandbox_with(&[("sources", "")]);
     let sandbox = dir.path();
-    fs::write(sandbox.join("sources"), "").unwrap();
     let output = run_script(sandbox, &ALL, &script);
     assert!(output.status.success(), "{output:?}");
     let log = calls(sandbox);
@@ -151,8 +141,7 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
     let output = run(dir.path(), &ALL);
     assert!(output.status.success(), "{output:?}");
 
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("container"), "").unwrap();
+    let dir = sandbox_with(&[("container", "")]);
     let output = run(dir.path(), &["iscsiadm", "modprobe", "systemctl"]);
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(
@@ -165,8 +154,7 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
 #[test]
 fn iscsi_script_installs_the_nfs_client_and_stops_only_its_own_rpcbind() {
     for had_rpcbind in [false, true] {
-        let dir = tempfile::tempdir().unwrap();
-        fs::write(dir.path().join("sources"), "").unwrap();
+        let dir = sandbox_with(&[("sources", "")]);
         let mut programs = ALL.to_vec();
         programs.extend(had_rpcbind.then_some("rpcbind"));
         let output = run(dir.path(), &programs);

@@ -19,4 +19,5 @@ mod rbd;
 mod release;
 mod repository_key;
 mod retransmission;
+mod sandbox;
 mod standby;

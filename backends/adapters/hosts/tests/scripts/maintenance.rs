@@ -1,9 +1,9 @@
 //! `scripts/maintain.sh` with a stand-in for apt: reporting a machine's state, installing updates, and rebooting.
 
+use super::sandbox::{run_in, sandbox_with, stdout_of};
 use quorate_testing::{wait_until, write_program};
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -40,20 +40,12 @@ fn maintain(sandbox: &Path, action: &str) -> Vec<String> {
         .replace("/proc/sys/kernel/random/boot_id", &format!("{here}/boot"))
         .replace("/run/reboot-required", &format!("{here}/required"))
         .replace("/var/lib/dpkg", &format!("{here}/dpkg"));
-    let path = std::env::var("PATH").expect("there is a PATH");
-    let output = Command::new("sh")
-        .args(["-c", &script])
-        .envs([
-            ("Q_DO", action),
-            ("Q_UPDATES", "security"),
-            ("Q_OWNER", "o"),
-        ])
-        .env("PATH", format!("{here}/bin:{path}"))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell");
-    assert!(output.status.success(), "{output:?}");
-    let output = String::from_utf8(output.stdout).unwrap();
+    let variables = [
+        ("Q_DO", action),
+        ("Q_UPDATES", "security"),
+        ("Q_OWNER", "o"),
+    ];
+    let output = stdout_of(run_in(sandbox, &script, &variables));
     output.split_whitespace().map(str::to_owned).collect()
 }
 
@@ -66,18 +58,17 @@ fn count(file: &Path, expected: usize) -> usize {
 
 #[test]
 fn machine_installs_security_updates_and_reboots() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = sandbox_with(&[
+        ("etc/owner", "o\n"),
+        ("dpkg/status", "old\n"),
+        ("boot", "first\n"),
+    ]);
     let sandbox = dir.path();
-    for name in ["bin", "etc", "var", "dpkg"] {
-        fs::create_dir(sandbox.join(name)).unwrap();
-    }
+    fs::create_dir(sandbox.join("var")).unwrap();
     write_program(&sandbox.join("bin/apt-get"), APT);
     // Skip the pause that lets a real machine send its response.
     write_program(&sandbox.join("bin/sleep"), "#!/bin/sh\n");
     write_program(&sandbox.join("bin/systemctl"), SYSTEMCTL);
-    fs::write(sandbox.join("etc/owner"), "o\n").unwrap();
-    fs::write(sandbox.join("dpkg/status"), "old\n").unwrap();
-    fs::write(sandbox.join("boot"), "first\n").unwrap();
     let reboots = sandbox.join("reboots");
 
     let before = maintain(sandbox, "look");

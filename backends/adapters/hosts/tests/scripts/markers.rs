@@ -1,9 +1,9 @@
 //! `scripts/probe.sh` reads the marker files on a machine, including those written by release 0.1.
 
+use super::sandbox::run_in;
 use quorate_testing::write_program;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 const PRELUDE: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -60,13 +60,7 @@ const MARKERS: [(&str, &str, &str); 9] = [
 
 /// Runs a script against a machine's files in a directory, and returns its output.
 fn output_of(script: &str, sandbox: &Path) -> String {
-    let path = std::env::var("PATH").expect("there is a PATH");
-    let output = Command::new("sh")
-        .args(["-c", &format!("{PRELUDE}{script}")])
-        .env("PATH", format!("{}/bin:{path}", sandbox.display()))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell");
+    let output = run_in(sandbox, &format!("{PRELUDE}{script}"), &[]);
     String::from_utf8(output.stdout).unwrap()
 }
 

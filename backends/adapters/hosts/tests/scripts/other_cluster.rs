@@ -1,7 +1,8 @@
 //! `scripts/other_cluster.sh`, and the scripts that use it, on machines with and without another cluster.
 
+use super::sandbox::{run_in, sandbox_with};
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Output;
 use tempfile::TempDir;
 
 const LIBRARIES: &str = concat!(
@@ -34,26 +35,13 @@ const LISTENER: File = (
     "   0: 00000000000000000000000000000000:280A 00000000000000000000000000000000:0000 0A 0",
 );
 
-/// A directory that stands in for a machine with these files.
-fn machine(files: &[File]) -> TempDir {
-    let dir = tempfile::tempdir().expect("a folder");
-    for (name, text) in files {
-        let path = dir.path().join(name);
-        fs::create_dir_all(path.parent().expect("it is in the folder")).expect("it is ours");
-        fs::write(path, text).expect("it is ours");
-    }
-    dir
-}
-
 /// Runs a script with its paths redirected into the directory.
 fn run(machine: &TempDir, script: &str) -> Output {
     let mut text = format!("{LIBRARIES}\n{script}");
     for top in ["/etc/", "/opt/", "/proc/", "/run/", "/usr/", "/var/"] {
         text = text.replace(top, &format!(".{top}"));
     }
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &text]).current_dir(machine).output();
-    output.expect("there is a shell")
+    run_in(machine.path(), &text, &[])
 }
 
 /// Runs a script until it has taken the lock, which is its first change. Returns its refusal, if any.
@@ -83,7 +71,7 @@ fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
         (&[LISTENER, sockets], "kubelite listens"),
     ];
     for (files, sign) in cases {
-        let server = machine(files);
+        let server = sandbox_with(files);
         let message = refusal_of_node(&server).expect(sign);
         assert!(message.contains(sign), "{message}");
         // Without its libraries, the script fails if it starts to remove anything.
@@ -101,20 +89,20 @@ fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
 #[test]
 fn server_with_another_etcd_is_refused_as_a_node_until_the_data_has_moved() {
     let data = ("var/lib/etcd/default/member/snap/db", "");
-    let server = machine(&[data, ("var/lib/etcd/lost+found/1", "")]);
+    let server = sandbox_with(&[data, ("var/lib/etcd/lost+found/1", "")]);
     let message = refusal_of_node(&server).expect("a refusal");
     assert!(message.contains("move the data out of"), "{message}");
     assert_eq!(refusal(&server, "", PREPARE), None);
     run(&server, "mv /var/lib/etcd/default moved");
     assert_eq!(refusal_of_node(&server), None);
-    let node = machine(&[OWNER, ("var/lib/quorate/kubernetes", ""), data]);
+    let node = sandbox_with(&[OWNER, ("var/lib/quorate/kubernetes", ""), data]);
     assert_eq!(refusal_of_node(&node), None);
 }
 
 #[test]
 fn load_balancer_of_claudie_is_refused_for_every_role() {
     let envoy = ("var/lib/envoy/docker-compose.yml", "");
-    let server = machine(&[envoy, ("etc/wireguard/wg0.conf", "")]);
+    let server = sandbox_with(&[envoy, ("etc/wireguard/wg0.conf", "")]);
     let message = refusal(&server, "", PREPARE).unwrap();
     assert!(message.contains("load balancer of Claudie"), "{message}");
     run(&server, "rm -r /var/lib/envoy");
@@ -128,16 +116,16 @@ fn unused_machines_and_nodes_of_quorate_are_not_refused() {
                    1: 0100007F:280A 0200007F:9C40 06 0\n   \
                    2: 00000000:0016 00000000:0000 0A 0\n";
     let unused = [("proc/net/tcp", sockets), ("units", "kubelet.service")];
-    assert_eq!(refusal_of_node(&machine(&unused)), None);
+    assert_eq!(refusal_of_node(&sandbox_with(&unused)), None);
     let marker = ("var/lib/quorate/kubernetes", "1.35.2 5e1f\n");
-    let node = machine(&[OWNER, marker, KUBEADM, LISTENER, K3S]);
+    let node = sandbox_with(&[OWNER, marker, KUBEADM, LISTENER, K3S]);
     assert_eq!(refusal_of_node(&node), None);
     assert_eq!(refusal(&node, "Q_RULES=drop", INSTALL_PEER), None);
 }
 
 #[test]
 fn machine_that_is_not_a_node_is_refused_only_as_a_new_peer_with_a_filter() {
-    let server = machine(&[OWNER, K3S]);
+    let server = sandbox_with(&[OWNER, K3S]);
     assert_eq!(refusal(&server, "", PREPARE), None);
     let message = refusal(&server, "Q_RULES=drop", INSTALL_PEER).expect("a refusal");
     assert!(message.contains("k3s has created"), "{message}");
@@ -146,7 +134,7 @@ fn machine_that_is_not_a_node_is_refused_only_as_a_new_peer_with_a_filter() {
         "{message}"
     );
     assert_eq!(refusal(&server, "Q_RULES=", INSTALL_PEER), None);
-    let peer = machine(&[OWNER, K3S, ("var/lib/quorate/mesh/peer", "")]);
+    let peer = sandbox_with(&[OWNER, K3S, ("var/lib/quorate/mesh/peer", "")]);
     assert_eq!(refusal(&peer, "Q_RULES=drop", INSTALL_PEER), None);
 }
 
@@ -155,7 +143,7 @@ fn reset_runs_kubeadm_unless_only_another_cluster_has_used_the_machine() {
     let prepared = [OWNER, ("etc/kubernetes/a", ""), ("var/lib/quorate/a", "")];
     let cases: [(&[File], bool); 3] = [(&[], true), (&[KUBEADM, K3S], true), (&[K3S], false)];
     for (files, resets) in cases {
-        let server = machine(&[&prepared[..], files].concat());
+        let server = sandbox_with(&[&prepared[..], files].concat());
         let kubeadm = server.path().join("usr/local/bin/kubeadm");
         quorate_testing::write_program(&kubeadm, "#!/bin/sh");
         let output = run(&server, &format!("{REMOVE_KUBERNETES}\nremove_kubernetes"));
@@ -167,7 +155,7 @@ fn reset_runs_kubeadm_unless_only_another_cluster_has_used_the_machine() {
 
 #[test]
 fn machine_of_a_former_cluster_is_accepted_after_the_advice() {
-    let server = machine(&[
+    let server = sandbox_with(&[
         (OWNER.0, "bank\n"),
         ("var/lib/quorate/kubeadm", "init done\n"),
     ]);
@@ -193,7 +181,7 @@ fn reset_deletes_the_data_of_etcd_only_on_a_control_plane_node() {
         ("var/lib/quorate/etcd", false),
         ("etc/kubernetes/pki/etcd/ca.crt", false),
     ] {
-        let server = machine(&[
+        let server = sandbox_with(&[
             OWNER,
             KUBEADM,
             ("var/lib/quorate/a", ""),

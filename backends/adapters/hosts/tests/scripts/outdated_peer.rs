@@ -1,27 +1,17 @@
 //! `scripts/probe.sh`: a peer from an earlier release is set up again only where it would otherwise fail.
 
-use std::fs;
-use std::process::Command;
+use super::sandbox::{part, run_in, sandbox_with};
 
 const PROBE: &str = include_str!("../../scripts/probe.sh");
 
 /// Runs the probe's function `peer_is_outdated` on a machine with these files.
 fn is_outdated(files: &[(&str, &str)]) -> bool {
-    let dir = tempfile::tempdir().expect("a folder");
-    for (name, text) in files {
-        let path = dir.path().join(name);
-        fs::create_dir_all(path.parent().expect("it is in the folder")).expect("it is ours");
-        fs::write(path, text).expect("it is ours");
-    }
-    let start = PROBE.find("peer_is_outdated() {").expect("it is there");
-    let (function, _) = PROBE[start..].split_once("\n}\n").expect("it ends");
-    let function = function
+    let function = part(PROBE, "peer_is_outdated() {", "\n}\n")
         .replace(" /etc/", " etc/")
         .replace(" /run/", " run/");
     let script = format!("access=. mesh=.\n{function}\n}}\npeer_is_outdated");
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &script]).current_dir(&dir).output();
-    output.expect("there is a shell").status.success()
+    let dir = sandbox_with(files);
+    run_in(dir.path(), &script, &[]).status.success()
 }
 
 #[test]

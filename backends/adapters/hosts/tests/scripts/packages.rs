@@ -1,9 +1,10 @@
 //! `scripts/packages.sh` with uploaded packages and Debian's own tools, which only simulate the installation.
 
+use super::sandbox::{run_in, stdout_of};
 use quorate_testing::write_program;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
@@ -22,23 +23,15 @@ esac
 "#;
 
 fn install(sandbox: &Path, packages: &str, uploaded: &str) -> Output {
-    let path = std::env::var("PATH").expect("there is a PATH");
-    Command::new("sh")
-        // Otherwise a concurrent installation on this computer would count as an interrupted one.
-        .args(["-c", &SCRIPT.replace(" /var/", " $SANDBOX/system/")])
-        .envs([("WANTED", packages), ("Q_UPLOADED", uploaded)])
-        .env("PATH", format!("{}/bin:{path}", sandbox.display()))
-        .env("SANDBOX", sandbox)
-        .output()
-        .expect("there is a shell")
+    // Otherwise a concurrent installation on this computer would count as an interrupted one.
+    let script = SCRIPT.replace(" /var/", " $SANDBOX/system/");
+    let variables = [("WANTED", packages), ("Q_UPLOADED", uploaded)];
+    run_in(sandbox, &script, &variables)
 }
 
 fn shell(sandbox: &Path, text: &str) -> String {
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-ec", text]).current_dir(sandbox).output();
-    let output = output.expect("there is a shell");
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    let output = run_in(sandbox, &format!("set -e\n{text}"), &[]);
+    stdout_of(output).trim().to_owned()
 }
 
 /// The output of apt 3 for a signature that its policy refuses.
@@ -54,9 +47,7 @@ exit 100
 fn packages_script_names_a_source_with_a_refused_signature() {
     let dir = tempfile::tempdir().unwrap();
     let sandbox = dir.path();
-    for name in ["bin", "opt", "var"] {
-        fs::create_dir(sandbox.join(name)).unwrap();
-    }
+    shell(sandbox, "mkdir bin opt var");
     write_program(&sandbox.join("bin/apt-get"), REFUSES);
     let refused = install(sandbox, "quorate-tool", "");
     assert_eq!(refused.status.code(), Some(65), "{refused:?}");
@@ -77,9 +68,7 @@ fn packages_script_names_a_source_with_a_refused_signature() {
 fn packages_script_distinguishes_permanent_from_transient_errors() {
     let dir = tempfile::tempdir().unwrap();
     let sandbox = dir.path();
-    for name in ["bin", "opt", "var"] {
-        fs::create_dir(sandbox.join(name)).unwrap();
-    }
+    shell(sandbox, "mkdir bin opt var");
     let expired = "The following signatures were invalid: EXPKEYSIG 234654DA9A296436";
     let locked = "dpkg: error: dpkg frontend lock was locked by another process with pid 520";
     let unresolved = "W: Failed to fetch http://mirror.example/InRelease  Temporary failure resolving 'mirror.example'";
@@ -149,9 +138,7 @@ fn packages_script_uses_only_uploaded_packages() {
     }
     let dir = tempfile::tempdir().unwrap();
     let sandbox = dir.path();
-    for name in ["bin", "opt", "var"] {
-        fs::create_dir(sandbox.join(name)).unwrap();
-    }
+    shell(sandbox, "mkdir bin opt var");
     write_program(&sandbox.join("bin/apt-get"), APT);
     // One package depends on the other, and has an epoch, which appears in the file name as `%3a`.
     let digest = shell(
@@ -171,11 +158,7 @@ fn packages_script_uses_only_uploaded_packages() {
     let request = install(sandbox, "quorate-tool", &digest);
     assert!(request.status.success(), "{request:?}");
     assert_eq!(request.stdout, b"wants packages of its distribution\n");
-    fs::rename(
-        sandbox.join("uploaded.tar"),
-        sandbox.join("opt/packages.tar"),
-    )
-    .unwrap();
+    shell(sandbox, "mv uploaded.tar opt/packages.tar");
     for _ in 0..2 {
         let done = install(sandbox, "quorate-tool", &digest);
         assert!(done.status.success() && done.stdout.is_empty(), "{done:?}");

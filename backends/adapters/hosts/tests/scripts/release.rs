@@ -1,7 +1,7 @@
 //! `scripts/kubernetes_release.sh`: installs a release of Kubernetes beside others.
 
+use super::sandbox::{program, run_in, stdout_of};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
-use quorate_testing::write_program;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -24,20 +24,14 @@ fn get(sandbox: &Path, source: &str, from: &str) -> Output {
 }
 
 pub(super) fn get_pinned(sandbox: &Path, source: &str, from: &str, sum: &str) -> Output {
-    let mut script = script(sandbox, source, from, sum);
-    script.output().expect("there is a shell")
+    get_with(sandbox, source, from, &[("Q_SUM", sum)])
 }
 
-pub(super) fn script(sandbox: &Path, source: &str, from: &str, sum: &str) -> Command {
-    let path = std::env::var("PATH").expect("there is a PATH");
-    let mut shell = Command::new("sh");
-    shell
-        .args(["-c", SCRIPT])
-        .envs([("Q_KUBERNETES", "1.35.2"), ("Q_SOURCE", source)])
-        .envs([("Q_FROM", from), ("Q_SUM", sum), ("NO_PROXY", "127.0.0.1")])
-        .env("PATH", format!("{}/bin:{path}", sandbox.display()))
-        .env("SANDBOX", sandbox);
-    shell
+pub(super) fn get_with(sandbox: &Path, source: &str, from: &str, more: &[(&str, &str)]) -> Output {
+    let mut variables = vec![("Q_KUBERNETES", "1.35.2"), ("NO_PROXY", "127.0.0.1")];
+    variables.extend([("Q_SOURCE", source), ("Q_FROM", from)]);
+    variables.extend_from_slice(more);
+    run_in(sandbox, SCRIPT, &variables)
 }
 
 /// Each attempt of dnf downloads one more package, and then runs out of time.
@@ -56,21 +50,16 @@ fn download_of_rpm_packages_keeps_its_files_and_reports_progress() {
         "\ninstall_release\n",
         "\nhas() { [ $1 != apt-get ]; }; fetch_key() { :; }; install_release\n",
     );
+    let variables = [
+        ("Q_KUBERNETES", "1.35.2"),
+        ("Q_SOURCE", "repository"),
+        ("Q_FROM", "http://127.0.0.1"),
+    ];
     for _ in 0..2 {
-        let output = Command::new("sh")
-            .args(["-c", &format!("PATH=$SANDBOX/bin:$PATH\n{script}")])
-            .envs([("Q_KUBERNETES", "1.35.2"), ("Q_SOURCE", "repository")])
-            .env("Q_FROM", "http://127.0.0.1")
-            .env("SANDBOX", sandbox)
-            .output()
-            .unwrap();
+        let output = run_in(sandbox, &script, &variables);
         assert_eq!(output.status.code(), Some(76), "{output:?}");
     }
     assert_eq!(fs::read_to_string(sandbox.join("found")).unwrap(), "0\n1\n");
-}
-
-pub(super) fn program(path: &Path, text: &str) {
-    write_program(path, &format!("#!/bin/sh\n{text}"));
 }
 
 #[test]
@@ -98,17 +87,12 @@ fn archive(sandbox: &Path) -> String {
         program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
     }
     let pack = "tar --owner=1000 --group=1000 -C image -cf k.tar bin && sha256sum <k.tar";
-    let output = Command::new("sh")
-        .args(["-c", pack])
-        .current_dir(sandbox)
-        .output();
-    let output = output.expect("there is a shell");
-    assert!(output.status.success(), "{output:?}");
+    let sum = stdout_of(run_in(sandbox, pack, &[]));
     // This curl serves the archive, and responds with 404 to everything else.
     let curl = "while [ $# -gt 1 ]; do [ \"$1\" != -o ] || to=$2; shift; done
         case $1 in *.tar) cp \"$SANDBOX/k.tar\" \"$to\"; printf 200 ;; *) printf 404 ;; esac";
     program(&sandbox.join("bin/curl"), curl);
-    String::from_utf8(output.stdout).expect("text")[..64].to_owned()
+    sum[..64].to_owned()
 }
 
 #[test]
@@ -220,11 +204,7 @@ fn a_broken_download_reports_progress_and_resumes_if_the_server_supports_ranges(
             let output = get_pinned(sandbox, "archive", &from, &sum);
             assert_eq!(output.status.code(), Some(code), "{output:?}");
         }
-        assert_eq!(
-            fs::read_dir(sandbox.join("opt/kubernetes"))
-                .unwrap()
-                .count(),
-            1
-        );
+        let releases = fs::read_dir(sandbox.join("opt/kubernetes")).unwrap();
+        assert_eq!(releases.count(), 1);
     }
 }

@@ -1,6 +1,7 @@
 //! `scripts/kubernetes_release.sh`: apt gets the key of a repository only if it is the expected one.
 
-use super::release::{get_pinned, program};
+use super::release::get_pinned;
+use super::sandbox::program;
 use std::fs;
 use std::path::Path;
 

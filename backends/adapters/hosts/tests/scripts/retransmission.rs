@@ -1,6 +1,6 @@
 //! The limit of TCP's retransmission timeout in `scripts/kubernetes.sh`.
 
-use std::process::Command;
+use super::sandbox::{part, run_in, stdout_of};
 
 const SCRIPT: &str = include_str!("../../scripts/kubernetes.sh");
 
@@ -11,15 +11,10 @@ fn settings(known: &[&str]) -> String {
         std::fs::write(dir.path().join(name), "").unwrap();
     }
     let name = "limit_retransmission_timeout";
-    let function = &SCRIPT[SCRIPT.find(&format!("{name}() {{")).unwrap()..];
-    let function = &function[..function.find("\n}\n").unwrap()];
+    let function = part(SCRIPT, &format!("{name}() {{"), "\n}\n");
     let function = function.replace("/proc/sys/net/ipv4", ".");
     let text = format!("set -eu\nset_sysctl() {{ echo \"$1=$2\"; }}\n{function}\n}}\n{name}");
-    let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &text]).current_dir(&dir).output();
-    let output = output.unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap()
+    stdout_of(run_in(dir.path(), &text, &[]))
 }
 
 /// With pauses of two minutes, 255 retries would keep a dead connection for eight hours.

@@ -1,6 +1,6 @@
 //! `scripts/install_standby.sh`, with stand-ins for systemd.
 
-use super::release::program;
+use super::sandbox::{program, run_in};
 use std::fs;
 use std::process::Command;
 
@@ -23,24 +23,15 @@ fn update_without_the_directory_keeps_the_home_and_its_digest() {
     }
     fs::write(sandbox.join("environment"), "TOKEN=1").unwrap();
     let install = |identity: &str, home: &str| {
-        let path = format!(
-            "{}/bin:{}",
-            sandbox.display(),
-            std::env::var("PATH").unwrap()
-        );
-        Command::new("sh")
-            .args(["-c", SCRIPT])
-            .envs([
-                ("Q_PROGRAMS", "* same"),
-                ("Q_ROLE", "standby"),
-                ("Q_PRINT", "1"),
-                ("Q_STATE", "s3://a"),
-                ("PATH", &path),
-            ])
-            .envs([("Q_STANDBY", identity), ("Q_HOME", home)])
-            .current_dir(sandbox)
-            .output()
-            .unwrap()
+        let variables = [
+            ("Q_PROGRAMS", "* same"),
+            ("Q_ROLE", "standby"),
+            ("Q_PRINT", "1"),
+            ("Q_STATE", "s3://a"),
+            ("Q_STANDBY", identity),
+            ("Q_HOME", home),
+        ];
+        run_in(sandbox, SCRIPT, &variables)
     };
     assert_eq!(install("1.0 ", "").status.code(), Some(65), "it is new");
     let request = String::from_utf8(install("1.0 digest", "same").stdout).unwrap();
