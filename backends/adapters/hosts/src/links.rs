@@ -170,8 +170,8 @@ mod tests {
         assert_eq!(live.peer.allowed.len(), 2);
         assert!(!live.preshared);
         let none = "KEY=\tSECRET=\t(none)\t(none)\t0\t0\t0\t25";
-        let none = super::parse_active_peer(none).unwrap();
+        let none = parse_active_peer(none).unwrap();
         assert!(none.preshared && none.peer.allowed.is_empty());
-        assert_eq!(super::parse_active_peer("quorate0\tx"), None);
+        assert_eq!(parse_active_peer("quorate0\tx"), None);
     }
 }

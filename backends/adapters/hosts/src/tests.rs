@@ -152,6 +152,7 @@ async fn call_prepares_iscsi_only_where_needed() {
 
 #[tokio::test]
 async fn call_refuses_invalid_requests_without_connecting() {
+    use ErrorClass::{Busy, Invalid};
     let etcd = ResourceSpec::EtcdMember {
         heartbeat_ms: 100,
         election_ms: 1000,
@@ -160,23 +161,13 @@ async fn call_refuses_invalid_requests_without_connecting() {
     let links = ResourceSpec::Links { keepalive_s: 25 };
     let missing = PathBuf::from("/nonexistent/quorate");
     let cases = [
-        (
-            Verb::Create,
-            Kind::Host,
-            Some(kubernetes("1.33")),
-            ErrorClass::Invalid,
-        ),
-        (
-            Verb::Create,
-            Kind::EtcdMember,
-            Some(etcd),
-            ErrorClass::Invalid,
-        ),
-        (Verb::Delete, Kind::Worker, None, ErrorClass::Invalid),
-        (Verb::Drain, Kind::Worker, None, ErrorClass::Invalid),
-        (Verb::Create, Kind::Host, None, ErrorClass::Invalid),
-        (Verb::Create, Kind::Peer, Some(peer()), ErrorClass::Invalid),
-        (Verb::Create, Kind::Links, Some(links), ErrorClass::Busy),
+        (Verb::Create, Kind::Host, Some(kubernetes("1.33")), Invalid),
+        (Verb::Create, Kind::EtcdMember, Some(etcd), Invalid),
+        (Verb::Delete, Kind::Worker, None, Invalid),
+        (Verb::Drain, Kind::Worker, None, Invalid),
+        (Verb::Create, Kind::Host, None, Invalid),
+        (Verb::Create, Kind::Peer, Some(peer()), Invalid),
+        (Verb::Create, Kind::Links, Some(links), Busy),
     ];
     for (verb, kind, spec, class) in cases {
         let (hosts, _) = hosts(&[], Some(missing.clone()), true);
@@ -184,10 +175,8 @@ async fn call_refuses_invalid_requests_without_connecting() {
         assert_eq!(error.class, class, "{verb} {kind}: {error}");
     }
     let (hosts, _) = hosts(&[], None, false);
-    let error = hosts
-        .call(&call(Verb::Probe, None, Kind::Host, &[]))
-        .await
-        .unwrap_err();
+    let probe = call(Verb::Probe, None, Kind::Host, &[]);
+    let error = hosts.call(&probe).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy);
     assert!(error.detail.contains("shop/w/1"));
 }
@@ -230,12 +219,7 @@ async fn a_failed_login_is_retried_only_while_a_first_boot_script_may_still_run(
         let (adapter, _) = hosts(&[], None, true);
         let adapter = adapter.with_late_login_pools(vec![pool.to_owned()]);
         let refusal = ApiError::new(ErrorClass::Auth, "another host key");
-        adapter
-            .runner
-            .outputs
-            .lock()
-            .unwrap()
-            .push_back(Err(refusal));
+        adapter.runner.push_error(refusal);
         let prepare = call(verb, Some(kubernetes("")), Kind::Host, &[]);
         assert_eq!(adapter.call(&prepare).await.unwrap_err().class, class);
     }

@@ -85,116 +85,67 @@ fn cluster_identity_reads_the_owner_marker() {
 #[test]
 fn parse_probe_reports_changed_mesh_and_haproxy() {
     let [me, other, alien] = [1, 2, 3].map(|n| MeshKey([n; 32]).to_string());
-    let cases = [
-        (
-            "host 00000000000000aa 1",
-            "host 00000000000000aa 0".to_owned(),
-            Kind::Host,
-        ),
-        (
-            "<POINTOPOINT,NOARP,UP,LOWER_UP>",
-            "<POINTOPOINT,NOARP>".to_owned(),
-            Kind::Peer,
-        ),
-        ("mtu 1420 qdisc", "mtu 1280 qdisc".to_owned(), Kind::Peer),
-        ("live-port 51820", "live-port 7".to_owned(), Kind::Peer),
-        (
-            "live-address 10.88.0.1/32",
-            "live-address 10.88.0.9/32".to_owned(),
-            Kind::Peer,
-        ),
-        (
-            "live-address 10.88.0.1/32",
-            "live-address 10.88.0.1/32\nlive-address 10.9.9.9/32".to_owned(),
-            Kind::Peer,
-        ),
-        ("boot enabled", "boot disabled".to_owned(), Kind::Peer),
-        ("access yes", "access no".to_owned(), Kind::Peer),
-        (
-            &format!("live-key {me}"),
-            format!("live-key {alien}"),
-            Kind::Peer,
-        ),
-        (&format!("pubkey {me}"), "pubkey ".to_owned(), Kind::Peer),
-        (
-            &format!("live-peer {other}\t(none)"),
-            format!("live-peer {alien}\t(none)"),
-            Kind::Links,
-        ),
-        (
-            &format!("live-peer {other}\t(none)"),
-            format!("live-peer {other}\t{alien}"),
-            Kind::Links,
-        ),
-        (
-            &format!("live-peer {other}"),
-            format!("live-peer {alien}\t(none)\t(none)\t(none)\t0\t0\t0\toff\nlive-peer {other}"),
-            Kind::Links,
-        ),
-        (
-            "10.88.0.3/32,10.88.0.2/32",
-            "10.88.0.2/32".to_owned(),
-            Kind::Links,
-        ),
-        ("\t25\n", "\toff\n".to_owned(), Kind::Links),
-        ("live-route 10.88.0.3\n", String::new(), Kind::Links),
-        (
-            " 25 10.88.0.2/32",
-            " 25 10.88.0.4/32".to_owned(),
-            Kind::Links,
-        ),
-    ];
-    assert_detected(&cases);
+    let host = "host 00000000000000aa 1";
+    assert_detected(Kind::Host, host, "host 00000000000000aa 0");
+
+    let address = "live-address 10.88.0.1/32";
+    let two_addresses = format!("{address}\nlive-address 10.9.9.9/32");
+    for (original, replacement) in [
+        ("<POINTOPOINT,NOARP,UP,LOWER_UP>", "<POINTOPOINT,NOARP>"),
+        ("mtu 1420 qdisc", "mtu 1280 qdisc"),
+        ("live-port 51820", "live-port 7"),
+        (address, "live-address 10.88.0.9/32"),
+        (address, &two_addresses),
+        ("boot enabled", "boot disabled"),
+        ("access yes", "access no"),
+        (&format!("live-key {me}"), &format!("live-key {alien}")),
+        (&format!("pubkey {me}"), "pubkey "),
+    ] {
+        assert_detected(Kind::Peer, original, replacement);
+    }
+
+    let peer = format!("live-peer {other}\t(none)");
+    let two_peers = format!("live-peer {alien}\t(none)\t(none)\t(none)\t0\t0\t0\toff\n{peer}");
+    for (original, replacement) in [
+        ("10.88.0.3/32,10.88.0.2/32", "10.88.0.2/32"),
+        ("\t25\n", "\toff\n"),
+        ("live-route 10.88.0.3\n", ""),
+        (" 25 10.88.0.2/32", " 25 10.88.0.4/32"),
+        (&peer, &format!("live-peer {alien}\t(none)")),
+        (&peer, &format!("live-peer {other}\t{alien}")),
+        (&peer, &two_peers),
+    ] {
+        assert_detected(Kind::Links, original, replacement);
+    }
 }
 
 #[test]
 fn parse_probe_reports_changed_kubernetes() {
-    let cases = [
-        (
-            "s1 s1 yes yes yes",
-            "s1 sX yes yes yes".to_owned(),
-            Kind::Host,
-        ),
-        (
-            "s1 s1 yes yes yes",
-            "s1 s1 no yes yes".to_owned(),
-            Kind::Host,
-        ),
-        (
-            "s1 s1 yes yes yes",
-            "s1 s1 yes no yes".to_owned(),
-            Kind::Host,
-        ),
-        (
-            "s1 s1 yes yes yes",
-            "s1 s1 yes yes no".to_owned(),
-            Kind::Host,
-        ),
-        ("d1 yes yes", "d1 no yes".to_owned(), Kind::EtcdMember),
-        ("d1 yes yes", "d1 yes no".to_owned(), Kind::EtcdMember),
-        ("d2 yes yes", "d2 no yes".to_owned(), Kind::ControlPlane),
-        ("d3 yes yes", "d3 yes no".to_owned(), Kind::Worker),
-        ("d3 yes yes", " yes yes".to_owned(), Kind::Worker),
-        ("s2 s2 yes", "s2 sX yes".to_owned(), Kind::LoadBalancer),
-        ("s2 s2 yes", "s2 s2 no".to_owned(), Kind::LoadBalancer),
-        ("s3 s3 yes", "s3 s3 no".to_owned(), Kind::ApiProxy),
-        ("s4 s4 yes", "s4 s4 no".to_owned(), Kind::FailoverAgent),
-    ];
-    assert_detected(&cases);
+    assert_detected(Kind::Host, "s1 s1 yes yes yes", "s1 sX yes yes yes");
+    assert_detected(Kind::Host, "s1 s1 yes yes yes", "s1 s1 no yes yes");
+    assert_detected(Kind::Host, "s1 s1 yes yes yes", "s1 s1 yes no yes");
+    assert_detected(Kind::Host, "s1 s1 yes yes yes", "s1 s1 yes yes no");
+    assert_detected(Kind::EtcdMember, "d1 yes yes", "d1 no yes");
+    assert_detected(Kind::EtcdMember, "d1 yes yes", "d1 yes no");
+    assert_detected(Kind::ControlPlane, "d2 yes yes", "d2 no yes");
+    assert_detected(Kind::Worker, "d3 yes yes", "d3 yes no");
+    assert_detected(Kind::Worker, "d3 yes yes", " yes yes");
+    assert_detected(Kind::LoadBalancer, "s2 s2 yes", "s2 sX yes");
+    assert_detected(Kind::LoadBalancer, "s2 s2 yes", "s2 s2 no");
+    assert_detected(Kind::ApiProxy, "s3 s3 yes", "s3 s3 no");
+    assert_detected(Kind::FailoverAgent, "s4 s4 yes", "s4 s4 no");
 }
 
-/// Each case has a line, its replacement, and the kind of resource that the change breaks.
-fn assert_detected(cases: &[(&str, String, Kind)]) {
-    for (original, replacement, failure) in cases {
-        let changed = probe().replace(original, replacement);
-        assert_ne!(changed, probe(), "{original}");
-        for (kind, fingerprint) in parse_probe(&changed, OWNER).installed {
-            assert_eq!(
-                fingerprint == 0,
-                kind == *failure,
-                "{kind} after `{original}` became `{replacement}`"
-            );
-        }
+/// Asserts that a change of the probe's output marks only this kind of resource as broken.
+fn assert_detected(broken: Kind, original: &str, replacement: &str) {
+    let changed = probe().replace(original, replacement);
+    assert_ne!(changed, probe(), "{original}");
+    for (kind, fingerprint) in parse_probe(&changed, OWNER).installed {
+        assert_eq!(
+            fingerprint == 0,
+            kind == broken,
+            "{kind} after `{original}` became `{replacement}`"
+        );
     }
 }
 

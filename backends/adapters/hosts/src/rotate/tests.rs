@@ -1,6 +1,10 @@
 //! Rotations with a simulated node and peers, in which every step can fail in every way.
 
 use super::*;
+use RotationAction::{
+    Announce, CheckHandshake, Confirm, DropOldKey, MakeKey, MoveAddresses, QueryKey, Revert,
+    RevertPeer, Switch,
+};
 use quorate_model::call::ErrorClass;
 
 const OLD: MeshKey = MeshKey([1; 32]);
@@ -10,9 +14,9 @@ fn machine(n: u8) -> ResourceId {
     ResourceId::new(format!("shop/w/{n}"))
 }
 
-/// What happens to a step.
+/// How a step fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum StepOutcome {
+enum StepFailure {
     /// Not done, with an error.
     Refused,
     /// Done, but the response is lost.
@@ -29,7 +33,7 @@ struct RotationWorld {
     /// Machines that never respond.
     dead: BTreeSet<ResourceId>,
     without_handshake: BTreeSet<ResourceId>,
-    fails: Option<(RotationAction, StepOutcome)>,
+    fails: Option<(RotationAction, StepFailure)>,
     trace: Vec<RotationAction>,
 }
 
@@ -48,23 +52,20 @@ impl RotationWorld {
     }
 
     fn apply(&mut self, step: &RotationStep) -> RotationResponse {
-        if step.action == RotationAction::QueryKey
-            && step.wait == DEAD_MAN_TIMEOUT
-            && !self.confirmed
-        {
+        if step.action == QueryKey && step.wait == DEAD_MAN_TIMEOUT && !self.confirmed {
             self.live = OLD;
         }
         let has_handshake = self.live == NEW && !self.without_handshake.contains(&step.machine);
         if let Some((keys, address)) = self.known.get_mut(&step.machine) {
             match step.action {
-                RotationAction::Announce => drop(keys.insert(NEW)),
-                RotationAction::MoveAddresses => *address = NEW,
-                RotationAction::DropOldKey => drop(keys.remove(&OLD)),
-                RotationAction::RevertPeer => {
+                Announce => drop(keys.insert(NEW)),
+                MoveAddresses => *address = NEW,
+                DropOldKey => drop(keys.remove(&OLD)),
+                RevertPeer => {
                     *address = OLD;
                     keys.remove(&NEW);
                 }
-                RotationAction::CheckHandshake => {
+                CheckHandshake => {
                     return RotationResponse::Handshake(has_handshake);
                 }
                 action => panic!("{action:?} on a peer"),
@@ -72,11 +73,11 @@ impl RotationWorld {
             return RotationResponse::Done;
         }
         match step.action {
-            RotationAction::MakeKey => return RotationResponse::Key(NEW),
-            RotationAction::QueryKey => return RotationResponse::Key(self.live),
-            RotationAction::Switch => self.live = NEW,
-            RotationAction::Confirm => self.confirmed = true,
-            RotationAction::Revert => {
+            MakeKey => return RotationResponse::Key(NEW),
+            QueryKey => return RotationResponse::Key(self.live),
+            Switch => self.live = NEW,
+            Confirm => self.confirmed = true,
+            Revert => {
                 assert!(!self.confirmed, "a confirmed key is never reverted");
                 self.live = OLD;
             }
@@ -92,10 +93,10 @@ impl RotationWorld {
             return error(ErrorClass::Retryable);
         }
         match self.fails {
-            Some((action, step_outcome)) if action == step.action => match step_outcome {
-                StepOutcome::Refused => error(ErrorClass::Retryable),
-                StepOutcome::RequestLost => error(ErrorClass::Unknown),
-                StepOutcome::ResponseLost => {
+            Some((action, failure)) if action == step.action => match failure {
+                StepFailure::Refused => error(ErrorClass::Retryable),
+                StepFailure::RequestLost => error(ErrorClass::Unknown),
+                StepFailure::ResponseLost => {
                     self.apply(step);
                     error(ErrorClass::Unknown)
                 }
@@ -121,6 +122,17 @@ impl RotationWorld {
         panic!("the rotation does not end: {:?}", self.trace);
     }
 
+    /// Runs a rotation that has to end with the new key, and returns the peers that are outdated.
+    fn rotate(&mut self) -> Vec<ResourceId> {
+        match self.run() {
+            RotationOutcome::Rotated {
+                key: NEW,
+                outdated_peers,
+            } => outdated_peers.into_iter().map(|(id, _)| id).collect(),
+            other => panic!("{other:?}"),
+        }
+    }
+
     /// Checks that every responding peer routes the node's address to the node's current key.
     fn assert_reachable(&mut self, message: &str) {
         if !self.confirmed {
@@ -139,14 +151,8 @@ impl RotationWorld {
 #[test]
 fn rotation_runs_its_steps_in_order() {
     let mut world = RotationWorld::new();
-    let outcome = RotationOutcome::Rotated {
-        key: NEW,
-        outdated_peers: Vec::new(),
-    };
-    assert_eq!(world.run(), outcome);
-    use RotationAction::{
-        Announce, CheckHandshake, Confirm, DropOldKey, MakeKey, MoveAddresses, Switch,
-    };
+    assert!(world.rotate().is_empty());
+
     let order = [
         MakeKey,
         Announce,
@@ -168,25 +174,24 @@ fn rotation_runs_its_steps_in_order() {
 #[test]
 fn rotation_keeps_keys_consistent_after_any_failure() {
     let actions = [
-        RotationAction::MakeKey,
-        RotationAction::Announce,
-        RotationAction::Switch,
-        RotationAction::MoveAddresses,
-        RotationAction::CheckHandshake,
-        RotationAction::Confirm,
+        MakeKey,
+        Announce,
+        Switch,
+        MoveAddresses,
+        CheckHandshake,
+        Confirm,
     ];
     for action in actions {
-        for step_outcome in [
-            StepOutcome::Refused,
-            StepOutcome::ResponseLost,
-            StepOutcome::RequestLost,
+        for failure in [
+            StepFailure::Refused,
+            StepFailure::ResponseLost,
+            StepFailure::RequestLost,
         ] {
             let mut world = RotationWorld::new();
-            world.fails = Some((action, step_outcome));
+            world.fails = Some((action, failure));
             let outcome = world.run();
-            let message = format!("{action:?} {step_outcome:?}");
-            let done = step_outcome == StepOutcome::ResponseLost
-                && matches!(action, RotationAction::Switch | RotationAction::Confirm);
+            let message = format!("{action:?} {failure:?}");
+            let done = failure == StepFailure::ResponseLost && matches!(action, Switch | Confirm);
             assert_eq!(
                 matches!(outcome, RotationOutcome::Rotated { .. }),
                 done,
@@ -203,22 +208,15 @@ fn rotation_keeps_keys_consistent_after_any_failure() {
 
 #[test]
 fn rotation_ignores_failures_after_confirmation() {
-    for step_outcome in [StepOutcome::Refused, StepOutcome::RequestLost] {
+    for failure in [StepFailure::Refused, StepFailure::RequestLost] {
         let mut world = RotationWorld::new();
-        world.fails = Some((RotationAction::DropOldKey, step_outcome));
-        let RotationOutcome::Rotated {
-            key,
-            outdated_peers,
-        } = world.run()
-        else {
-            panic!("the rotation was not confirmed");
-        };
-        assert_eq!((key, outdated_peers.len()), (NEW, 2));
+        world.fails = Some((DropOldKey, failure));
+        assert_eq!(world.rotate().len(), 2);
         world.assert_reachable("a peer still has the old key");
 
         let mut world = RotationWorld::new();
         world.without_handshake.insert(machine(2));
-        world.fails = Some((RotationAction::Revert, step_outcome));
+        world.fails = Some((Revert, failure));
         assert!(matches!(world.run(), RotationOutcome::Kept { .. }));
         world.assert_reachable("the dead man's switch restored the old key");
     }
@@ -228,28 +226,14 @@ fn rotation_ignores_failures_after_confirmation() {
 fn rotation_continues_without_an_unreachable_peer() {
     let mut world = RotationWorld::new();
     world.dead.insert(machine(3));
-    let RotationOutcome::Rotated {
-        key,
-        outdated_peers,
-    } = world.run()
-    else {
-        panic!("the other peer has the new key");
-    };
-    assert_eq!(key, NEW);
-    assert_eq!(
-        outdated_peers
-            .into_iter()
-            .map(|(id, _)| id)
-            .collect::<Vec<_>>(),
-        [machine(3)]
-    );
+    assert_eq!(world.rotate(), [machine(3)]);
     world.assert_reachable("one peer is unreachable");
 
     world = RotationWorld::new();
     world.dead.extend([machine(2), machine(3)]);
     assert!(matches!(world.run(), RotationOutcome::Kept { .. }));
     assert_eq!(world.live, OLD, "no peer could check the new key");
-    assert!(!world.trace.contains(&RotationAction::Switch));
+    assert!(!world.trace.contains(&Switch));
 }
 
 #[test]
@@ -260,13 +244,9 @@ fn rotation_reverts_when_one_peer_has_no_handshake() {
         panic!("one peer had no handshake");
     };
     assert!(why.detail.contains("shop/w/3"), "{why}");
-    assert!(!world.trace.contains(&RotationAction::Confirm));
-    let checks = world
-        .trace
-        .iter()
-        .filter(|action| **action == RotationAction::CheckHandshake)
-        .count();
-    assert_eq!(checks as u32, 2 * HANDSHAKE_CHECKS);
+    assert!(!world.trace.contains(&Confirm));
+    let checks = world.trace.iter().filter(|it| **it == CheckHandshake);
+    assert_eq!(checks.count() as u32, 2 * HANDSHAKE_CHECKS);
     world.assert_reachable("the old key was restored");
     assert!(world.known.values().all(|(keys, _)| *keys == [OLD].into()));
 }
@@ -281,9 +261,9 @@ fn rotation_queries_the_key_of_an_unreachable_node() {
         let step = steps.remove(0);
         trace.push(step.action);
         let response = match step.action {
-            RotationAction::MakeKey => Ok(RotationResponse::Key(NEW)),
-            RotationAction::CheckHandshake => Ok(RotationResponse::Handshake(true)),
-            RotationAction::Confirm | RotationAction::QueryKey => no_response(),
+            MakeKey => Ok(RotationResponse::Key(NEW)),
+            CheckHandshake => Ok(RotationResponse::Handshake(true)),
+            Confirm | QueryKey => no_response(),
             _ => Ok(RotationResponse::Done),
         };
         steps = rotation.handle_response(&step, response);
@@ -292,17 +272,11 @@ fn rotation_queries_the_key_of_an_unreachable_node() {
         rotation.outcome(),
         Some(RotationOutcome::Unknown { key: NEW, .. })
     ));
-    assert_eq!(
-        trace
-            .iter()
-            .filter(|action| **action == RotationAction::QueryKey)
-            .count() as u32,
-        KEY_QUERIES
-    );
+    let queries = trace.iter().filter(|it| **it == QueryKey);
+    assert_eq!(queries.count() as u32, KEY_QUERIES);
     // The peers keep both keys until it is known which one the node uses.
     assert!(
-        !trace.contains(&RotationAction::DropOldKey)
-            && !trace.contains(&RotationAction::RevertPeer),
+        !trace.contains(&DropOldKey) && !trace.contains(&RevertPeer),
         "{trace:?}"
     );
 }
@@ -311,16 +285,6 @@ fn rotation_queries_the_key_of_an_unreachable_node() {
 fn rotation_works_without_peers() {
     let mut world = RotationWorld::new();
     world.known.clear();
-    assert!(matches!(
-        world.run(),
-        RotationOutcome::Rotated { key: NEW, .. }
-    ));
-    assert_eq!(
-        world.trace,
-        [
-            RotationAction::MakeKey,
-            RotationAction::Switch,
-            RotationAction::Confirm
-        ]
-    );
+    world.rotate();
+    assert_eq!(world.trace, [MakeKey, Switch, Confirm]);
 }

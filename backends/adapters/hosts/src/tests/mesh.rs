@@ -16,11 +16,8 @@ async fn call_uploads_the_mesh_agent_once() {
         &format!("note: SELinux may not let it be used\n{key}"),
     ];
     let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
-    let error = hosts(&outputs, None, true)
-        .0
-        .call(&create)
-        .await
-        .unwrap_err();
+    let (without_agent, _) = hosts(&outputs, None, true);
+    let error = without_agent.call(&create).await.unwrap_err();
     assert!(error.detail.contains("no agent for x86_64"), "{error}");
     let (hosts, jobs) = hosts(&outputs, Some(file.path().to_owned()), true);
     let outcome = hosts.call(&create).await;
@@ -32,10 +29,7 @@ async fn call_uploads_the_mesh_agent_once() {
     };
     assert_eq!(outcome, Ok(Reply::Machine(view)));
     let jobs = jobs.lock().unwrap();
-    let titles: Vec<_> = jobs
-        .iter()
-        .map(|jobs| (jobs.title, jobs.has_input))
-        .collect();
+    let titles: Vec<_> = jobs.iter().map(|it| (it.title, it.has_input)).collect();
     let set_up = ("set up the mesh peer", false);
     let upload = |has_chunk| ("upload the agent", has_chunk);
     assert_eq!(titles, [set_up, upload(false), upload(true), set_up]);
@@ -68,7 +62,7 @@ async fn call_confirms_filter_and_keys_of_a_peer() {
     let (hosts, jobs) = hosts(&[&key, "", &key], None, true);
     assert!(hosts.call(&create).await.is_ok());
     let lost = ApiError::new(ErrorClass::Retryable, "no connection");
-    hosts.runner.outputs.lock().unwrap().push_back(Err(lost));
+    hosts.runner.push_error(lost);
     let error = hosts.call(&create).await.unwrap_err();
     assert_eq!(
         error.class,
@@ -98,14 +92,9 @@ async fn call_sends_links_with_the_fingerprint_of_the_peer_table() {
     assert_eq!(hosts.call(&links).await, Ok(Reply::Done));
     let jobs = jobs.lock().unwrap();
     let list = argument(&jobs[0], "Q_LINKS").unwrap();
-    let fingerprint = links_fingerprint(
-        spec.fingerprint(),
-        mesh_peers()
-            .into_iter()
-            .collect::<PeerTable>()
-            .fingerprint(),
-        &ResourceId::new("shop/w/1"),
-    );
+    let table: PeerTable = mesh_peers().into_iter().collect();
+    let machine = ResourceId::new("shop/w/1");
+    let fingerprint = links_fingerprint(spec.fingerprint(), table.fingerprint(), &machine);
     let (read, peers) = links::read_links(list).unwrap();
     assert_eq!(read, fingerprint);
     assert_eq!(

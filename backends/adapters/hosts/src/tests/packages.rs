@@ -7,12 +7,19 @@ use quorate_manifest::manifest::{PackageArchive, PackageRepository, PinnedArchiv
 
 const UNPACK: (&str, bool) = ("unpack the packages", false);
 
+/// A directory of packages with one file.
+fn directory_with(file: &str) -> (tempfile::TempDir, Option<Packages>) {
+    let dir = tempfile::TempDir::new().unwrap();
+    let file = dir.path().join(file);
+    std::fs::create_dir(file.parent().unwrap()).unwrap();
+    std::fs::write(file, "x").unwrap();
+    let path = dir.path().to_str().unwrap().to_owned();
+    (dir, Some(Packages::Directory(path)))
+}
+
 #[tokio::test]
 async fn call_uploads_kubernetes_packages_on_request() {
-    let dir = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(dir.path().join("bin")).unwrap();
-    std::fs::write(dir.path().join("bin/kubeadm"), "x").unwrap();
-    let path = dir.path().to_str().unwrap().to_owned();
+    let (_dir, packages) = directory_with("bin/kubeadm");
     let outputs = [
         "wants packages\n",
         "wants offset 0",
@@ -21,7 +28,7 @@ async fn call_uploads_kubernetes_packages_on_request() {
         "",
         "",
     ];
-    let packages = Some(Packages::Directory(path));
+
     let (hosts, jobs) = hosts_with(&outputs, None, true, packages);
     let spec = kubernetes("v1.35.2");
     let create = call(Verb::Create, Some(spec.clone()), Kind::Host, &[]);
@@ -65,27 +72,12 @@ async fn call_uploads_kubernetes_packages_on_request() {
 
 #[tokio::test]
 async fn call_uploads_distribution_packages_on_request() {
-    let dir = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(dir.path().join("debs")).unwrap();
-    std::fs::write(dir.path().join("debs/haproxy.deb"), "x").unwrap();
-    let path = dir.path().to_str().unwrap().to_owned();
+    let (_dir, packages) = directory_with("debs/haproxy.deb");
     let request = "wants packages of its distribution\n";
-    let packages = Some(Packages::Directory(path));
-    let (hosts, jobs) = hosts_with(
-        &[
-            request,
-            "received 0",
-            "",
-            "",
-            request,
-            "received 0",
-            "",
-            request,
-        ],
-        None,
-        true,
-        packages,
-    );
+    let installed = [request, "received 0", "", ""];
+    let requested_again = [request, "received 0", "", request];
+    let outputs = [installed, requested_again].concat();
+    let (hosts, jobs) = hosts_with(&outputs, None, true, packages);
     let balancer = ResourceSpec::LoadBalancer {
         forwards: Vec::new(),
     };
@@ -117,12 +109,9 @@ async fn call_uploads_distribution_packages_on_request() {
 
 #[tokio::test]
 async fn call_fails_when_uploaded_packages_are_requested_again() {
-    let dir = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(dir.path().join("bin")).unwrap();
-    std::fs::write(dir.path().join("bin/kubeadm"), "x").unwrap();
-    let path = dir.path().to_str().unwrap().to_owned();
+    let (_dir, packages) = directory_with("bin/kubeadm");
     let outputs = ["wants packages\n", "received 0", "", "wants packages\n"];
-    let (hosts, _) = hosts_with(&outputs, None, true, Some(Packages::Directory(path)));
+    let (hosts, _) = hosts_with(&outputs, None, true, packages);
     let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
     let error = hosts.call(&create).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
@@ -146,29 +135,17 @@ async fn call_sends_the_package_source() {
         }))
     };
     let mirror = repository(Some("https://example.com/k/"), None);
+    let other_key = repository(None, Some("ab12"));
+    let binaries = Some(Packages::Binaries(Default::default()));
+    let preinstalled = Some(Packages::Preinstalled(path.clone()));
     for (packages, source, from, sum) in [
         (None, "repository", project, key),
         (mirror, "repository", "https://example.com/k", key),
-        (
-            repository(None, Some("ab12")),
-            "repository",
-            project,
-            "AB12",
-        ),
-        (
-            Some(Packages::Binaries(Default::default())),
-            "binaries",
-            "https://dl.k8s.io",
-            "",
-        ),
+        (other_key, "repository", project, "AB12"),
+        (binaries, "binaries", "https://dl.k8s.io", ""),
         (Some(Packages::Archive(unpinned)), "archive", &*url, ""),
         (Some(Packages::Archive(pinned)), "archive", &*url, "ab12"),
-        (
-            Some(Packages::Preinstalled(path.clone())),
-            "preinstalled",
-            &*path,
-            "",
-        ),
+        (preinstalled, "preinstalled", &*path, ""),
     ] {
         let uses_binaries = packages.is_none() || source == "binaries";
         let (hosts, jobs) = hosts_with(&[""], None, true, packages);
@@ -185,14 +162,11 @@ async fn call_sends_the_package_source() {
 
 #[tokio::test]
 async fn call_sends_workers_no_control_plane_images() {
-    let dir = tempfile::TempDir::new().unwrap();
+    let (dir, packages) = directory_with("images/pause.tar");
     let images = dir.path().join("images");
-    std::fs::create_dir(&images).unwrap();
-    std::fs::write(images.join("pause.tar"), "x").unwrap();
     archive(&images.join("etcd.tar"), Some(r#"["etcd:3.5.15-0"]"#));
     let digest = async |control_plane| {
-        let path = dir.path().to_str().unwrap().to_owned();
-        let (hosts, jobs) = hosts_with(&[""], None, true, Some(Packages::Directory(path)));
+        let (hosts, jobs) = hosts_with(&[""], None, true, packages.clone());
         let mut spec = kubernetes("1.35.2");
         if let ResourceSpec::Host {
             is_control_plane, ..

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 pub(super) struct ScriptedRunner {
-    pub(super) outputs: Mutex<VecDeque<Result<String, ApiError>>>,
+    outputs: Mutex<VecDeque<Result<String, ApiError>>>,
     jobs: Arc<Mutex<Vec<RecordedJob>>>,
 }
 
@@ -24,6 +24,13 @@ pub(super) struct RecordedJob {
     arguments: Vec<(&'static str, String)>,
     pub(super) has_input: bool,
     pub(super) mutates: bool,
+}
+
+impl ScriptedRunner {
+    /// Makes the job after the prepared ones fail.
+    pub(super) fn push_error(&self, error: ApiError) {
+        self.outputs.lock().unwrap().push_back(Err(error));
+    }
 }
 
 impl JobRunner for ScriptedRunner {

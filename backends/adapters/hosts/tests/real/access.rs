@@ -1,7 +1,7 @@
 //! The packet filter of a machine and the keys that may log in, on machines in network namespaces.
 
 use super::lab::{self, program};
-use super::net::{TestMachine, TestNetwork, machine_call};
+use super::net::{TestMachine, TestNetwork, machine_call, probe};
 use quorate_hosts::{MachineAdapter, SshTimeouts};
 use quorate_manifest::manifest::Protocol;
 use quorate_model::call::{CallResult, ErrorClass, MachineReport, Reply, Verb};
@@ -33,8 +33,7 @@ impl AccessLab {
         let net = TestNetwork::start(2)?;
         let hosts = adapter(&net, lab::long_timeouts());
         let lab = Self { hosts, net };
-        let host = lab::host_without_kubernetes();
-        assert_eq!(lab.create(host).await, Ok(Reply::Done));
+        assert_eq!(lab.create(lab::host()).await, Ok(Reply::Done));
         Some(lab)
     }
 
@@ -66,10 +65,7 @@ impl AccessLab {
     }
 
     async fn report(&self) -> MachineReport {
-        match self.call(Verb::Probe, Kind::Host, None).await {
-            Ok(Reply::Machine(report)) => report,
-            other => panic!("{other:?}"),
-        }
+        probe(&self.hosts, self.machine()).await
     }
 
     /// Whether the mesh peer is unchanged since it was installed.
@@ -245,8 +241,7 @@ async fn machine_rolls_back_a_filter_that_locks_quorate_out() {
     timeouts.connect = Duration::from_secs(10);
     lab.hosts = adapter(&lab.net, timeouts);
     let error = lab.apply_access(access("192.0.2.0/24")).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Invalid, "{error}");
-    assert!(error.detail.contains("spec.firewall.ssh"), "{error}");
+    lab::assert_error(&error, ErrorClass::Invalid, "spec.firewall.ssh");
     assert_eq!(lab.open_ports(&[22]), [0; 0]);
     lab.machine().end_sleep(timeouts.trial);
     let old = "nft list table inet quorate | grep -q 10.0.0.0";

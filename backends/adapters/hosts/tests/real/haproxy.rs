@@ -5,12 +5,11 @@ mod clients;
 mod dead_servers;
 mod haproxy_lab;
 
-use clients::{connect, get, load, open_to_each};
+use clients::{connect, get, load, open_to_each, request};
 use haproxy_lab::{HaproxyLab, PLAIN, PROXIED, STICKY, balancer};
-use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_testing::wait_until;
-use std::io::{Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -46,10 +45,8 @@ async fn load_balancer_reload_loses_no_requests() {
 
     // A second server is added and removed under load. No request fails.
     let mut open_stream = connect(address, PLAIN).expect("a connection");
-    let (stop, count) = (
-        Arc::new(AtomicBool::new(false)),
-        Arc::new(AtomicU32::new(0)),
-    );
+    let stop = Arc::new(AtomicBool::new(false));
+    let count = Arc::new(AtomicU32::new(0));
     let loads: Vec<_> = (0..4)
         .map(|_| {
             let (stop, count) = (Arc::clone(&stop), Arc::clone(&count));
@@ -69,11 +66,7 @@ async fn load_balancer_reload_loses_no_requests() {
         let failed = load.await.expect("it does not panic");
         assert_eq!(failed, Vec::<String>::new());
     }
-    open_stream
-        .write_all(b"GET / HTTP/1.0\r\n\r\n")
-        .expect("it is open");
-    let mut text = String::new();
-    open_stream.read_to_string(&mut text).expect("it is open");
+    let text = request(&mut open_stream).expect("it is open");
     assert!(text.ends_with("n2"), "{text}");
     drop(open_stream);
 
@@ -126,11 +119,7 @@ async fn load_balancer_update_waits_for_open_connections() {
     assert!(took >= Duration::from_secs(3), "it did not wait: {took:?}");
     // The update waits for only 3 s, so the connections are still open.
     for stream in &mut open_streams {
-        stream
-            .write_all(b"GET / HTTP/1.0\r\n\r\n")
-            .expect("it is open");
-        let mut text = String::new();
-        stream.read_to_string(&mut text).expect("it is open");
+        let text = request(stream).expect("it is open");
         assert!(text.contains(" 200 "), "{text}");
     }
 }
@@ -180,15 +169,9 @@ async fn load_balancer_repairs_edits_reports_taken_ports_and_is_removed() {
     assert_eq!(get(address, PLAIN).as_deref(), Ok("n2"));
     front.shell("kill $(cat /run/other.pid); rm /run/other.*");
 
-    let gone = world
-        .call(Verb::Delete, front, Kind::LoadBalancer, None)
-        .await;
-    assert_eq!(gone, Ok(Reply::Done));
+    world.delete(front, Kind::LoadBalancer).await;
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, None);
     assert!(get(address, PLAIN).is_err());
-    let gone = world
-        .call(Verb::Delete, front, Kind::LoadBalancer, None)
-        .await;
-    assert_eq!(gone, Ok(Reply::Done));
+    world.delete(front, Kind::LoadBalancer).await;
     assert_eq!(front.shell("ls -A /etc /opt /var/lib /run | sort"), before);
 }

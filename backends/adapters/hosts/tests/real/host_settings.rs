@@ -26,15 +26,8 @@ async fn deny(net: &TestNetwork, rule: &str, trial: Duration) -> CallResult {
         manifest,
         compares_local_files: true,
     });
-    hosts
-        .call(&machine_call(
-            Verb::Update,
-            &net.nodes[0],
-            Kind::Host,
-            Some(spec),
-            &[],
-        ))
-        .await
+    let update = machine_call(Verb::Update, &net.nodes[0], Kind::Host, Some(spec), &[]);
+    hosts.call(&update).await
 }
 
 #[tokio::test]

@@ -99,11 +99,8 @@ async fn jobs_continue_through_another_jump_node_if_one_freezes() {
     // Only the jump node's own keepalives and the head start can end the waits before a minute has passed.
     let started = Instant::now();
     run(&hosts, &machine()).await.unwrap();
-    assert!(
-        started.elapsed() < long_timeouts().connect,
-        "{:?}",
-        started.elapsed()
-    );
+    let elapsed = started.elapsed();
+    assert!(elapsed < long_timeouts().connect, "{elapsed:?}");
     assert!(!second.sessions().is_empty());
 }
 
@@ -143,8 +140,7 @@ async fn stranger_at_the_private_address_is_never_trusted() {
     assert_eq!(pins.get(&machine()), None);
     pins.put(&machine(), &target.host_key).unwrap();
     let error = run(&hosts, &machine()).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Retryable, "{error}");
-    assert!(error.detail.contains("another host key"), "{error}");
+    lab::assert_error(&error, ErrorClass::Retryable, "another host key");
 
     let (hosts, pins) = adapter(&target, &[], &target);
     pins.put(&machine(), &target.host_key).unwrap();
@@ -160,14 +156,12 @@ async fn each_hop_has_to_present_its_own_pinned_key() {
     let (hosts, pins) = adapter(&target, &[&jump], &stranger);
     pins.put(&jump_node(0), &stranger.host_key).unwrap();
     let error = run(&hosts, &machine()).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Retryable, "{error}");
-    assert!(error.detail.contains("--host-key shop/lb/0"), "{error}");
+    lab::assert_error(&error, ErrorClass::Retryable, "--host-key shop/lb/0");
 
     pins.put(&jump_node(0), &jump.host_key).unwrap();
     pins.put(&machine(), &jump.host_key).unwrap();
     let error = run(&hosts, &machine()).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Auth, "{error}");
-    assert!(error.detail.contains("--host-key shop/w/1"), "{error}");
+    lab::assert_error(&error, ErrorClass::Auth, "--host-key shop/w/1");
 }
 
 #[tokio::test]
@@ -182,8 +176,7 @@ async fn jump_node_that_forbids_forwarding_is_named_and_skipped() {
     std::fs::write(&keys, format!("no-port-forwarding {key}")).unwrap();
     let (hosts, _) = adapter(&target, &[&strict], &stranger);
     let error = run(&hosts, &machine()).await.unwrap_err();
-    assert_eq!(error.class, ErrorClass::Retryable, "{error}");
-    assert!(error.detail.contains("AllowTcpForwarding"), "{error}");
+    lab::assert_error(&error, ErrorClass::Retryable, "AllowTcpForwarding");
     let (hosts, _) = adapter(&target, &[&strict, &other], &stranger);
     run(&hosts, &machine()).await.unwrap();
 }
@@ -200,13 +193,8 @@ fn other_programs_log_in_through_the_jump_node_that_works() {
     let login = hosts.login(&machine()).unwrap();
     let output = Command::new("ssh")
         .args(login.options.iter().map(|it| format!("-o{it}")))
-        .args([
-            "-oBatchMode=yes",
-            "-lroot",
-            "-p",
-            &target.port.to_string(),
-            "-i",
-        ])
+        .args(["-oBatchMode=yes", "-lroot"])
+        .args(["-p", &target.port.to_string(), "-i"])
         .arg(target.dir.path().join("user"))
         .args([login.destination.address.as_str(), "true"])
         .output()

@@ -5,6 +5,7 @@ use quorate_hosts::{
     HostKeyStore, MachineSettings, MemoryHostKeys, SshDestination, SshDestinations, SshIdentity,
     SshTimeouts,
 };
+use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{ResourceId, ResourceSpec};
 use quorate_testing::{Loopback, wait_until};
 use std::fs;
@@ -35,6 +36,18 @@ pub(crate) fn must(program: &str, arguments: &[&str]) -> String {
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success(), "{program} {arguments:?}: {stderr}");
     String::from_utf8(output.stdout).expect("text")
+}
+
+/// Runs a program that is allowed to fail, as during a cleanup.
+pub(crate) fn attempt(program: &str, arguments: &[&str]) {
+    drop(Command::new(program).args(arguments).status());
+}
+
+/// Asserts that an error has this class, and that its message contains `part`.
+#[track_caller]
+pub(crate) fn assert_error(error: &ApiError, class: ErrorClass, part: &str) {
+    assert_eq!(error.class, class, "{error}");
+    assert!(error.detail.contains(part), "{error}");
 }
 
 /// Creates an ed25519 key pair in a file, and returns the public key.
@@ -172,6 +185,13 @@ impl TestSshd {
         text.lines().filter_map(|line| line.parse().ok()).collect()
     }
 
+    /// Sends a signal, such as `-STOP`, to the session processes.
+    pub(crate) fn signal_sessions(&self, signal: &str) {
+        for pid in self.sessions() {
+            must("kill", &[signal, &pid.to_string()]);
+        }
+    }
+
     /// The listening process.
     pub(crate) fn pid(&self) -> u32 {
         self.process.id()
@@ -184,11 +204,7 @@ impl TestSshd {
         }
         self.stopped = true;
         for session in self.sessions() {
-            drop(
-                Command::new("kill")
-                    .args(["-9", &session.to_string()])
-                    .status(),
-            );
+            attempt("kill", &["-9", &session.to_string()]);
         }
         drop(self.process.kill());
         drop(self.process.wait());
@@ -235,7 +251,8 @@ pub(crate) fn settings(
     (settings, pins)
 }
 
-pub(crate) fn host_without_kubernetes() -> ResourceSpec {
+/// A host without Kubernetes.
+pub(crate) fn host() -> ResourceSpec {
     ResourceSpec::Host {
         kubernetes: String::new(),
         is_control_plane: false,

@@ -5,8 +5,9 @@ mod mesh_lab;
 mod refusals;
 mod rotation;
 
+use super::lab::host;
 use super::net::{TestMachine, machine_call};
-use mesh_lab::{LINKS, MeshLab, fingerprints, host, peer};
+use mesh_lab::{LINKS, MeshLab, fingerprints, peer};
 use quorate_model::call::{MachineReport, Reply, Verb};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::Kind;
@@ -31,7 +32,7 @@ async fn mesh_machines_join_are_repaired_and_leave() {
     world.link(b, &two).await;
     assert!(a.pings(b) && b.pings(a), "{}", a.shell("wg show quorate0"));
     let view = world.probe(a).await;
-    assert_eq!(view.installed, fingerprints(&a.machine(), a, &two));
+    assert_eq!(view.installed, fingerprints(a, &two));
     assert_eq!(view.mesh_key, Some(peer_a.key));
     assert_eq!(a.shell("cat /proc/sys/net/ipv4/ip_forward"), "1");
     assert_eq!(a.shell("cat /sys/class/net/quorate0/mtu"), "1380");
@@ -124,72 +125,38 @@ async fn check_link_health(world: &MeshLab, peers: &[MeshPeer]) {
 
 /// Checks that manual changes are detected, and that an update repairs them.
 async fn check_repairs(world: &MeshLab, node: &TestMachine, peers: &[MeshPeer]) {
-    let expected = fingerprints(&node.machine(), node, peers);
+    let expected = fingerprints(node, peers);
     assert_eq!(world.probe(node).await.installed, expected);
     let other = peers[1].key;
-    let cases = [
-        (Kind::Links, format!("wg set quorate0 peer {other} remove")),
-        (
-            Kind::Links,
-            format!("wg set quorate0 peer {other} allowed-ips 10.88.0.77/32"),
-        ),
-        (
-            Kind::Links,
-            format!("wg set quorate0 peer {other} persistent-keepalive 3"),
-        ),
-        (
-            Kind::Links,
-            format!("wg genpsk | wg set quorate0 peer {other} preshared-key /dev/stdin"),
-        ),
-        (
-            Kind::Links,
-            "wg set quorate0 peer $(wg genkey | wg pubkey)".to_owned(),
-        ),
-        (
-            Kind::Links,
-            "ip route del 10.88.0.2 dev quorate0".to_owned(),
-        ),
-        (
-            Kind::Links,
-            "sed -i s/10.88.0.2/10.88.0.9/ /var/lib/quorate/mesh/links".to_owned(),
-        ),
-        (Kind::Peer, "ip link set quorate0 mtu 1280".to_owned()),
-        (
-            Kind::Peer,
-            "ip address add 10.9.9.9/32 dev quorate0".to_owned(),
-        ),
-        (Kind::Peer, "wg set quorate0 listen-port 4711".to_owned()),
-        (
-            Kind::Peer,
-            "wg genkey | wg set quorate0 private-key /dev/stdin".to_owned(),
-        ),
-        (
-            Kind::Host,
-            "echo 0 >/proc/sys/net/ipv4/ip_forward".to_owned(),
-        ),
-    ];
-    for (kind, script) in cases {
+    let links = [
+        &*format!("wg set quorate0 peer {other} remove"),
+        &format!("wg set quorate0 peer {other} allowed-ips 10.88.0.77/32"),
+        &format!("wg set quorate0 peer {other} persistent-keepalive 3"),
+        &format!("wg genpsk | wg set quorate0 peer {other} preshared-key /dev/stdin"),
+        "wg set quorate0 peer $(wg genkey | wg pubkey)",
+        "ip route del 10.88.0.2 dev quorate0",
+        "sed -i s/10.88.0.2/10.88.0.9/ /var/lib/quorate/mesh/links",
+    ]
+    .map(|script| (LINKS, script.to_owned()));
+    let interface = [
+        "ip link set quorate0 mtu 1280",
+        "ip address add 10.9.9.9/32 dev quorate0",
+        "wg set quorate0 listen-port 4711",
+        "wg genkey | wg set quorate0 private-key /dev/stdin",
+    ]
+    .map(|script| (peer(node), script.to_owned()));
+    let forwarding = (host(), "echo 0 >/proc/sys/net/ipv4/ip_forward".to_owned());
+    for (spec, script) in links.into_iter().chain(interface).chain([forwarding]) {
+        let kind = spec.kind();
         node.shell(&script);
         let view = world.probe(node).await;
         for (seen, fingerprint) in view.installed {
             assert_eq!(fingerprint == 0, seen == kind, "{seen} after `{script}`");
         }
-        let spec = match kind {
-            Kind::Links => LINKS,
-            Kind::Peer => peer(node),
-            _ => host(),
-        };
         let call = machine_call(Verb::Update, node, kind, Some(spec), peers);
-        world
-            .hosts
-            .call(&call)
-            .await
-            .unwrap_or_else(|error| panic!("{script}: {error}"));
-        assert_eq!(
-            world.probe(node).await.installed,
-            expected,
-            "after `{script}`"
-        );
+        world.hosts.call(&call).await.expect(&script);
+        let repaired = world.probe(node).await.installed;
+        assert_eq!(repaired, expected, "after `{script}`");
     }
     check_agent_restart(world, node, &expected).await;
 }
@@ -234,10 +201,7 @@ async fn pod_routes_are_set_and_removed() {
         }
         assert_eq!(a.shell(routes), "10.244.2.0/24\n10.88.0.2");
         assert!(a.succeeds(ping), "pods do not reach each other");
-        assert_eq!(
-            world.probe(a).await.installed,
-            fingerprints(&a.machine(), a, &peers)
-        );
+        assert_eq!(world.probe(a).await.installed, fingerprints(a, &peers));
         // A deleted route is detected, and the next iteration restores it.
         a.shell("ip route delete 10.244.2.0/24 dev quorate0");
         assert_eq!(world.probe(a).await.installed[2], (Kind::Links, 0));

@@ -1,9 +1,9 @@
 //! Machines for tests: network namespaces on one bridge, each with its own sshd, interface and directories. Everything
 //! is removed at the end of the test.
 
-use super::lab::{TestSshd, must, program};
-use quorate_hosts::SshDestination;
-use quorate_model::call::{AdapterId, Call, IdempotencyKey, Verb};
+use super::lab::{TestSshd, attempt, must, program};
+use quorate_hosts::{JobRunner, MachineAdapter, SshDestination};
+use quorate_model::call::{AdapterId, Call, IdempotencyKey, MachineReport, Reply, Verb};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_testing::wait_until;
@@ -52,6 +52,11 @@ const PREPARE_MOUNTS: &str = "\
 
 const SUBNET_COUNT: u32 = 20 * 250;
 
+/// Runs `ip` with arguments that are separated by spaces.
+fn ip(arguments: &str) {
+    must("ip", &arguments.split(' ').collect::<Vec<_>>());
+}
+
 fn bridge_of(subnet: u32) -> String {
     format!("qh{subnet}b")
 }
@@ -91,17 +96,10 @@ impl TestNetwork {
         };
         let (bridge, prefix) = (bridge_of(number), format!("qhosts-{number}-"));
         let [upper, subnet] = [(number / 250) as u8 + 220, (number % 250) as u8];
-        must(
-            "ip",
-            &[
-                "address",
-                "add",
-                &format!("10.{upper}.{subnet}.254/24"),
-                "dev",
-                &bridge,
-            ],
-        );
-        must("ip", &["link", "set", &bridge, "up"]);
+        ip(&format!(
+            "address add 10.{upper}.{subnet}.254/24 dev {bridge}"
+        ));
+        ip(&format!("link set {bridge} up"));
         let dir = tempfile::Builder::new()
             .prefix("qhosts-net-")
             .tempdir()
@@ -122,31 +120,17 @@ impl TestNetwork {
 
     fn node(&self, number: u8, public: Ipv4Addr) -> Option<TestMachine> {
         let namespace = format!("{}{number}", self.prefix);
-        let (host_veth, guest_veth) = (format!("{}{number}", self.bridge), "eth0");
-        must("ip", &["netns", "add", &namespace]);
-        let veth = [
-            "link", "add", &host_veth, "type", "veth", "peer", "name", guest_veth, "netns",
-            &namespace,
-        ];
-        must("ip", &veth);
-        must(
-            "ip",
-            &["link", "set", &host_veth, "master", &self.bridge, "up"],
-        );
-        must(
-            "ip",
-            &[
-                "-n",
-                &namespace,
-                "address",
-                "add",
-                &format!("{public}/24"),
-                "dev",
-                guest_veth,
-            ],
-        );
-        must("ip", &["-n", &namespace, "link", "set", guest_veth, "up"]);
-        must("ip", &["-n", &namespace, "link", "set", "lo", "up"]);
+        let veth = format!("{}{number}", self.bridge);
+        for command in [
+            format!("netns add {namespace}"),
+            format!("link add {veth} type veth peer name eth0 netns {namespace}"),
+            format!("link set {veth} master {} up", self.bridge),
+            format!("-n {namespace} address add {public}/24 dev eth0"),
+            format!("-n {namespace} link set eth0 up"),
+            format!("-n {namespace} link set lo up"),
+        ] {
+            ip(&command);
+        }
         let own = self.dir.path().join(number.to_string());
         fs::create_dir(&own).expect("a folder");
         let own = own.to_str().expect("text");
@@ -272,26 +256,26 @@ impl Drop for TestNetwork {
                 .output();
             let pids = pids.map(|output| output.stdout).unwrap_or_default();
             for pid in String::from_utf8_lossy(&pids).split_whitespace() {
-                drop(Command::new("kill").args(["-9", pid]).status());
+                attempt("kill", &["-9", pid]);
             }
             // The namespace may exist until its last TCP connection has timed out.
             let host_veth = format!("{}{}", self.bridge, node.number);
-            drop(
-                Command::new("ip")
-                    .args(["link", "delete", &host_veth])
-                    .status(),
-            );
-            drop(
-                Command::new("ip")
-                    .args(["netns", "delete", &node.namespace])
-                    .status(),
-            );
+            attempt("ip", &["link", "delete", &host_veth]);
+            attempt("ip", &["netns", "delete", &node.namespace]);
         }
-        drop(
-            Command::new("ip")
-                .args(["link", "delete", &self.bridge])
-                .status(),
-        );
+        attempt("ip", &["link", "delete", &self.bridge]);
+    }
+}
+
+/// Observes a machine.
+pub(crate) async fn probe(
+    hosts: &MachineAdapter<impl JobRunner>,
+    node: &TestMachine,
+) -> MachineReport {
+    let call = machine_call(Verb::Probe, node, Kind::Host, None, &[]);
+    match hosts.call(&call).await {
+        Ok(Reply::Machine(report)) => report,
+        other => panic!("{other:?}"),
     }
 }
 

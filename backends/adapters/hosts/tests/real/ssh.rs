@@ -18,22 +18,11 @@ fn machine() -> ResourceId {
 }
 
 fn script(part: &'static str) -> MachineJob<'static> {
-    MachineJob {
-        title: "try it",
-        parts: vec![part],
-        arguments: Vec::new(),
-        input: None,
-        limit: Duration::from_secs(60),
-        mutates: true,
-    }
+    MachineJob::changing("try it", &[part], Duration::from_secs(60))
 }
 
 fn ssh(pins: &Arc<MemoryHostKeys>) -> SshRunner {
-    SshRunner::new(
-        Arc::clone(pins) as Arc<dyn HostKeyStore>,
-        long_timeouts(),
-        8,
-    )
+    SshRunner::new(pins.clone(), long_timeouts(), 8)
 }
 
 async fn run(
@@ -42,6 +31,11 @@ async fn run(
     job: MachineJob<'_>,
 ) -> Result<JobOutput, ApiError> {
     ssh.run(&machine(), destination, &job).await
+}
+
+/// Runs a job that does nothing.
+async fn log_in(ssh: &SshRunner, destination: &SshDestination) -> Result<JobOutput, ApiError> {
+    run(ssh, destination, script("true")).await
 }
 
 /// Creates a file, and runs until the test removes it.
@@ -64,19 +58,14 @@ async fn first_host_key_is_pinned_and_another_refused() {
     let pins = Arc::new(MemoryHostKeys::default());
     let output = run(&ssh(&pins), &first.destination(), script("echo hello")).await;
     assert_eq!(output.unwrap().stdout, "hello\n");
-    assert_eq!(
-        pins.get(&machine()).as_deref(),
-        Some(first.host_key.as_str())
-    );
+    assert_eq!(pins.get(&machine()), Some(first.host_key.clone()));
     // The same machine again, with its pinned key.
-    run(&ssh(&pins), &first.destination(), script("true"))
-        .await
-        .unwrap();
+    log_in(&ssh(&pins), &first.destination()).await.unwrap();
 
     let Some(second) = TestSshd::start() else {
         return;
     };
-    let error = run(&ssh(&pins), &second.destination(), script("true"))
+    let error = log_in(&ssh(&pins), &second.destination())
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Auth);
@@ -91,10 +80,7 @@ async fn first_host_key_is_pinned_and_another_refused() {
     ] {
         assert!(error.detail.contains(part), "{part} in {error}");
     }
-    assert_eq!(
-        pins.get(&machine()).as_deref(),
-        Some(first.host_key.as_str())
-    );
+    assert_eq!(pins.get(&machine()), Some(first.host_key.clone()));
 }
 
 #[tokio::test]
@@ -112,7 +98,7 @@ async fn delivered_host_key_admits_only_its_machine() {
     ] {
         let pins = Arc::new(MemoryHostKeys::default());
         pins.put(&machine(), &pin).unwrap();
-        let outcome = run(&ssh(&pins), &sshd.destination(), script("true")).await;
+        let outcome = log_in(&ssh(&pins), &sshd.destination()).await;
         assert_eq!(outcome.err().map(|error| error.class), class, "{pin}");
     }
 }
@@ -148,7 +134,7 @@ async fn first_connection_accepts_only_known_host_keys() {
         let keys = Arc::new(KnownKeys(MemoryHostKeys::default(), known.clone()));
         let store = Arc::clone(&keys) as Arc<dyn HostKeyStore>;
         let ssh = SshRunner::new(store, long_timeouts(), 8);
-        let outcome = run(&ssh, &sshd.destination(), script("true")).await;
+        let outcome = log_in(&ssh, &sshd.destination()).await;
         let class = outcome.err().map(|error| error.class);
         let refused = expected.is_none().then_some(ErrorClass::Auth);
         assert_eq!(class, refused, "{known:?}");
@@ -169,7 +155,7 @@ async fn text_identity_logs_in_and_leaves_no_key_file() {
         ..sshd.destination()
     };
     let ssh = ssh(&Arc::default());
-    run(&ssh, &destination, script("true")).await.unwrap();
+    log_in(&ssh, &destination).await.unwrap();
     // While the connection is open, no temporary file has the key.
     let ours = fs::read_dir(std::env::temp_dir()).unwrap().flatten();
     let ours = ours.filter(|e| e.file_name().to_string_lossy().starts_with("quorate-ssh-"));
@@ -217,14 +203,9 @@ async fn wrong_or_missing_identity_is_an_auth_error() {
             ..sshd.destination()
         };
         let pins = Arc::default();
-        let error = run(&ssh(&pins), &destination, script("true"))
-            .await
-            .unwrap_err();
-        assert_eq!(error.class, ErrorClass::Auth, "{error}");
-        assert!(error.detail.contains(part), "{error}");
-        run(&ssh(&pins), &sshd.destination(), script("true"))
-            .await
-            .unwrap();
+        let error = log_in(&ssh(&pins), &destination).await.unwrap_err();
+        lab::assert_error(&error, ErrorClass::Auth, part);
+        log_in(&ssh(&pins), &sshd.destination()).await.unwrap();
     }
 }
 
@@ -235,11 +216,10 @@ async fn refused_connection_is_retryable() {
         return;
     };
     sshd.stop();
-    let error = run(&ssh(&Arc::default()), &sshd.destination(), script("true"))
+    let error = log_in(&ssh(&Arc::default()), &sshd.destination())
         .await
         .unwrap_err();
-    assert_eq!(error.class, ErrorClass::Retryable);
-    assert!(error.detail.contains("Connection refused"), "{error}");
+    lab::assert_error(&error, ErrorClass::Retryable, "Connection refused");
 }
 
 #[tokio::test]
@@ -258,13 +238,10 @@ async fn unresponsive_server_times_out() {
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), timeouts, 1);
     let started = Instant::now();
-    let error = run(&ssh, &destination, script("true")).await.unwrap_err();
+    let error = log_in(&ssh, &destination).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable, "{error}");
-    assert!(
-        started.elapsed() < long_timeouts().connect,
-        "{:?}",
-        started.elapsed()
-    );
+    let elapsed = started.elapsed();
+    assert!(elapsed < long_timeouts().connect, "{elapsed:?}");
 }
 
 #[tokio::test]
@@ -296,9 +273,7 @@ async fn hanging_job_is_killed_on_the_machine() {
         "{pid} is still running"
     );
     // The connection still works.
-    run(&ssh, &sshd.destination(), script("true"))
-        .await
-        .unwrap();
+    log_in(&ssh, &sshd.destination()).await.unwrap();
     assert_eq!(sshd.sessions().len(), 1);
 }
 
@@ -317,25 +292,17 @@ async fn broken_connection_leaves_a_change_unknown() {
         let destination = sshd.destination();
         let breaks = async {
             wait_for_file(&marker).await;
-            for pid in sshd.sessions() {
-                lab::must("kill", &["-9", &pid.to_string()]);
-            }
+            sshd.signal_sessions("-9");
         };
         let (outcome, ()) = tokio::join!(run(&ssh, &destination, job), breaks);
         let error = outcome.unwrap_err();
         assert_eq!(error.class, class, "{error}");
     }
     // Between two jobs a new connection is opened.
-    run(&ssh, &sshd.destination(), script("true"))
-        .await
-        .unwrap();
-    for pid in sshd.sessions() {
-        lab::must("kill", &["-9", &pid.to_string()]);
-    }
+    log_in(&ssh, &sshd.destination()).await.unwrap();
+    sshd.signal_sessions("-9");
     sshd.await_no_clients();
-    run(&ssh, &sshd.destination(), script("true"))
-        .await
-        .unwrap();
+    log_in(&ssh, &sshd.destination()).await.unwrap();
 }
 
 #[tokio::test]
@@ -349,16 +316,12 @@ async fn frozen_machine_is_detected_by_keepalives() {
         ..long_timeouts()
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), timeouts, 8);
-    let freeze = || {
-        for pid in sshd.sessions() {
-            lab::must("kill", &["-STOP", &pid.to_string()]);
-        }
-    };
+    let freeze = || sshd.signal_sessions("-STOP");
     let destination = sshd.destination();
     // Frozen between two jobs: the next job has not started, and runs over a new connection.
-    run(&ssh, &destination, script("true")).await.unwrap();
+    log_in(&ssh, &destination).await.unwrap();
     freeze();
-    run(&ssh, &destination, script("true")).await.unwrap();
+    log_in(&ssh, &destination).await.unwrap();
     // Frozen during a change: its result is unknown.
     let marker = sshd.dir.path().join("begun");
     let freezes = async {
@@ -384,12 +347,8 @@ async fn full_disk_is_a_quota_error() {
     fs::create_dir(&disk).unwrap();
     let at = disk.to_str().unwrap().to_owned();
     let mount = ["-t", "tmpfs", "-o", "size=1m", "qhosts", &at];
-    if !std::process::Command::new("mount")
-        .args(mount)
-        .status()
-        .unwrap()
-        .success()
-    {
+    let mounted = std::process::Command::new("mount").args(mount).status();
+    if !mounted.unwrap().success() {
         quorate_testing::skip("tmpfs cannot be mounted here (run as root with CAP_SYS_ADMIN)");
         return;
     }
@@ -461,12 +420,8 @@ async fn idle_connection_closes_itself() {
         ..long_timeouts()
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), idle, 2);
-    run(&ssh, &sshd.destination(), script("true"))
-        .await
-        .unwrap();
+    log_in(&ssh, &sshd.destination()).await.unwrap();
     assert_eq!(sshd.sessions().len(), 1);
     wait_until("the idle connection closes", || sshd.sessions().is_empty());
-    run(&ssh, &sshd.destination(), script("true"))
-        .await
-        .unwrap();
+    log_in(&ssh, &sshd.destination()).await.unwrap();
 }

@@ -24,10 +24,8 @@ fn assert_first_settings(machine: &MachineDirectory) {
         machine.read("etc/sysctl.d/zz-quorate-pool.conf").unwrap(),
         "vm.a = 1\n"
     );
-    assert_eq!(
-        machine.read("etc/second").or(machine.read("etc/breaks")),
-        None
-    );
+    assert_eq!(machine.read("etc/second"), None);
+    assert_eq!(machine.read("etc/breaks"), None);
 }
 
 /// Starts a trial, and returns its ID.
@@ -38,18 +36,10 @@ fn start_trial(machine: &MachineDirectory, source: &HostSettingsSource) -> Strin
 }
 
 fn run_rollback_script(machine: &MachineDirectory, argument: &str) {
-    let script = machine
-        .0
-        .path()
-        .join("var/lib/quorate/host-settings-rollback.sh");
-    assert!(
-        Command::new("sh")
-            .arg(script)
-            .arg(argument)
-            .status()
-            .unwrap()
-            .success()
-    );
+    let script = "var/lib/quorate/host-settings-rollback.sh";
+    let mut shell = Command::new("sh");
+    shell.arg(machine.0.path().join(script)).arg(argument);
+    assert!(shell.status().unwrap().success());
 }
 
 #[test]
@@ -99,11 +89,8 @@ fn a_reboot_or_a_failure_ends_the_trial() {
     run_rollback_script(&machine, "");
     assert_first_settings(&machine);
 
-    assert!(
-        machine
-            .apply(&source_for_pool(json!({"sysctls": {"vm.typo": 1}})))
-            .is_err()
-    );
+    let misspelled = source_for_pool(json!({"sysctls": {"vm.typo": 1}}));
+    assert!(machine.apply(&misspelled).is_err());
     assert_first_settings(&machine);
 }
 

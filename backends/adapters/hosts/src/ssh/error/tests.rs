@@ -14,81 +14,51 @@ fn destination() -> SshDestination {
     }
 }
 
-fn job(mutates: bool) -> MachineJob<'static> {
-    MachineJob {
-        title: "make the mesh peer",
-        parts: Vec::new(),
-        arguments: Vec::new(),
-        input: None,
-        limit: Duration::from_secs(30),
-        mutates,
-    }
+/// The error of a job that ends in this way.
+fn job_error(mutates: bool, end: JobOutcome) -> ApiError {
+    let mut job = MachineJob::reading("make the mesh peer", &[], Duration::from_secs(30));
+    job.mutates = mutates;
+    job_result(&ResourceId::new("shop/w/1"), &destination(), &job, end).unwrap_err()
 }
 
 #[test]
 fn connect_error_classifies_messages_of_openssh() {
-    let machine = ResourceId::new("shop/w/1");
-    let cases = [
-        (
-            "ssh: connect to host 192.0.2.7 port 22: Connection refused",
-            Retryable,
-        ),
-        (
-            "ssh: connect to host 192.0.2.7 port 22: Connection timed out",
-            Retryable,
-        ),
-        (
-            "ssh: connect to host 192.0.2.7 port 22: No route to host",
-            Retryable,
-        ),
-        (
-            "ssh: Could not resolve hostname w1: Name or service not known",
-            Retryable,
-        ),
-        (
-            "kex_exchange_identification: Connection closed by remote host",
-            Retryable,
-        ),
-        ("Connection reset by 192.0.2.7 port 22", Retryable),
-        ("", Retryable),
-        ("root@192.0.2.7: Permission denied (publickey).", Auth),
-        (
-            "Received disconnect from 192.0.2.7: 2: Too many authentication failures",
-            Auth,
-        ),
-        ("Host key verification failed.", Auth),
-        (
-            "Unable to negotiate: no matching host key type found. Their offer: ssh-rsa",
-            Auth,
-        ),
-        (
-            "/home/me/.ssh/config: line 3: Bad configuration option: fast",
-            Invalid,
-        ),
+    let transient = [
+        "ssh: connect to host 192.0.2.7 port 22: Connection refused",
+        "ssh: connect to host 192.0.2.7 port 22: Connection timed out",
+        "ssh: connect to host 192.0.2.7 port 22: No route to host",
+        "ssh: Could not resolve hostname w1: Name or service not known",
+        "kex_exchange_identification: Connection closed by remote host",
+        "Connection reset by 192.0.2.7 port 22",
+        "",
     ];
-    for (log, class) in cases {
-        let error = connect_error(
-            &machine,
-            &destination(),
-            &ConnectError::Ssh(log.to_owned()),
-            &AcceptedKeys::Any,
-        );
-        assert_eq!(error.class, class, "{log}");
-        assert!(
-            error.detail.starts_with("shop/w/1 (root@192.0.2.7:2222): "),
-            "{error}"
-        );
+    let denied = [
+        "root@192.0.2.7: Permission denied (publickey).",
+        "Received disconnect from 192.0.2.7: 2: Too many authentication failures",
+        "Host key verification failed.",
+        "Unable to negotiate: no matching host key type found. Their offer: ssh-rsa",
+    ];
+    let invalid = ["/home/me/.ssh/config: line 3: Bad configuration option: fast"];
+    let machine = ResourceId::new("shop/w/1");
+    let error_of = |failure: ConnectError| {
+        connect_error(&machine, &destination(), &failure, &AcceptedKeys::Any)
+    };
+    for (logs, class) in [
+        (&transient[..], Retryable),
+        (&denied[..], Auth),
+        (&invalid[..], Invalid),
+    ] {
+        for &log in logs {
+            let error = error_of(ConnectError::Ssh(log.to_owned()));
+            assert_eq!(error.class, class, "{log}");
+            let prefix = "shop/w/1 (root@192.0.2.7:2222): ";
+            assert!(error.detail.starts_with(prefix), "{error}");
+        }
     }
     let late = ConnectError::Timeout(Duration::from_secs(20));
-    assert_eq!(
-        connect_error(&machine, &destination(), &late, &AcceptedKeys::Any).class,
-        Retryable
-    );
+    assert_eq!(error_of(late).class, Retryable);
     let key = ConnectError::KeyFile("/k: not found".to_owned());
-    assert_eq!(
-        connect_error(&machine, &destination(), &key, &AcceptedKeys::Any).class,
-        Auth
-    );
+    assert_eq!(error_of(key).class, Auth);
 }
 
 #[test]
@@ -125,7 +95,6 @@ fn changed_host_key_names_both_fingerprints_and_the_fix() {
 
 #[test]
 fn job_result_classifies_exit_codes_and_messages() {
-    let machine = ResourceId::new("shop/w/1");
     let cases = [
         (1, "cat: write error: No space left on device", Quota),
         (75, "tail: No space left on device", Quota),
@@ -144,7 +113,7 @@ fn job_result_classifies_exit_codes_and_messages() {
             stderr: stderr.to_owned(),
         };
         let end = JobOutcome::Exited(code, output);
-        let error = job_result(&machine, &destination(), &job(true), end).unwrap_err();
+        let error = job_error(true, end);
         assert_eq!(error.class, class, "{code} {stderr}");
         assert!(error.detail.contains(stderr), "{error}");
         assert!(error.detail.contains("make the mesh peer"), "{error}");
@@ -159,8 +128,7 @@ fn error_is_one_line() {
         stderr: text.clone(),
     };
     for end in [JobOutcome::Exited(100, output), JobOutcome::Lost(text)] {
-        let machine = ResourceId::new("shop/w/1");
-        let error = job_result(&machine, &destination(), &job(true), end).unwrap_err();
+        let error = job_error(true, end);
         let line = ": Reading package lists... E: no candidate";
         assert!(error.detail.ends_with(line), "{error}");
     }
@@ -168,12 +136,7 @@ fn error_is_one_line() {
 
 #[test]
 fn lost_connection_is_unknown_only_for_changing_jobs() {
-    let machine = ResourceId::new("shop/w/1");
-    let class = |mutates, end| {
-        job_result(&machine, &destination(), &job(mutates), end)
-            .unwrap_err()
-            .class
-    };
+    let class = |mutates, end| job_error(mutates, end).class;
     for (mutates, lost) in [(true, Unknown), (false, Retryable)] {
         assert_eq!(class(mutates, JobOutcome::Lost(String::new())), lost);
         assert_eq!(class(mutates, JobOutcome::Timeout), lost);

@@ -2,7 +2,7 @@
 
 use crate::net::TestMachine;
 use quorate_testing::wait_until;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
@@ -16,13 +16,16 @@ pub(super) fn connect(address: Ipv4Addr, port: u16) -> std::io::Result<TcpStream
     Ok(stream)
 }
 
+/// Sends one request, and returns the whole response.
+pub(super) fn request(stream: &mut TcpStream) -> std::io::Result<String> {
+    stream.write_all(b"GET / HTTP/1.0\r\n\r\n")?;
+    std::io::read_to_string(stream)
+}
+
 /// Sends one request on a new connection, and returns the last line of the response.
 pub(super) fn get(address: Ipv4Addr, port: u16) -> Result<String, String> {
     let mut stream = connect(address, port).map_err(|error| format!("connect: {error}"))?;
-    let mut text = String::new();
-    let sent = stream.write_all(b"GET / HTTP/1.0\r\n\r\n");
-    sent.and_then(|()| stream.read_to_string(&mut text))
-        .map_err(|error| error.to_string())?;
+    let text = request(&mut stream).map_err(|error| error.to_string())?;
     if !text.contains(" 200 ") {
         return Err(format!("no good answer: {text:?}"));
     }

@@ -3,7 +3,6 @@
 use super::clients::{get, open_to_each};
 use super::haproxy_lab::{API, HaproxyLab, PLAIN, api_proxy, balancer, balancer_with};
 use quorate_manifest::manifest::BackendCheck;
-use quorate_model::call::{Reply, Verb};
 use quorate_model::resource::Kind;
 use quorate_testing::wait_until;
 use std::io::Read;
@@ -144,8 +143,7 @@ async fn api_proxy_prefers_the_local_server_and_fails_over() {
         world.probe(own, Kind::ApiProxy).await,
         Some(spec.fingerprint())
     );
-    let gone = world.call(Verb::Delete, own, Kind::Host, None).await;
-    assert_eq!(gone, Ok(Reply::Done));
+    world.delete(own, Kind::Host).await;
     assert_eq!(own.shell("cat /etc/hosts"), hosts);
     assert!(!own.succeeds(request));
 }

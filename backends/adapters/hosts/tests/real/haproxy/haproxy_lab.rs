@@ -1,7 +1,7 @@
 //! Machines in network namespaces: a load balancer, and servers behind it.
 
 use crate::lab::{self, program};
-use crate::net::{TestMachine, TestNetwork, machine_call};
+use crate::net::{TestMachine, TestNetwork, machine_call, probe};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::BackendCheck;
 use quorate_manifest::time::Span;
@@ -61,15 +61,11 @@ impl HaproxyLab {
         let (settings, _) = lab::settings(net.destinations());
         let hosts = MachineAdapter::new(settings);
         let world = Self { hosts, net };
-        let host = lab::host_without_kubernetes();
         for node in &world.net.nodes[1..] {
             node.shell(&server(&format!("n{}", node.number)));
         }
         for node in &world.net.nodes {
-            let outcome = world
-                .call(Verb::Create, node, Kind::Host, Some(&host))
-                .await;
-            assert_eq!(outcome, Ok(Reply::Done));
+            world.create(node, &lab::host()).await;
         }
         Some(world)
     }
@@ -90,12 +86,14 @@ impl HaproxyLab {
         assert_eq!(outcome, Ok(Reply::Done));
     }
 
+    pub(super) async fn delete(&self, node: &TestMachine, kind: Kind) {
+        let outcome = self.call(Verb::Delete, node, kind, None).await;
+        assert_eq!(outcome, Ok(Reply::Done));
+    }
+
     /// The fingerprint of an installed resource.
     pub(super) async fn probe(&self, node: &TestMachine, kind: Kind) -> Option<u64> {
-        let outcome = self.call(Verb::Probe, node, Kind::Host, None).await;
-        let Ok(Reply::Machine(view)) = outcome else {
-            panic!("{outcome:?}")
-        };
+        let view = probe(&self.hosts, node).await;
         let mut found = view.installed.into_iter().filter(|(k, _)| *k == kind);
         found.next().map(|(_, fingerprint)| fingerprint)
     }

@@ -1,8 +1,8 @@
 //! The mesh agent reaches machines with one upload, and is updated while the mesh is in use.
 
-use super::mesh_lab::{MeshLab, host, peer};
-use crate::lab;
-use crate::net::{TestMachine, machine_call};
+use super::mesh_lab::{MeshLab, peer};
+use crate::lab::{self, host};
+use crate::net::{TestMachine, machine_call, probe};
 use quorate_hosts::{
     JobOutput, JobRunner, MachineAdapter, MachineJob, SshDestination, SshRunner, SshTunnel,
 };
@@ -62,13 +62,8 @@ async fn set_up(hosts: &MachineAdapter<impl JobRunner>, node: &TestMachine) -> V
 }
 
 async fn outdated(hosts: &MachineAdapter<impl JobRunner>, node: &TestMachine) -> Vec<AgentKind> {
-    match hosts
-        .call(&machine_call(Verb::Probe, node, Kind::Host, None, &[]))
-        .await
-    {
-        Ok(Reply::Machine(report)) => report.software.outdated_agents().collect(),
-        other => panic!("{other:?}"),
-    }
+    let report = probe(hosts, node).await;
+    report.software.outdated_agents().collect()
 }
 
 fn update(node: &TestMachine) -> Call {
@@ -153,10 +148,7 @@ async fn an_update_keeps_the_interface_and_a_broken_agent_is_rolled_back() {
     ] {
         let broken = release(&world, line, &uploads);
         let error = broken.call(&update(a)).await.unwrap_err();
-        assert!(
-            error.class == ErrorClass::Invalid && error.detail.contains(result),
-            "{error}"
-        );
+        lab::assert_error(&error, ErrorClass::Invalid, result);
         assert!(b.pings(a) && a.succeeds("grep -q newer /opt/quorate/bin/quorate"));
         assert_eq!(outdated(&newer, a).await, []);
         let process = a.shell("cat /run/quorate-mesh.pid");

@@ -1,21 +1,11 @@
 //! Machines in network namespaces, and the calls that join them to a mesh.
 
-use crate::lab;
-use crate::net::{TestMachine, TestNetwork, machine_call};
+use crate::lab::{self, host};
+use crate::net::{TestMachine, TestNetwork, machine_call, probe};
 use quorate_hosts::MachineAdapter;
 use quorate_model::call::{CallResult, MachineReport, Reply, Verb};
 use quorate_model::mesh::{MachineAddresses, MeshPeer, PeerTable, links_fingerprint};
-use quorate_model::resource::{Kind, MachineAccess, ResourceId, ResourceSpec};
-
-pub(super) fn host() -> ResourceSpec {
-    ResourceSpec::Host {
-        kubernetes: String::new(),
-        is_control_plane: false,
-        pods: None,
-        iscsi: false,
-        egress: quorate_manifest::manifest::Egress::default(),
-    }
-}
+use quorate_model::resource::{Kind, MachineAccess, ResourceSpec};
 
 pub(super) fn peer(node: &TestMachine) -> ResourceSpec {
     ResourceSpec::Peer {
@@ -65,14 +55,7 @@ impl MeshLab {
     }
 
     pub(super) async fn probe(&self, node: &TestMachine) -> MachineReport {
-        let outcome = self
-            .hosts
-            .call(&machine_call(Verb::Probe, node, Kind::Host, None, &[]))
-            .await;
-        let Ok(Reply::Machine(view)) = outcome else {
-            panic!("{outcome:?}")
-        };
-        view
+        probe(&self.hosts, node).await
     }
 
     /// Prepares a machine and sets up its mesh peer.
@@ -95,18 +78,12 @@ impl MeshLab {
     }
 }
 
-pub(super) fn fingerprints(
-    machine: &ResourceId,
-    node: &TestMachine,
-    peers: &[MeshPeer],
-) -> Vec<(Kind, u64)> {
+pub(super) fn fingerprints(node: &TestMachine, peers: &[MeshPeer]) -> Vec<(Kind, u64)> {
     let table = peers.iter().cloned().collect::<PeerTable>().fingerprint();
+    let links = links_fingerprint(LINKS.fingerprint(), table, &node.machine());
     vec![
         (Kind::Host, host().fingerprint()),
         (Kind::Peer, peer(node).fingerprint()),
-        (
-            Kind::Links,
-            links_fingerprint(LINKS.fingerprint(), table, machine),
-        ),
+        (Kind::Links, links),
     ]
 }

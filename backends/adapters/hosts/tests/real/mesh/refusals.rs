@@ -1,6 +1,7 @@
 //! Machines that cannot be changed, because they belong to another cluster, are busy, or are not prepared.
 
-use super::mesh_lab::{MeshLab, host, peer};
+use super::mesh_lab::{MeshLab, peer};
+use crate::lab::host;
 use quorate_model::call::{ErrorClass, MachineReport};
 use quorate_model::resource::Kind;
 use quorate_testing::wait_until;

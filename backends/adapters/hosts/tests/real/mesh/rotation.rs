@@ -42,16 +42,13 @@ async fn mesh_key_rotates_and_reverts_on_failure() {
     assert!(a.pings(b) && b.pings(a) && a.pings(c));
     assert_eq!(world.probe(a).await.mesh_key, Some(key));
     for node in [a, b, c] {
-        assert!(
-            !node
-                .shell("wg show quorate0 peers")
-                .contains(&old.to_string())
-        );
+        let keys = node.shell("wg show quorate0 peers");
+        assert!(!keys.contains(&old.to_string()));
     }
     peers[0].key = key;
     for node in [a, b, c] {
         world.link(node, &peers).await;
-        let expected = fingerprints(&node.machine(), node, &peers);
+        let expected = fingerprints(node, &peers);
         assert_eq!(world.probe(node).await.installed, expected);
     }
 
@@ -68,7 +65,7 @@ async fn mesh_key_rotates_and_reverts_on_failure() {
     b.shell(&format!("ip neigh del {neighbour}"));
     for node in [a, b, c] {
         world.link(node, &peers).await;
-        let expected = fingerprints(&node.machine(), node, &peers);
+        let expected = fingerprints(node, &peers);
         assert_eq!(world.probe(node).await.installed, expected);
     }
     assert!(a.pings(b) && a.pings(c));
