@@ -92,6 +92,11 @@ impl SimWorld {
         let label = |machine: EndpointId| self.shared.label(machine).to_owned();
         let listener_name = |id: ListenerId| self.listeners.name(id);
         let record_name = |id: RecordId| self.dns_records.name(id);
+        let backend_state = |load_balancer, machine, state: &str, listener| {
+            let (load_balancer, machine) = (label(load_balancer), label(machine));
+            let listener = listener_name(listener);
+            format!("{load_balancer}: {machine} {state} for {listener}")
+        };
         let (track, text) = match note {
             TrafficNote::AddressLeft { record, machine } => {
                 let (machine, record) = (label(machine), record_name(record));
@@ -116,12 +121,7 @@ impl SimWorld {
                 machine,
             } => (
                 TimelineTrack::Entry,
-                format!(
-                    "{}: {} down for {}",
-                    label(load_balancer),
-                    label(machine),
-                    listener_name(listener)
-                ),
+                backend_state(load_balancer, machine, "down", listener),
             ),
             TrafficNote::BackendUp {
                 load_balancer,
@@ -129,12 +129,7 @@ impl SimWorld {
                 machine,
             } => (
                 TimelineTrack::Entry,
-                format!(
-                    "{}: {} up for {}",
-                    label(load_balancer),
-                    label(machine),
-                    listener_name(listener)
-                ),
+                backend_state(load_balancer, machine, "up", listener),
             ),
             TrafficNote::NoBackend {
                 load_balancer,

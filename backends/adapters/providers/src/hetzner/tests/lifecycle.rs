@@ -5,7 +5,7 @@ use crate::hetzner::servers::group_name;
 
 #[tokio::test]
 async fn create_makes_a_server_with_network_firewall_group_and_key() {
-    let (project, adapter) = FakeProject::with_machine().await;
+    let (project, _) = FakeProject::with_machine().await;
     let store = project.store.lock().unwrap();
     let first = |collection: &str| store.objects_in(collection)[0].clone();
     let [server] = store.objects_in("servers") else {
