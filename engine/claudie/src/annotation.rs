@@ -1,4 +1,4 @@
-//! Reads Kubernetes settings that Claudie's format does not have, such as mirrors, from an annotation.
+//! Reads the Kubernetes settings that Claudie's format does not have, such as registry mirrors, from an annotation.
 
 use super::collector::FindingCollector;
 use super::input::InputManifest;

@@ -56,8 +56,8 @@ impl<'n> FindingCollector<'n> {
             .push(Finding::note(code, path, message).fix(fix));
     }
 
-    /// Checks that a name has 1 to `max` characters, and warns if it is not a DNS label. The translation then changes
-    /// the name, whereas Claudie would fail only when it creates machines.
+    /// Checks that a name has 1 to `max` characters, and warns if it is not a DNS label. The translation converts such
+    /// a name to a DNS label. Claudie accepts it, and fails later when it creates machines.
     pub(super) fn validate_name(&mut self, path: &Path, name: &str, max: usize) {
         let length = name.chars().count();
         if length == 0 || length > max {
@@ -81,7 +81,7 @@ impl<'n> FindingCollector<'n> {
         }
     }
 
-    /// Checks a name for which Claudie has a lower limit than Quorate.
+    /// Like `validate_name`, but also warns if the name exceeds Claudie's limit `claudie_max` and not Quorate's `max`.
     pub(super) fn validate_short_name(
         &mut self,
         path: &Path,

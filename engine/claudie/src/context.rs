@@ -32,7 +32,8 @@ pub(super) struct ClusterTranslation<'i> {
     /// The cluster's load balancers, with their paths in the input.
     pub(super) load_balancers: Vec<(&'i LbCluster, Path)>,
     pub(super) pool_uses: Vec<PoolUse<'i>>,
-    /// Quorate's names for the providers in use, by Claudie's name and region (empty unless split by region).
+    /// Quorate's names for the providers, by Claudie's name and the region. An OpenStack or OVHcloud provider with
+    /// pools in several regions becomes one provider per region. For all other providers, the region is empty.
     providers: BTreeMap<(&'i str, &'i str), String>,
     /// Quorate's name for the provider of all static pools.
     pub(super) static_provider: String,
@@ -50,13 +51,14 @@ impl<'i> ClusterTranslation<'i> {
                 in_use.insert(&pool.provider_spec.name);
             }
         }
-        let records = load_balancers.iter().filter_map(|(it, _)| it.dns.as_ref());
-        in_use.extend(records.map(|dns| dns.provider.as_str()));
-        let mut taken = BTreeSet::new();
+        let dns_records = load_balancers.iter().filter_map(|(it, _)| it.dns.as_ref());
+        in_use.extend(dns_records.map(|dns| dns.provider.as_str()));
+        let mut taken_names = BTreeSet::new();
         let mut providers = BTreeMap::new();
         for provider in &index.input.spec.providers {
             let name = provider.name.as_str();
-            // A provider that nothing uses stays, because it may still have machines to delete.
+            // Omit a provider that is used only outside this cluster. Keep a provider that nothing in the document
+            // uses, because it may still have machines to delete.
             if !in_use.contains(name) && index.input.spec.uses_provider(name) {
                 continue;
             }
@@ -71,10 +73,10 @@ impl<'i> ClusterTranslation<'i> {
             }
             for region in regions {
                 let label = provider_label(&format!("{region}-{name}"));
-                providers.insert((name, region), reserve_name(&label, &mut taken));
+                providers.insert((name, region), reserve_name(&label, &mut taken_names));
             }
         }
-        let static_provider = reserve_name(STATIC_PROVIDER, &mut taken);
+        let static_provider = reserve_name(STATIC_PROVIDER, &mut taken_names);
         Self {
             index,
             cluster,
@@ -85,7 +87,8 @@ impl<'i> ClusterTranslation<'i> {
         }
     }
 
-    /// Quorate's names for a provider: none if this cluster does not use it, and several if it is split by region.
+    /// Quorate's names for a provider: none if the translation omits the provider, and several if it is split by
+    /// region.
     pub(super) fn provider_names<'a>(&'a self, claudie_name: &'a str) -> Vec<&'a String> {
         let all = self
             .providers
@@ -100,7 +103,7 @@ impl<'i> ClusterTranslation<'i> {
         vendor.expect("the rules have checked the provider")
     }
 
-    /// Quorate's name for a provider.
+    /// Quorate's name for a provider, or the first name if the provider is split by region.
     pub(super) fn provider_name(&self, claudie_name: &str) -> String {
         let first = self.provider_names(claudie_name).into_iter().next();
         first.expect("every provider in use has a name").clone()
@@ -112,8 +115,8 @@ impl<'i> ClusterTranslation<'i> {
             ClaudiePool::Dynamic(pool, _) => {
                 let name = pool.provider_spec.name.as_str();
                 let region = pool.provider_spec.region.as_str();
-                let split = self.providers.get(&(name, region)).cloned();
-                split.unwrap_or_else(|| self.provider_name(name))
+                let regional_name = self.providers.get(&(name, region)).cloned();
+                regional_name.unwrap_or_else(|| self.provider_name(name))
             }
             ClaudiePool::Static(..) => self.static_provider.clone(),
         }
@@ -133,7 +136,8 @@ fn regions_at<'i>(provider: &str, pools: &[PoolUse<'i>]) -> BTreeSet<&'i str> {
     regions
 }
 
-/// The load balancers of a cluster. One without machines or roles (Claudie's listeners) has no effect and is omitted.
+/// The load balancers of a cluster, with their paths. Omits those that have no pools, or no role (Claudie's term for a
+/// listener) that Quorate can forward.
 pub(super) fn load_balancers_of<'i>(
     index: &ClaudieIndex<'i>,
     cluster: &ClaudieCluster,

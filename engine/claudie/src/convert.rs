@@ -38,9 +38,9 @@ pub fn converted(loaded: &Loaded) -> Option<String> {
     Some(out)
 }
 
-/// Returns the differences that apply to a cluster, each with its field of `spec`.
+/// Returns the differences from Claudie that apply to a cluster, each after the field of `spec` that it concerns.
 fn differences(spec: &Cluster) -> impl Iterator<Item = (&'static str, &'static str)> {
-    let has = |kind| spec.providers.iter().any(|it| it.kind == kind);
+    let has_provider = |kind| spec.providers.iter().any(|it| it.kind == kind);
     let all = [
         (
             spec.has_builtin(Builtin::NetworkPolicy),
@@ -55,12 +55,12 @@ fn differences(spec: &Cluster) -> impl Iterator<Item = (&'static str, &'static s
              QUORATE_SECRETS or QUORATE_SECRETS_CONTEXT. You can replace it with `env` or `file`.",
         ),
         (
-            has(ProviderKind::Ovh),
+            has_provider(ProviderKind::Ovh),
             "providers",
             "OVHcloud needs an OpenStack application credential, and cannot host the DNS zone.",
         ),
         (
-            has(ProviderKind::Hetzner) && spec.egress.proxy.is_none(),
+            has_provider(ProviderKind::Hetzner) && spec.egress.proxy.is_none(),
             "providers",
             "Machines download directly. If a registry blocks a Hetzner address, set `egress.proxy`.",
         ),
@@ -71,7 +71,7 @@ fn differences(spec: &Cluster) -> impl Iterator<Item = (&'static str, &'static s
              `ssh.credentials`. Each use of a dynamic pool is a separate pool here.",
         ),
         (
-            has(ProviderKind::Static),
+            has_provider(ProviderKind::Static),
             "nodePools",
             "A host is identified by its position. Before you remove one, set `number` on those after it.",
         ),

@@ -1,4 +1,4 @@
-//! Adapts the fixes of Quorate's rules, which may name fields that Claudie's format does not have.
+//! Adapts the advice in findings (their `fix`), which may name fields that Claudie's format does not have.
 
 use crate::Claudie;
 use crate::input::InputManifest;

@@ -5,7 +5,7 @@ use quorate_manifest::manifest::{AttachedGpus, Disk, NodePool, Resources, Role};
 use quorate_manifest::units::{Bytes, Cpu};
 use std::num::NonZeroU32;
 
-/// Claudie's disk sizes. It passes the numbers to the vendors' APIs, which count in GiB.
+/// Claudie's default disk sizes. Claudie passes these numbers to the vendors' APIs, which interpret them as GiB.
 const DATA_DISK_GIB: i32 = 50;
 const NODE_DISK_GIB: i32 = 100;
 const LOAD_BALANCER_DISK_GIB: i32 = 50;
@@ -29,12 +29,12 @@ pub(super) fn set_hardware(
             Role::ControlPlane | Role::Worker => NODE_DISK_GIB,
         }));
     }
-    let default = if vendor.kind().adds_disks() {
+    let default_disk_gib = if vendor.kind().adds_disks() {
         DATA_DISK_GIB
     } else {
         0
     };
-    let size = gibibytes(source.storage_disk_size.unwrap_or(default));
+    let size = gibibytes(source.storage_disk_size.unwrap_or(default_disk_gib));
     if role == Role::Worker && size.0 > 0 {
         pool.disks.push(Disk { size });
     }
@@ -43,13 +43,13 @@ pub(super) fn set_hardware(
     };
     let server_type = &source.server_type;
     if let (Some(cores @ 1..), Some(memory)) = (spec.cpu_count, spec.memory) {
-        // OCI counts OCPUs, which have two vCPUs except on A1.
-        let threads = if vendor == Oci && !server_type.contains(".A1.") {
+        // At OCI, `cpuCount` is a number of OCPUs. One OCPU is two vCPUs, except on A1 shapes, where it is one.
+        let vcpus_per_core = if vendor == Oci && !server_type.contains(".A1.") {
             2
         } else {
             1
         };
-        let vcpus = u64::from(cores.unsigned_abs()) * threads;
+        let vcpus = u64::from(cores.unsigned_abs()) * vcpus_per_core;
         if vendor == Oci && server_type.ends_with("Flex") {
             pool.machine_type = Some(format!("{server_type} {vcpus}/{memory}"));
         }
@@ -74,8 +74,8 @@ pub(super) fn set_hardware(
     }
 }
 
-/// Google attaches GPUs to N1 types, and includes them in its A and G series. At other vendors,
-/// `machineSpec` only describes the server type.
+/// Whether a server type can have GPUs. Google Cloud attaches GPUs to N1 types, and includes them in its A and G
+/// series. At other vendors this is always true, because `machineSpec` only describes the server type there.
 pub(super) fn can_have_gpus(vendor: ProviderType, server_type: &str) -> bool {
     vendor != ProviderType::Gcp
         || is_n1(server_type)

@@ -63,7 +63,7 @@ impl ClaudieSpec {
         Some(provider.provider_type)
     }
 
-    /// Whether a node pool or a DNS name of any cluster is at this provider.
+    /// Whether any node pool or DNS record in the document uses this provider.
     pub(super) fn uses_provider(&self, name: &str) -> bool {
         let mut pools = self.node_pools.dynamic.iter();
         let mut records = self
@@ -130,7 +130,7 @@ pub(super) enum ProxyMode {
     Default,
 }
 
-/// The API server removes empty fields, so an empty field means the default.
+/// Deserializes `null` as the default value, because the API server treats a null field as missing.
 fn or_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>
 where
     D: Deserializer<'de>,

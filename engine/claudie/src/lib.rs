@@ -1,9 +1,9 @@
 //! Reads Claudie's `InputManifest` (`claudie.io/v1beta1`) and translates it to a Quorate manifest.
 //!
-//! Whatever Claudie rejects is an error here too: by its types, by its admission webhook, and by rules that it
-//! implements but never runs. Warnings are given for limits that only Claudie has, for input that Claudie accepts by
-//! mistake, and for everything that Quorate ignores. Rules about the design of a cluster are in `quorate-validate`,
-//! which applies them to both formats.
+//! Input is an error if it violates Claudie's schema, its admission webhook, or a rule that Claudie implements but
+//! never runs. Warnings are given for limits that only Claudie has, for input that Claudie accepts by mistake, and for
+//! everything that Quorate ignores. Rules about the design of a cluster are in `quorate-validate`, which applies them
+//! to both formats.
 
 mod annotation;
 mod collector;
@@ -64,11 +64,11 @@ impl ForeignFormat for Claudie {
             Some(YamlValue::Sequence(items)) => items.as_slice(),
             Some(YamlValue::Scalar { .. } | YamlValue::Mapping(_)) | None => &[],
         };
-        let named = |item: &'n YamlNode| {
+        let name_and_span = |item: &'n YamlNode| {
             let name = item.get("name")?;
             Some((name.text()?, name.head()))
         };
-        items.iter().filter_map(named).collect()
+        items.iter().filter_map(name_and_span).collect()
     }
 
     fn no_cluster(&self, root: &YamlNode) -> Vec<Diagnostic> {

@@ -24,8 +24,8 @@ pub(super) fn load_balancers(
 ) -> Vec<LoadBalancer> {
     let base = spec_path("loadBalancers");
     let mut out = Vec::new();
-    for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
-        let path = base.index(number);
+    for (position, (balancer, source)) in context.load_balancers.iter().enumerate() {
+        let path = base.index(position);
         origins.record(path.clone(), source);
         for field in ["name", "pools", "roles"] {
             origins.record(path.field(field), &source.field(field));
@@ -46,9 +46,9 @@ pub(super) fn load_balancers(
         let pools = context
             .pool_uses
             .iter()
-            .filter(|i| i.load_balancers.contains(&number));
+            .filter(|i| i.load_balancers.contains(&position));
         out.push(LoadBalancer {
-            name: load_balancer_name(context, number),
+            name: load_balancer_name(context, position),
             pools: pools.map(|pool_use| pool_use.name.clone()).collect(),
             listeners,
             health_check: BackendCheck::default(),
@@ -104,7 +104,7 @@ fn translate_role(
         LbKind::Ingress => Role::Worker,
     };
     let mut target_pools = Vec::new();
-    for (number, name) in role.target_pools.iter().enumerate() {
+    for (position, name) in role.target_pools.iter().enumerate() {
         let pool_use = context
             .pool_uses
             .iter()
@@ -114,12 +114,12 @@ fn translate_role(
             None => {
                 let message = format!("{} runs no workloads, so it is not a target", quote(name));
                 let fix = "list worker pools; if no target remains, all worker pools are targets";
-                let entry = path.field("targetPools").index(number);
+                let entry = path.field("targetPools").index(position);
                 report.warning("claudie-ignored-target", &entry, message, fix);
             }
         }
     }
-    // API servers do not understand the PROXY protocol, and it needs TCP.
+    // API servers do not support the PROXY protocol, and the PROXY protocol requires TCP.
     let can_proxy = kind == LbKind::Ingress && role.protocol == Protocol::Tcp;
     LbRole {
         name: role.name.clone(),
@@ -145,7 +145,7 @@ pub(super) fn dns(
 ) -> Vec<Dns> {
     let base = spec_path("dns");
     let mut out: Vec<Dns> = Vec::new();
-    for (number, (balancer, source)) in context.load_balancers.iter().enumerate() {
+    for (position, (balancer, source)) in context.load_balancers.iter().enumerate() {
         let record = balancer
             .dns
             .as_ref()
@@ -161,7 +161,7 @@ pub(super) fn dns(
             origins.record(path.field(target_field), &source.field(source_field));
         }
         origins.record(path, &source);
-        let name = load_balancer_name(context, number);
+        let name = load_balancer_name(context, position);
         let hostname = record.hostname.clone().filter(|host| !host.is_empty());
         if hostname.is_none() {
             let message = format!("`hostname` is missing, so Quorate uses {}", quote(&name));

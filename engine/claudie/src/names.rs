@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 /// Whether `text` starts and ends with a letter or digit, and has only letters, digits and `symbols`.
 fn is_name(text: &str, symbols: &[char]) -> bool {
-    let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
-    edge(text.chars().next())
-        && edge(text.chars().next_back())
+    let is_alphanumeric = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
+    is_alphanumeric(text.chars().next())
+        && is_alphanumeric(text.chars().next_back())
         && text
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || symbols.contains(&c))
@@ -24,12 +24,12 @@ pub(super) fn key_error(key: &str) -> Option<&'static str> {
     if name.len() > 63 || !is_name(name, &['-', '_', '.']) {
         return Some("its name must be 1 to 63 letters, digits, `-`, `_` or `.`");
     }
-    let subdomain = |prefix: &str| {
-        let label = |part: &str| is_name(part, &['-']) && part.to_ascii_lowercase() == part;
-        prefix.len() <= 253 && prefix.split('.').all(label)
+    let is_subdomain = |prefix: &str| {
+        let is_dns_label = |part: &str| is_name(part, &['-']) && part.to_ascii_lowercase() == part;
+        prefix.len() <= 253 && prefix.split('.').all(is_dns_label)
     };
     match prefix {
-        Some(prefix) if !subdomain(prefix) => {
+        Some(prefix) if !is_subdomain(prefix) => {
             Some("the part before `/` must be a DNS name in lower case")
         }
         Some(_) | None => None,
@@ -64,7 +64,8 @@ pub(super) fn as_label(name: &str) -> String {
 }
 
 /// A provider's name as a DNS label of at most 15 characters. A longer name is truncated and gets a hash suffix, so
-/// that it does not depend on the other providers. Clusters store these names: never change the hash.
+/// that the result is distinct without depending on the names of other providers. Never change the hash function:
+/// existing clusters have stored these names.
 pub(super) fn provider_label(name: &str) -> String {
     let label = as_label(name);
     if label.len() <= 15 {

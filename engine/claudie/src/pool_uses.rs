@@ -1,4 +1,4 @@
-//! The references to node pools. Claudie's dynamic pool is a template: every use of it creates its own machines.
+//! Lists the uses of each node pool. Claudie's dynamic pool is a template: every use of it creates its own machines.
 
 use super::input::{ClaudieCluster, LbCluster};
 use super::names::{as_label, reserve_name};
@@ -34,8 +34,8 @@ impl PoolUse<'_> {
     }
 }
 
-/// All uses of pools by one cluster and its load balancers. A pool that is used once keeps its name; if it is used
-/// several times, each name gets a suffix for its role.
+/// All uses of pools by one cluster and its load balancers. If a dynamic pool is used several times, the name of each
+/// use gets a suffix for its role. Other pools keep their names.
 pub(super) fn pool_uses<'i>(
     index: &'i ClaudieIndex<'i>,
     cluster: &'i ClaudieCluster,
@@ -51,19 +51,19 @@ pub(super) fn pool_uses<'i>(
         let entries = list.iter().enumerate();
         uses.extend(entries.map(|(n, pool)| (&**pool, role, None, pools.field(name).index(n))));
     }
-    for (number, (balancer, path)) in balancers.iter().enumerate() {
+    for (position, (balancer, path)) in balancers.iter().enumerate() {
         let pools = path.field("pools");
         let entries = balancer.pools.iter().enumerate();
         let to_use = |(n, pool): (usize, &'i String)| {
-            (&**pool, Role::LoadBalancer, Some(number), pools.index(n))
+            (&**pool, Role::LoadBalancer, Some(position), pools.index(n))
         };
         uses.extend(entries.map(to_use));
     }
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut use_counts: BTreeMap<&str, usize> = BTreeMap::new();
     for (name, ..) in &uses {
-        *counts.entry(name).or_default() += 1;
+        *use_counts.entry(name).or_default() += 1;
     }
-    let mut taken = BTreeSet::new();
+    let mut taken_names = BTreeSet::new();
     let mut out: Vec<PoolUse<'i>> = Vec::new();
     for (pool_name, role, balancer, reference) in uses {
         let pool = index
@@ -82,7 +82,7 @@ pub(super) fn pool_uses<'i>(
         }
         let base = as_label(pool_name);
         let name = match role {
-            _ if counts[pool_name] == 1 || is_static => base,
+            _ if use_counts[pool_name] == 1 || is_static => base,
             Role::ControlPlane => format!("{base}-cp"),
             Role::Worker => format!("{base}-wk"),
             Role::LoadBalancer => format!("{base}-lb"),
@@ -92,7 +92,7 @@ pub(super) fn pool_uses<'i>(
             claudie_name: pool_name,
             role,
             load_balancers: balancer.into_iter().collect(),
-            name: reserve_name(&name, &mut taken),
+            name: reserve_name(&name, &mut taken_names),
             reference,
         });
     }

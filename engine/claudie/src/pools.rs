@@ -43,41 +43,44 @@ pub(super) fn node_pool(
         ..NodePool::default()
     };
     match &pool_use.pool {
-        ClaudiePool::Dynamic(from, at) => {
-            let vendor = context.provider_type(from);
-            fill_dynamic(&mut pool, from, vendor);
-            set_hardware(&mut pool, from, vendor, pool_use.role);
-            if pool_use.role == Role::LoadBalancer && from.autoscaler.is_some() {
-                // The autoscaler follows the demand for pods, and no pods run on load balancers.
+        ClaudiePool::Dynamic(input, input_path) => {
+            let vendor = context.provider_type(input);
+            fill_dynamic(&mut pool, input, vendor);
+            set_hardware(&mut pool, input, vendor, pool_use.role);
+            if pool_use.role == Role::LoadBalancer && input.autoscaler.is_some() {
+                // The autoscaler adds nodes for pending pods, and no pods run on load balancers, so the size is fixed.
                 pool.autoscale = None;
                 pool.count = Some(pool_use.nodes());
             }
-            let spec = at.field("providerSpec");
+            let spec = input_path.field("providerSpec");
             origins.record(path.field("provider"), &spec.field("name"));
             for (target_field, source) in [
                 ("region", spec.field("region")),
                 ("zone", spec.field("zone")),
-                ("machineType", at.field("serverType")),
-                ("image", at.field("image")),
-                ("count", at.field("count")),
-                ("autoscale", at.field("autoscaler")),
-                ("spot", at.field("spot")),
-                ("disks", at.field("storageDiskSize")),
-                ("capacity", at.field("machineSpec")),
-                ("gpus", at.field("machineSpec")),
+                ("machineType", input_path.field("serverType")),
+                ("image", input_path.field("image")),
+                ("count", input_path.field("count")),
+                ("autoscale", input_path.field("autoscaler")),
+                ("spot", input_path.field("spot")),
+                ("disks", input_path.field("storageDiskSize")),
+                ("capacity", input_path.field("machineSpec")),
+                ("gpus", input_path.field("machineSpec")),
             ] {
                 origins.record(path.field(target_field), &source);
             }
         }
-        ClaudiePool::Static(from, at) => {
-            pool.hosts = hosts(from);
-            [pool.region, pool.zone] = labelled_location(from);
+        ClaudiePool::Static(input, input_path) => {
+            pool.hosts = hosts(input);
+            [pool.region, pool.zone] = labelled_location(input);
             for field in ["region", "zone"] {
-                origins.record(path.field(field), &at.field("labels"));
+                origins.record(path.field(field), &input_path.field("labels"));
             }
-            for number in 0..from.nodes.len() {
-                let source = at.field("nodes").index(number);
-                origins.record(path.field("hosts").index(number), &source.field("endpoint"));
+            for position in 0..input.nodes.len() {
+                let source = input_path.field("nodes").index(position);
+                origins.record(
+                    path.field("hosts").index(position),
+                    &source.field("endpoint"),
+                );
             }
         }
     }
@@ -88,7 +91,7 @@ pub(super) fn node_pool(
 }
 
 fn fill_dynamic(pool: &mut NodePool, source: &DynamicPool, vendor: ProviderType) {
-    let size = |number: i32| u32::try_from(number).expect("the rules have checked the size");
+    let node_count = |number: i32| u32::try_from(number).expect("the rules have checked the size");
     let region = &source.provider_spec.region;
     pool.region = Some(match vendor {
         // Claudie uses display names such as `North Europe`.
@@ -102,10 +105,10 @@ fn fill_dynamic(pool: &mut NodePool, source: &DynamicPool, vendor: ProviderType)
         .filter(|zone| !zone.is_empty());
     pool.machine_type = Some(source.server_type.clone());
     pool.image = Some(source.image.clone());
-    pool.count = source.count.filter(|count| *count != 0).map(size);
+    pool.count = source.count.filter(|count| *count != 0).map(node_count);
     pool.autoscale = source.autoscaler.map(|scale| Autoscale {
-        min: size(scale.min),
-        max: size(scale.max),
+        min: node_count(scale.min),
+        max: node_count(scale.max),
     });
     pool.spot = source.spot;
 }
@@ -129,8 +132,8 @@ fn set_labels(pool: &mut NodePool, pool_use: &PoolUse<'_>, context: &ClusterTran
     let is_control = pool_use.role == Role::ControlPlane;
     let kind = if is_control { "control" } else { "compute" };
     let (labels, annotations, taints) = match &pool_use.pool {
-        ClaudiePool::Dynamic(from, _) => (&from.labels, &from.annotations, &from.taints),
-        ClaudiePool::Static(from, _) => (&from.labels, &from.annotations, &from.taints),
+        ClaudiePool::Dynamic(input, _) => (&input.labels, &input.annotations, &input.taints),
+        ClaudiePool::Static(input, _) => (&input.labels, &input.annotations, &input.taints),
     };
     let mut set = |key: &str, value: &str| {
         pool.labels.insert(key.to_owned(), as_value(value));
@@ -140,11 +143,11 @@ fn set_labels(pool: &mut NodePool, pool_use: &PoolUse<'_>, context: &ClusterTran
     set("kubernetes.io/os", "linux");
     set("v1.kubeone.io/operating-system", "ubuntu");
     match &pool_use.pool {
-        ClaudiePool::Dynamic(from, _) => {
-            let kind = context.provider_type(from).kind();
+        ClaudiePool::Dynamic(input, _) => {
+            let kind = context.provider_type(input).kind();
             set("claudie.io/provider", &kind.to_string());
-            set("claudie.io/provider-instance", &from.provider_spec.name);
-            if from.spot {
+            set("claudie.io/provider-instance", &input.provider_spec.name);
+            if input.spot {
                 set("claudie.io/spot", "true");
             }
         }

@@ -34,12 +34,12 @@ pub(super) fn providers(
         avoid: false,
         storage_class: None,
     };
-    for (number, provider) in context.index.input.spec.providers.iter().enumerate() {
+    for (position, provider) in context.index.input.spec.providers.iter().enumerate() {
         let names = context.provider_names(&provider.name);
         let label = as_label(&provider.name);
-        let mut class = Some(format!("longhorn-{label}-zone"));
+        let mut storage_class = Some(format!("longhorn-{label}-zone"));
         for &name in &names {
-            let (path, source) = (base.index(out.len()), providers_path().index(number));
+            let (path, source) = (base.index(out.len()), providers_path().index(position));
             origins.record(path.field("name"), &source.field("name"));
             origins.record(path.field("type"), &source.field("providerType"));
             origins.record(path.field("credentials"), &source.field("secretRef"));
@@ -51,7 +51,7 @@ pub(super) fn providers(
             let has_workers = workers.any(|it| context.pool_provider_name(&it.pool) == *name);
             out.push(Provider {
                 credentials: Some(credentials(&provider.secret_ref)),
-                storage_class: class.take_if(|_| has_workers),
+                storage_class: storage_class.take_if(|_| has_workers),
                 failure_groups: Vec::from_iter((names.len() > 1).then(|| label.clone())),
                 ..new_provider(name, provider.provider_type.kind())
             });
@@ -66,11 +66,11 @@ pub(super) fn providers(
         origins.record(base.index(out.len()), first.pool.path());
         out.push(new_provider(&context.static_provider, ProviderKind::Static));
     }
-    let mut unlocated = static_pools.iter().filter(|pool_use| match &pool_use.pool {
+    let mut without_region = static_pools.iter().filter(|pool_use| match &pool_use.pool {
         ClaudiePool::Static(pool, _) => labelled_location(pool)[0].is_none(),
         ClaudiePool::Dynamic(..) => false,
     });
-    if let Some(second) = unlocated.nth(1) {
+    if let Some(second) = without_region.nth(1) {
         let message = format!(
             "Quorate treats static pools without a region as one location, {}",
             quote(&context.static_provider)

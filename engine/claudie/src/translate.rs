@@ -112,7 +112,7 @@ fn kubernetes_settings(cluster: &ClaudieCluster) -> Kubernetes {
         .unwrap_or(&cluster.version);
     Kubernetes {
         version: version.to_owned(),
-        // Cilium, which Claudie installs, publishes no manifest that Quorate could download.
+        // Claudie installs Cilium, but Cilium publishes no manifest that Quorate could download, so use `bridge`.
         cni: Cni {
             name: CniName::Bridge,
             ..Cni::default()
@@ -148,10 +148,11 @@ fn mesh(
         .network
         .parse()
         .expect("the rules have checked the network");
-    // The `bridge` network plugin needs a /24 of the pod range for each mesh address.
-    let prefix = (settings.pod_cidr.prefix_len() + 8).min(32);
-    if settings.cni.name == CniName::Bridge && cidr.prefix_len() < prefix {
-        cidr = Ipv4Net::new_assert(cidr.network(), prefix);
+    // The `bridge` network plugin needs a /24 of the pod range for each mesh address. Shrink the mesh range if it has
+    // more addresses than the pod range has /24 networks.
+    let min_prefix = (settings.pod_cidr.prefix_len() + 8).min(32);
+    if settings.cni.name == CniName::Bridge && cidr.prefix_len() < min_prefix {
+        cidr = Ipv4Net::new_assert(cidr.network(), min_prefix);
         let message = format!("nodes use only {cidr}, because each address needs a pod network");
         let fix = "for more machines, set a larger `podCidr` in the annotation `quorate.dev/kubernetes` before you create the cluster";
         report.note("claudie-network", &path.field("network"), message, fix);

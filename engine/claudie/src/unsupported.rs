@@ -14,13 +14,13 @@ use std::collections::BTreeSet;
 /// The templates that Claudie uses by default.
 const DEFAULT_TEMPLATES: &str = "claudie-default-templates";
 
-/// Reports everything that Quorate ignores in the cluster with the index `number` in the input.
+/// Reports everything that Quorate ignores in the cluster at `position` in the input's list of clusters.
 pub(super) fn report_unsupported(
     index: &ClaudieIndex<'_>,
-    number: usize,
+    position: usize,
     report: &mut FindingCollector<'_>,
 ) {
-    let cluster = &index.input.spec.kubernetes.clusters[number];
+    let cluster = &index.input.spec.kubernetes.clusters[position];
     report_document(index.input, report);
     let balancers = load_balancers_of(index, cluster);
     let control: BTreeSet<&str> = cluster.pools.control.iter().map(String::as_str).collect();
@@ -48,8 +48,8 @@ pub(super) fn report_unsupported(
         report.note("claudie-backend-checks", first, message, fix);
     }
     let balancers = &index.input.spec.load_balancers;
-    for (number, role) in balancers.roles.iter().enumerate() {
-        let path = roles_path().index(number);
+    for (position, role) in balancers.roles.iter().enumerate() {
+        let path = roles_path().index(position);
         let has_role = |balancer: &LbCluster| balancer.roles.contains(&role.name);
         if !balancers.clusters.iter().any(has_role) {
             let message = format!("the role {} is not used", quote(&role.name));
@@ -95,8 +95,8 @@ fn report_document(input: &InputManifest, report: &mut FindingCollector<'_>) {
 
 fn report_providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let spec = &index.input.spec;
-    for (number, provider) in spec.providers.iter().enumerate() {
-        let path = providers_path().index(number);
+    for (position, provider) in spec.providers.iter().enumerate() {
+        let path = providers_path().index(position);
         if let Some(templates) = &provider.templates_ref
             && templates.name != DEFAULT_TEMPLATES
         {
@@ -147,9 +147,9 @@ fn report_taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
         ClaudiePool::Dynamic(pool, path) => (&pool.taints, path),
         ClaudiePool::Static(pool, path) => (&pool.taints, path),
     };
-    for (number, taint) in taints.iter().enumerate() {
+    for (position, taint) in taints.iter().enumerate() {
         if taint.time_added.is_some() {
-            let path = path.field("taints").index(number).field("timeAdded");
+            let path = path.field("taints").index(position).field("timeAdded");
             let message = "Quorate ignores `timeAdded`, which Kubernetes sets";
             report.warning("claudie-ignored-time", &path, message, "remove it");
         }

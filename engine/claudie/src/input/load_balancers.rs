@@ -37,12 +37,13 @@ pub(crate) struct ClaudieLbRole {
 }
 
 impl ClaudieLbRole {
-    /// Whether the role can be forwarded. A UDP role for the API servers cannot.
+    /// Whether Quorate creates a listener for this role. It does so for every role except a UDP role for the API
+    /// servers.
     pub(crate) fn is_forwarded(&self) -> bool {
         self.protocol.is_tcp() || !self.is_api()
     }
 
-    /// Whether it forwards to the API servers.
+    /// Whether the role forwards to the API servers.
     pub(crate) fn is_api(&self) -> bool {
         self.target_port == crate::API_PORT
     }

@@ -98,7 +98,7 @@ pub(crate) struct MachineSpec {
 }
 
 impl MachineSpec {
-    /// The number of requested GPUs. The older field applies if the newer one is missing or 0.
+    /// The number of requested GPUs: `nvidiaGpuCount`, or the older `nvidiaGpu` if that is missing or 0.
     pub(crate) fn gpus(&self) -> i32 {
         let newer = self.nvidia_gpu_count.filter(|count| *count != 0);
         newer.or(self.nvidia_gpu).unwrap_or(0)

@@ -41,8 +41,8 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
             report.warning("claudie-name-case", &path, message, fix);
         }
     }
-    for (number, cluster) in clusters.iter().enumerate() {
-        validate_cluster(index, cluster, &base.index(number), report);
+    for (position, cluster) in clusters.iter().enumerate() {
+        validate_cluster(index, cluster, &base.index(position), report);
     }
 }
 
@@ -74,8 +74,8 @@ fn validate_cluster(
 
 /// Checks a version such as `v1.35.2-rc.1+build`. The leading `v`, the pre-release and the build are optional.
 fn check_version(text: &str, path: &Path, report: &mut FindingCollector<'_>) {
-    let bare = text.strip_prefix('v').unwrap_or(text);
-    let numbers = bare.split(['-', '+']).next().unwrap_or_default();
+    let without_prefix = text.strip_prefix('v').unwrap_or(text);
+    let numbers = without_prefix.split(['-', '+']).next().unwrap_or_default();
     let parts: Vec<Option<u32>> = numbers.split('.').map(|part| part.parse().ok()).collect();
     match parts[..] {
         [Some(1), Some(minor), Some(_)] => {
@@ -109,8 +109,8 @@ pub(super) fn check_shared_static_pools(
 ) {
     let spec = &index.input.spec;
     let mut uses = Vec::new();
-    for (number, cluster) in spec.kubernetes.clusters.iter().enumerate() {
-        let pools = clusters_path().index(number).field("pools");
+    for (position, cluster) in spec.kubernetes.clusters.iter().enumerate() {
+        let pools = clusters_path().index(position).field("pools");
         let lists = [
             ("control", &cluster.pools.control),
             ("compute", &cluster.pools.compute),
@@ -122,8 +122,8 @@ pub(super) fn check_shared_static_pools(
             );
         }
     }
-    for (number, balancer) in spec.load_balancers.clusters.iter().enumerate() {
-        let pools = load_balancers_path().index(number).field("pools");
+    for (position, balancer) in spec.load_balancers.clusters.iter().enumerate() {
+        let pools = load_balancers_path().index(position).field("pools");
         let entries = balancer.pools.iter().enumerate();
         uses.extend(entries.map(|(n, p)| (p, pools.index(n), StaticPoolUser::LoadBalancer)));
     }

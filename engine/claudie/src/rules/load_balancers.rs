@@ -18,8 +18,8 @@ const RESERVED_PORTS: std::ops::RangeInclusive<i32> = 64_512..=65_535;
 pub(super) fn check_roles(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let base = roles_path();
     let roles = &index.input.spec.load_balancers.roles;
-    for (number, role) in roles.iter().enumerate() {
-        let path = base.index(number);
+    for (position, role) in roles.iter().enumerate() {
+        let path = base.index(position);
         report.require_text(&path.field("name"), &role.name);
         for (name, port) in [("port", role.port), ("targetPort", role.target_port)] {
             if !(0..=65_535).contains(&port) {
@@ -62,19 +62,19 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
     let names = names.map(|(n, b)| (&*b.name, base.index(n).field("name")));
     report.check_unique("load balancer", names);
     let mut api_balancers: BTreeMap<&str, Path> = BTreeMap::new();
-    let mut hosts = Vec::new();
-    for (number, balancer) in balancers.iter().enumerate() {
-        let path = base.index(number);
+    let mut hostnames = Vec::new();
+    for (position, balancer) in balancers.iter().enumerate() {
+        let path = base.index(position);
         let roles = validate_load_balancer(index, balancer, &path, report);
         if let Some(dns) = &balancer.dns {
-            hosts.extend(
+            hostnames.extend(
                 dns.hostname
                     .iter()
                     .map(|host| (host, &dns.dns_zone, path.field("dns").field("hostname"))),
             );
             let names = dns.alternative_names.iter().enumerate();
             let at = path.field("dns").field("alternativeNames");
-            hosts.extend(names.map(|(n, name)| (name, &dns.dns_zone, at.index(n))));
+            hostnames.extend(names.map(|(n, name)| (name, &dns.dns_zone, at.index(n))));
         }
         if roles.iter().any(|role| role.is_api()) {
             if let Some(first) = api_balancers.get(balancer.targeted_k8s.as_str()) {
@@ -87,7 +87,7 @@ pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingColle
             api_balancers.entry(&balancer.targeted_k8s).or_insert(path);
         }
     }
-    let names: Vec<_> = hosts
+    let names: Vec<_> = hostnames
         .into_iter()
         .map(|(h, zone, path)| (format!("{h}.{zone}"), path))
         .collect();
@@ -131,8 +131,8 @@ fn validate_load_balancer<'i>(
                 let control = &target.pools.control;
                 for pool in &role.target_pools {
                     let is_worker = target.pools.compute.contains(pool);
-                    let fits = control.contains(pool) || (is_worker && !role.is_api());
-                    if !fits && index.pools.contains_key(pool.as_str()) {
+                    let is_valid_target = control.contains(pool) || (is_worker && !role.is_api());
+                    if !is_valid_target && index.pools.contains_key(pool.as_str()) {
                         let what = if role.is_api() { "a control" } else { "a" };
                         let message = format!(
                             "the role {} forwards to {}, which is not {what} pool of {}",
@@ -173,23 +173,23 @@ fn defined_roles<'i>(
         let message = "the load balancer has no role, so it is left out";
         report.warning("claudie-role", path, message, "name its roles");
     }
-    let mut seen = BTreeSet::new();
-    let mut ports: BTreeMap<(i32, bool), &str> = BTreeMap::new();
+    let mut seen_names = BTreeSet::new();
+    let mut roles_by_port: BTreeMap<(i32, bool), &str> = BTreeMap::new();
     let mut defined: Vec<&ClaudieLbRole> = Vec::new();
-    for (number, name) in balancer.roles.iter().enumerate() {
-        let path = path.index(number);
+    for (position, name) in balancer.roles.iter().enumerate() {
+        let path = path.index(position);
         let Some(role) = roles.iter().find(|role| role.name == *name) else {
             let known = roles.iter().map(|role| role.name.as_str());
             report.undefined("role", &path, name, known);
             continue;
         };
-        if !seen.insert(name) {
+        if !seen_names.insert(name) {
             let message = format!("the role {} is given twice", quote(name));
             report.warning("claudie-role", &path, message, "name it once");
             continue;
         }
         let is_tcp = role.protocol == quorate_manifest::manifest::Protocol::Tcp;
-        if let Some(other) = ports.get(&(role.port, is_tcp)) {
+        if let Some(other) = roles_by_port.get(&(role.port, is_tcp)) {
             let (name, other) = (quote(name), quote(other));
             let message = format!(
                 "{other} already uses the port {}, so {name} is left out",
@@ -198,7 +198,7 @@ fn defined_roles<'i>(
             let fix = "give each role a port of its own: only one can listen";
             report.warning("claudie-port-twice", &path, message, fix);
         }
-        ports.entry((role.port, is_tcp)).or_insert(name);
+        roles_by_port.entry((role.port, is_tcp)).or_insert(name);
         if role.is_api() && defined.iter().any(|role| role.is_api()) {
             let message = "a second role forwards to the API servers";
             let fix = "keep one role with target port 6443";
@@ -221,7 +221,7 @@ fn check_machines(
         let message = "the load balancer has no machines, so it is left out";
         report.warning("claudie-lb-machines", &path, message, "name its pools");
     }
-    for (number, name) in balancer.pools.iter().enumerate() {
+    for (position, name) in balancer.pools.iter().enumerate() {
         if let Some(ClaudiePool::Dynamic(pool, _)) = index.pools.get(name.as_str())
             && let Some(scale) = pool.autoscaler
         {
@@ -233,7 +233,7 @@ fn check_machines(
             );
 
             let fix = "use a pool with `count`: no pod runs on a load balancer";
-            report.warning("claudie-lb-machines", &path.index(number), message, fix);
+            report.warning("claudie-lb-machines", &path.index(position), message, fix);
         }
     }
 }
@@ -272,8 +272,8 @@ fn check_dns(
         Some(_) => {}
     }
     let at = path.field("alternativeNames");
-    for (number, name) in dns.alternative_names.iter().enumerate() {
-        report.require_text(&at.index(number), name);
+    for (position, name) in dns.alternative_names.iter().enumerate() {
+        report.require_text(&at.index(position), name);
     }
     if serves_api && !dns.alternative_names.is_empty() {
         let message = "Claudie would refuse alternative names for a load balancer of API servers";

@@ -51,26 +51,26 @@ pub(super) fn check_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollecto
         .collect();
     let clusters = spec.kubernetes.clusters.iter();
     let balancers = spec.load_balancers.clusters.iter();
-    let used: BTreeSet<&str> = clusters
+    let used_pools: BTreeSet<&str> = clusters
         .flat_map(|cluster| cluster.pools.control.iter().chain(&cluster.pools.compute))
         .chain(balancers.flat_map(|balancer| &balancer.pools))
         .map(String::as_str)
         .collect();
     for (name, path) in &names {
         report.validate_short_name(path, name, POOL_NAME_MAX, 20);
-        if !used.contains(name) {
+        if !used_pools.contains(name) {
             let message = format!("the node pool {} is not used", quote(name));
             let fix = "use it in a cluster or a load balancer, or remove it";
             report.error("claudie-unused-pool", path, message, fix);
         }
     }
     report.check_unique("node pool", names);
-    for (number, pool) in spec.node_pools.dynamic.iter().enumerate() {
-        check_dynamic_pool(index, pool, &base.field("dynamic").index(number), report);
+    for (position, pool) in spec.node_pools.dynamic.iter().enumerate() {
+        check_dynamic_pool(index, pool, &base.field("dynamic").index(position), report);
     }
     let mut addresses = BTreeMap::new();
-    for (number, pool) in spec.node_pools.fixed.iter().enumerate() {
-        let path = base.field("static").index(number);
+    for (position, pool) in spec.node_pools.fixed.iter().enumerate() {
+        let path = base.field("static").index(position);
         check_static_pool(pool, &path, &mut addresses, report);
     }
 }
@@ -219,7 +219,7 @@ fn check_machine_spec(
 fn check_static_pool<'i>(
     pool: &'i StaticPool,
     path: &Path,
-    seen: &mut BTreeMap<&'i str, Path>,
+    seen_addresses: &mut BTreeMap<&'i str, Path>,
     report: &mut FindingCollector<'_>,
 ) {
     if pool.nodes.is_empty() || pool.nodes.len() > NODES_MAX as usize {
@@ -227,15 +227,15 @@ fn check_static_pool<'i>(
         let fix = format!("list 1 to {NODES_MAX} nodes");
         report.error("claudie-size", &path.field("nodes"), message, fix);
     }
-    for (number, node) in pool.nodes.iter().enumerate() {
-        let path = path.field("nodes").index(number);
+    for (position, node) in pool.nodes.iter().enumerate() {
+        let path = path.field("nodes").index(position);
         let endpoint = path.field("endpoint");
         if !matches!(node.endpoint.parse(), Ok(IpAddr::V4(_))) {
             let message = format!("{} is not an IPv4 address", quote(&node.endpoint));
             let fix = "write the address at which the machine accepts SSH connections";
             report.error("claudie-address", &endpoint, message, fix);
         }
-        if let Some(first) = seen.get(node.endpoint.as_str()) {
+        if let Some(first) = seen_addresses.get(node.endpoint.as_str()) {
             let message = format!(
                 "{} is given twice: first at line {}",
                 quote(&node.endpoint),
@@ -244,7 +244,7 @@ fn check_static_pool<'i>(
             let fix = "list each machine once";
             report.error("claudie-address", &endpoint, message, fix);
         } else {
-            seen.insert(&node.endpoint, endpoint);
+            seen_addresses.insert(&node.endpoint, endpoint);
         }
         let secret = path.field("secretRef");
         report.require_text(&secret.field("name"), &node.secret_ref.name);
