@@ -1,4 +1,4 @@
-//! The content of an add-on: its whole objects, or the input for Helm.
+//! The content of an add-on: its objects with all their fields, or the input for Helm.
 
 use crate::error::ReadError;
 use crate::stream::each_object;
@@ -27,26 +27,26 @@ const CLUSTER_SCOPED: [&str; 12] = [
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectId {
-    /// Its group and version.
+    /// The API group and version.
     pub api_version: String,
-    /// Its kind.
+    /// The kind of the object.
     pub kind: String,
-    /// Its namespace. It has no meaning if the kind is cluster-scoped.
+    /// The namespace. It is meaningless if the kind is cluster-scoped.
     pub namespace: String,
-    /// Its name.
+    /// The name of the object.
     pub name: String,
 }
 
 impl ObjectId {
-    /// The identity of an object, which is in `namespace` unless it names another one.
+    /// The ID of an object. `namespace` is the default for an object that names no namespace.
     #[must_use]
     pub fn of(object: &Value, namespace: &str) -> Self {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let own = object["metadata"]["namespace"].as_str();
+        let own_namespace = object["metadata"]["namespace"].as_str();
         Self {
             api_version: text(&object["apiVersion"]),
             kind: text(&object["kind"]),
-            namespace: own
+            namespace: own_namespace
                 .filter(|it| !it.is_empty())
                 .unwrap_or(namespace)
                 .to_owned(),
@@ -139,7 +139,7 @@ impl<'a> HelmInput<'a> {
         arguments.extend(chart.version.iter().map(|it| format!("--version={it}")));
         arguments.push(format!("--namespace={}", addon.namespace()));
         for (at, file) in content.values.iter().enumerate() {
-            // Helm splits the flag at commas, and names the file in its errors.
+            // Sanitize the file name, because Helm splits `--values` at commas. Keep it recognizable for Helm's errors.
             let name = file
                 .name
                 .replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-");

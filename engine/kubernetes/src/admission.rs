@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 const ENFORCED_LEVEL: &str = "pod-security.kubernetes.io/enforce";
 
 impl Objects {
-    /// The Pod Security Standard that refuses a pod, and the field that it refuses. The label of the
-    /// pod's namespace takes precedence over `default`.
+    /// If the enforced Pod Security Standard rejects a pod, returns that level and the offending field. The label of
+    /// the pod's namespace takes precedence over the level `default`.
     #[must_use]
     pub fn pod_security_violation(
         &self,
@@ -33,8 +33,9 @@ impl Objects {
         Some((level, field?))
     }
 
-    /// Sets default requests. A refusal goes into `unknown_rules`, which makes the verdict unknown, because the objects
-    /// show neither the API server's exemptions nor when a quota stops counting a lost pod.
+    /// Sets the default requests of LimitRanges, and records in `unknown_rules` each check that would reject the pod.
+    /// That makes the verdict unknown instead of negative, because the objects show neither the API server's exemptions
+    /// nor when a quota stops counting a lost pod.
     pub(crate) fn admit(&self, spec: &mut PodSpec) {
         let namespace = spec.template.namespace.clone();
         for (_, range) in in_namespace(&self.limit_ranges, &namespace) {

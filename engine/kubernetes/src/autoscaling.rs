@@ -48,7 +48,7 @@ enum RawRequirement {
     },
 }
 
-/// Karpenter's additional operators, which include the bound.
+/// Karpenter's additional operators, `>=` and `<=`. They are converted to `Gt` and `Lt` by moving the bound by one.
 #[derive(Deserialize)]
 enum Inclusive {
     Gte,

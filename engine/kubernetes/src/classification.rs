@@ -1,4 +1,5 @@
-//! Classifies each Kubernetes kind and field by its effect on a verdict, using two tables.
+//! Classifies each Kubernetes kind and field by its effect on a verdict, using the tables `kinds.txt` and `fields.txt`
+//! in the directory `classification`.
 
 mod filter;
 mod flags;
@@ -50,7 +51,7 @@ pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
     for name in parents {
         section = match section.entry(name.as_bytes())?.content {
             Content::Fields(at) => &FIELDS.0[at],
-            // All fields below such a field are searched for the addresses of Services.
+            // Everything below a `Settings` field is searched for the addresses of Services, so it counts as modeled.
             Content::Settings => return Some(Class::Modeled),
             Content::Whole | Content::Flags => return None,
         };
@@ -68,6 +69,7 @@ struct Section {
 
 struct Entry {
     name: &'static [u8],
+    /// Whether the table has `name*`, which matches every name that starts with `name`.
     is_prefix: bool,
     class: Class,
     content: Content,
@@ -76,7 +78,9 @@ struct Entry {
 /// The part of a modeled field's value that is kept.
 #[derive(Clone, Copy)]
 enum Content {
+    /// The whole value is kept.
     Whole,
+    /// The value is a command line. Only its modeled flags are kept, and the addresses in it are read.
     Flags,
     /// Nothing is kept, because the value can contain credentials. Only the addresses in it are read.
     Settings,
@@ -93,10 +97,10 @@ impl Table {
             names,
             entries: Vec::new(),
         });
-        let (mut table, mut seen) = (Self(sections.collect()), 0);
+        let (mut table, mut headings_seen) = (Self(sections.collect()), 0);
         for line in lines {
             if !line.starts_with(' ') {
-                seen += 1;
+                headings_seen += 1;
                 continue;
             }
             let (class, names) = match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
@@ -109,7 +113,7 @@ impl Table {
             };
             for name in names.split(' ') {
                 let entry = table.parse_entry(name, class);
-                table.0[seen - 1].entries.push(entry);
+                table.0[headings_seen - 1].entries.push(entry);
             }
         }
         table

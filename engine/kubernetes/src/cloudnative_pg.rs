@@ -32,7 +32,7 @@ pub const SUSPENSIONS: [(&str, &str); 3] = [
 
 const ROLE: &str = "cnpg.io/instanceRole";
 
-/// The primaries in the status of a Cluster. They differ during a switchover and a failover.
+/// The current and the target primary in the status of a Cluster. They differ during a switchover and a failover.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Primaries {
@@ -63,8 +63,9 @@ pub fn is_labelled_primary(labels: &BTreeMap<String, String>) -> bool {
     labels.get(ROLE).is_some_and(|it| it == "primary")
 }
 
-/// The merge patch that labels this version of a pod as the primary. Read the pod before the Cluster's status: a later
-/// failover changes the pod's labels, so that the API server refuses the patch.
+/// The merge patch that labels this version of a pod as the primary. The caller must read the pod before it reads the
+/// Cluster's status. If another failover happens afterwards, it changes the pod's labels and so its `resourceVersion`,
+/// and the API server rejects the outdated patch.
 pub fn primary_patch(resource_version: Option<&str>) -> Value {
     let labels = json!({ROLE: "primary", "role": "primary"});
     json!({"metadata": {"resourceVersion": resource_version, "labels": labels}})
@@ -95,8 +96,8 @@ pub fn endpoint_patch(slice: &Value, primary: &Value) -> Option<Value> {
     let address: std::net::Ipv4Addr = status["podIP"].as_str()?.parse().ok()?;
     let mut conditions = status["conditions"].as_array()?.iter();
     let is_ready = conditions.any(|it| it["type"] == "Ready" && it["status"] == "True");
-    let mut current = slice["endpoints"].as_array().into_iter().flatten();
-    let is_listed = current.any(|it| it["targetRef"]["uid"] == metadata["uid"]);
+    let mut endpoints = slice["endpoints"].as_array().into_iter().flatten();
+    let is_listed = endpoints.any(|it| it["targetRef"]["uid"] == metadata["uid"]);
     let endpoint = json!({
         "addresses": [address],
         "conditions": {"ready": true, "serving": true, "terminating": false},

@@ -21,13 +21,13 @@ pub struct Controller {
     pub line: usize,
     /// Whether its name ends with a random suffix.
     pub has_generated_name: bool,
-    /// Its own controller.
+    /// The controller that owns this one, such as the Deployment of a ReplicaSet.
     pub owner: Option<OwnerReference>,
     /// The number of replicas, or for a Job the number of parallel pods. It is 0 if the controller is suspended.
     pub replicas: u32,
     /// Selects its pods.
     pub selector: Option<LabelSelector>,
-    /// The pods that it creates, before admission.
+    /// The spec of the pods that it creates, before admission.
     pub pod: Arc<PodSpec>,
     /// A StatefulSet's claim templates, by their names.
     pub claim_templates: BTreeMap<String, Claim>,
@@ -57,10 +57,9 @@ pub struct Controller {
 /// How a Job handles a pod that is being deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobRetry {
-    /// The Job counts the pod as failed, and creates another one as long as the number of further failures does not
-    /// exceed this limit.
+    /// The Job counts the pod as failed and replaces it. The number is how many more failures its backoff limit allows.
     Within(u32),
-    /// The Job waits until the pod has terminated.
+    /// The Job creates a replacement only after the pod has terminated.
     AfterTermination,
 }
 
@@ -112,11 +111,12 @@ struct ControllerStatus {
 }
 
 impl ControllerSpec {
-    /// The selector defaults to the labels of the template. Dumps that earlier releases saved have neither.
+    /// Sets a ReplicationController's selector, which defaults to the labels of its pod template. Dumps that earlier
+    /// releases saved have neither a selector nor a template.
     fn complete_replication_controller(&mut self, raw: &RawObject<'_>) -> Result<(), ReadError> {
-        let own: Object<ReplicationSpec> = raw.parse()?;
+        let object: Object<ReplicationSpec> = raw.parse()?;
         let template = self.template.get_or_insert_default();
-        let labels = [&own.spec.selector, &template.metadata.labels];
+        let labels = [&object.spec.selector, &template.metadata.labels];
         let labels = labels.into_iter().find(|it| !it.is_empty());
         self.selector = labels.cloned().map(LabelSelector::of);
         Ok(())
@@ -124,8 +124,8 @@ impl ControllerSpec {
 }
 
 impl Controller {
-    /// Describes the controller's first field that makes the verdict unknown. Its running pods may not show that field:
-    /// they have lost their scheduling gates, for example.
+    /// Describes the controller's first field that makes the verdict unknown. Its running pods may not have that field:
+    /// scheduling gates, for example, are removed before a pod runs.
     #[must_use]
     pub fn unknown_rule(&self) -> Option<&str> {
         self.unknown_rule.as_deref()

@@ -84,12 +84,14 @@ impl<'a> Cursor<'a> {
 /// The number of bytes before the first quote or backslash. A dump consists mostly of strings, so this compares eight
 /// bytes at once.
 pub(crate) fn plain_length(bytes: &[u8]) -> Option<usize> {
+    /// The byte 0x01, repeated eight times.
     const ONES: u64 = u64::MAX / 0xFF;
     let mut rest = bytes;
     while let [a, b, c, d, e, f, g, h, ref after @ ..] = *rest {
         let word = u64::from_le_bytes([a, b, c, d, e, f, g, h]);
         let (quotes, backslashes) = (word ^ (ONES * 0x22), word ^ (ONES * 0x5C));
-        // A match is now a zero byte, the only ASCII byte that gets its top bit by subtracting one.
+        // After the XOR, a matching byte is zero. Zero is the only ASCII byte whose top bit is set by subtracting one,
+        // and `!word` excludes the bytes that are not ASCII.
         let found =
             (quotes.wrapping_sub(ONES) | backslashes.wrapping_sub(ONES)) & !word & (ONES << 7);
         if found != 0 {

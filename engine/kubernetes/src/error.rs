@@ -62,7 +62,7 @@ impl ReadError {
     }
 }
 
-/// The message of an error without its position, which refers to a copy of the text.
+/// The message of an error without its line and column, which refer to the extracted JSON and not to the input.
 pub(crate) fn message(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let end = text.rfind(" at line ").unwrap_or(text.len());

@@ -1,7 +1,7 @@
 //! Imports the user's Kubernetes objects as the workloads of a manifest.
 //!
-//! An entry of `workloads` with the name of an object extends that object, and keeps its position in the list. The
-//! other objects follow.
+//! An entry of the manifest's `workloads` that has the name of an object adds settings to that object, and keeps its
+//! position in the list. The workloads of all other objects are appended.
 
 mod admission;
 mod budgets;
@@ -56,7 +56,7 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         Ok(read) => read,
         Err(finding) => return vec![*finding],
     };
-    let listed = manifest.spec.workloads.len();
+    let declared_count = manifest.spec.workloads.len();
     let sources = ImportSource::all(&objects, &manifest.spec.workloads);
     let webhooks = ClusterWebhook::all(&objects, &sources);
     let input = WorkloadInput {
@@ -100,7 +100,9 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
     manifest.spec.unknown.extend(report.unknown);
     let assumptions = objects.assumptions.iter().cloned();
     manifest.spec.assumptions.extend(assumptions);
-    report.findings.extend(unknown_verdicts(manifest, listed));
+    report
+        .findings
+        .extend(unknown_verdicts(manifest, declared_count));
     report.findings
 }
 
@@ -146,7 +148,8 @@ fn helm_templates<'a>(files: &[ObjectFile<'a>]) -> BTreeMap<(&'a str, usize), Op
     templates
 }
 
-fn unknown_verdicts(manifest: &Manifest, listed: usize) -> Vec<Finding> {
+/// Returns a warning for each workload whose verdict is unknown.
+fn unknown_verdicts(manifest: &Manifest, declared_count: usize) -> Vec<Finding> {
     let mut report = Vec::new();
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
         report.extend(workload.unknown_verdict().map(|why| {
@@ -159,7 +162,7 @@ fn unknown_verdicts(manifest: &Manifest, listed: usize) -> Vec<Finding> {
                     "add the missing objects to the files, or remove the unsupported setting \
                      from a copy of the files",
                 );
-            at_object(manifest, listed, finding)
+            at_object(manifest, declared_count, finding)
         }));
     }
     report
@@ -167,10 +170,10 @@ fn unknown_verdicts(manifest: &Manifest, listed: usize) -> Vec<Finding> {
 
 /// Whether other pods or clients call the pods of this controller.
 fn takes_traffic(objects: &Objects, source: &ImportSource<'_>, pods: u32) -> bool {
-    let mut exposed = objects.services.iter();
+    let mut all_services = objects.services.iter();
     let mut ports = source.controller.pod.template.host_ports.iter();
     ports.any(|it| pods > 1 || matches!(it.port, 80 | 443))
-        || exposed.any(|(name, it)| services::is_backend(source, name, it))
+        || all_services.any(|(name, it)| services::is_backend(source, name, it))
 }
 
 fn add_workloads(
@@ -179,11 +182,11 @@ fn add_workloads(
     report: &mut ImportFindings<'_>,
 ) {
     let (objects, sources) = (input.objects, input.sources);
-    let listed = manifest.spec.workloads.len();
+    let declared_count = manifest.spec.workloads.len();
     for source in sources {
         let mut workload = workload::of(manifest, input, source);
         (input.postgres).complete(&mut workload, manifest, source, sources);
-        let mut is_needed = source.is_running();
+        let mut becomes_workload = source.is_running();
         if source.is_daemon_set() {
             let pod = Arc::new(objects.resolve(&source.controller.pod).template);
             let coverage = daemon::one_pod_on_each_node(manifest, &mut workload);
@@ -192,8 +195,9 @@ fn add_workloads(
                 daemon::report_no_nodes(source, report);
             }
             manifest.spec.daemon_sets.push(pod);
-            // With a pod on every worker node, a DaemonSet is available as long as any workload is.
-            is_needed = (coverage.is_confined && has_clients)
+            // A DaemonSet with a pod on every worker node is available as long as any workload is. So it is evaluated
+            // only if it has clients and runs in just some worker pools, or if it serves a webhook.
+            becomes_workload = (coverage.is_confined && has_clients)
                 || input
                     .webhooks
                     .iter()
@@ -206,24 +210,24 @@ fn add_workloads(
                 source,
                 &mut report.findings,
             ),
-            None if is_needed => manifest.spec.workloads.push(workload),
+            None if becomes_workload => manifest.spec.workloads.push(workload),
             None => {}
         }
     }
     let report = &mut report.findings;
-    let unnamed_jobs = sources
+    let unlisted_jobs = sources
         .iter()
         .filter(|it| it.is_job() && it.entry.is_none());
-    let unnamed_jobs: Vec<&str> = unnamed_jobs.map(|it| it.workload.as_str()).collect();
-    if !unnamed_jobs.is_empty() {
+    let unlisted_jobs: Vec<&str> = unlisted_jobs.map(|it| it.workload.as_str()).collect();
+    if !unlisted_jobs.is_empty() {
         let message = format!(
             "these Jobs do not count toward the used capacity: {}",
-            unnamed_jobs.join(", ")
+            unlisted_jobs.join(", ")
         );
         let fix = "list a Job in `workloads` if it must always be schedulable";
         report.push(Finding::note("jobs-left-out", &sources_path(), message).fix(fix));
     }
-    for (at, entry) in manifest.spec.workloads[..listed].iter().enumerate() {
+    for (at, entry) in manifest.spec.workloads[..declared_count].iter().enumerate() {
         if entry.object.is_none() && entry.replicas == 1 && entry.requests == Resources::default() {
             let message = format!("no object is called `{}`", entry.name);
             let fix = match nearest(&entry.name, sources.iter().map(|it| &*it.workload)) {
@@ -236,15 +240,15 @@ fn add_workloads(
     }
 }
 
-/// Adds the object's name to a finding about an imported workload. `listed` is the number of workloads in the
-/// manifest's text. A finding about any other workload is moved to `workloadsFrom`.
+/// Adds the object's name to a finding about an imported workload. `declared_count` is the number of workloads that the
+/// manifest itself lists. A finding about a later workload gets the path of `workloadsFrom`.
 #[must_use]
-pub fn at_object(manifest: &Manifest, listed: usize, mut finding: Finding) -> Finding {
+pub fn at_object(manifest: &Manifest, declared_count: usize, mut finding: Finding) -> Finding {
     if let Some((at, workload)) = workload_at(manifest, finding.path.as_str())
         && let Some(object) = &workload.object
     {
         finding.message = format!("{} ({object})", finding.message);
-        if at >= listed {
+        if at >= declared_count {
             finding.path = sources_path();
         }
     }

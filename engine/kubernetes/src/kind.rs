@@ -15,7 +15,7 @@ macro_rules! kinds {
         impl Kind {
             const MODELED: &[Self] = &[$(Self::$kind,)*];
 
-            /// Its name, its API version, its resource, and the shortest name that kubectl accepts.
+            /// The kind's name, API version and resource, and the short name that `dump_command` passes to kubectl.
             fn names(self) -> [&'static str; 4] {
                 match self {
                     $(Self::$kind => [stringify!($kind), $api_version, $plural, $short],)*
@@ -65,7 +65,7 @@ impl Kind {
     /// All built-in kinds.
     pub const ALL: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).0;
 
-    /// Whether a verdict is possible without this kind, which the dumps and ClusterRoles of earlier releases omit.
+    /// Whether a verdict is possible without this kind. The dumps and ClusterRoles of earlier releases omit such kinds.
     #[must_use]
     pub fn is_optional(self) -> bool {
         (Self::ReplicationController..Self::Rollout).contains(&self) || self >= Self::Gateway
@@ -74,7 +74,8 @@ impl Kind {
     /// The custom resources, which only some clusters have.
     pub const CUSTOM: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).1;
 
-    /// Looks up a kind by its name and group. Knative also has a `Service`, and Longhorn has a `Node`.
+    /// Looks up a kind by its name and API group. The name alone is ambiguous: Knative also has a `Service`, and
+    /// Longhorn has a `Node`.
     #[must_use]
     pub fn of(api_version: &str, kind: &str) -> Option<Self> {
         let group = match group(api_version) {
@@ -93,8 +94,8 @@ impl Kind {
             .find(|it| it.resource() == resource)
     }
 
-    /// The kind that a file or a directory is named after: `pods`, `node`, `pvcs` or `storage-classes`.
-    /// Support bundles use the names of most optional kinds for other content too.
+    /// The kind that a file or a directory is named after: `pods`, `node`, `pvcs` or `storage-classes`. Most optional
+    /// kinds are not recognized, because support bundles use their names for other content too.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let name = name.replace(['-', '_'], "");
@@ -227,7 +228,8 @@ pub fn are_objects(mut beginning: &[u8]) -> bool {
         return true;
     }
     let (mut has_own, mut has_other) = (false, false);
-    // The prefix can end anywhere. The code that reads the whole file reports its errors.
+    // `beginning` may end in the middle of an object, so errors are ignored here. They are reported when the whole file
+    // is read.
     let guess = |json: &[u8]| Kind::guess(json, None);
     let _ = each_object(&mut beginning, &guess, &mut |object| {
         let mut own_kinds = ["Cluster", "InputManifest", "Scenario"].into_iter();

@@ -1,8 +1,8 @@
 //! Kubernetes' own objects as typed values: a dump of a cluster, or the output of Helm or Kustomize.
 //!
 //! [`Objects::read`] takes JSON or YAML of any length, and keeps the fields that decide where pods run and what depends
-//! on them. [`Objects::unknown`] lists what it does not understand. Must not know the effects of a failure, or where
-//! the bytes come from.
+//! on them. [`Objects::unknown`] lists what it does not understand. This crate does not evaluate failures, and does no
+//! IO of its own.
 
 mod addon;
 mod admission;

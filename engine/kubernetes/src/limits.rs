@@ -32,7 +32,7 @@ impl LimitRange {
         Ok((range.metadata.name(), range.spec))
     }
 
-    /// The API server applies the defaults of a LimitRange in the same order.
+    /// Fills in each container's missing limits and requests, trying the range's fields in the API server's order.
     pub(crate) fn set_defaults(&self, pod: &mut PodResources) {
         for limit in self.limits.iter().filter(|it| it.r#type == "Container") {
             for (_, container) in &mut pod.containers {
@@ -86,13 +86,15 @@ impl Limit {
 pub struct Quota {
     /// The line at which it starts in the input.
     pub line: usize,
-    /// The limits for the total requests of its pods, and for their number as `pods`.
+    /// The maximum total requests of its pods, and their maximum number under the key `pods`.
     pub hard: ResourceList,
     /// The current total requests of its pods.
     pub used: ResourceList,
     /// Whether it applies only to some pods of its namespace.
     pub is_scoped: bool,
+    /// The quota's `limits.*` entries: the maximum total of its pods' resource limits.
     hard_limits: ResourceList,
+    /// The current total of its pods' resource limits.
     used_limits: ResourceList,
 }
 
@@ -141,7 +143,8 @@ impl Quota {
     }
 
     /// Whether the quota admits one more such pod. A quota for CPU or memory refuses a pod that does not specify that
-    /// resource. Scopes are not evaluated: a scoped quota counts if any pod uses it.
+    /// resource. Scopes are not evaluated: a scoped quota is assumed to apply to each resource for which it shows any
+    /// usage.
     pub(crate) fn admits(&self, pod: &PodResources) -> bool {
         let fits = |pod: ResourceList, used: &ResourceList, hard: &ResourceList| {
             hard.0.iter().all(|(name, hard)| match pod.0.get(name) {

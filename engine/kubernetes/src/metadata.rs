@@ -54,23 +54,23 @@ pub struct OwnerReference {
 /// The kind of a controller.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OwnerKind {
-    /// It owns ReplicaSets.
+    /// A Deployment, which owns ReplicaSets.
     Deployment,
-    /// It creates another pod as soon as one is being deleted.
+    /// A ReplicaSet, which creates another pod as soon as one is being deleted.
     ReplicaSet,
     /// The predecessor of the ReplicaSet, which OpenShift's DeploymentConfigs own.
     ReplicationController,
-    /// It creates a pod again only when the old one is gone.
+    /// A StatefulSet, which recreates a pod only when the old one is gone.
     StatefulSet,
-    /// It has a pod on each node.
+    /// A DaemonSet, which has a pod on each eligible node.
     DaemonSet,
-    /// It runs pods to completion.
+    /// A Job, which runs pods to completion.
     Job,
-    /// It owns Jobs.
+    /// A CronJob, which owns Jobs.
     CronJob,
     /// The kubelet, which owns static pods.
     Node,
-    /// An operator, by the name of its kind.
+    /// Any other kind, usually an operator's custom resource, as `Kind.group`.
     Other(String),
 }
 
@@ -195,7 +195,8 @@ impl Metadata {
             .is_some()
     }
 
-    /// Helm's output can omit the namespace, which kubectl sets, and a hook can have only a `generateName`.
+    /// The object's namespace and name. The namespace defaults to `default`, because Helm's output can omit it. The
+    /// name defaults to `generateName`, because a Helm hook may have no name.
     pub(crate) fn name(&self) -> Name {
         Name {
             namespace: or_default(&self.namespace, "default").to_owned(),
@@ -236,7 +237,7 @@ impl Conditions {
         self.find_true(name).is_some()
     }
 
-    /// The time since which a condition has been true, as [`seconds`] returns it.
+    /// The time since which a condition has been true, in the unit of [`seconds`].
     pub(crate) fn since(&self, name: &str) -> Option<u64> {
         seconds(self.find_true(name)?.last_transition_time.as_ref()?)
     }

@@ -126,13 +126,14 @@ impl Node {
         self.label(&[label::REGION, "failure-domain.beta.kubernetes.io/region"])
     }
 
-    /// Its zone. Where Azure has no zones, the label has the number of a fault domain.
+    /// The node's zone. In Azure regions without zones, this is the number of a fault domain.
     #[must_use]
     pub fn zone(&self) -> Option<&str> {
         self.label(&[label::ZONE, "failure-domain.beta.kubernetes.io/zone"])
     }
 
-    /// Whether it is on Azure and its zone label is a fault domain, so that it can be in any zone.
+    /// Whether the node is on Azure and its zone label is the number of a fault domain, so that its real zone is
+    /// unknown.
     #[must_use]
     pub fn is_in_fault_domain(&self) -> bool {
         let mut keys = self.placement.labels.keys();

@@ -86,7 +86,7 @@ pub struct Objects {
     unknown: BTreeMap<(UnknownReason, String), Unknown>,
     /// The hashes of objects, to tell a copy from a different object with the same name.
     digests: BTreeMap<(Kind, String), u64>,
-    /// Each file, with the number of lines before it.
+    /// For each file, the total number of lines in earlier files, and its name.
     files: Vec<(usize, String)>,
     /// The line of the last object.
     last_line: usize,
@@ -128,8 +128,9 @@ impl Objects {
         entry.changes_verdict |= changes_verdict;
     }
 
-    /// Records that the objects of a kind could not be listed. The verdict does not depend on Rollouts and
-    /// ScaledObjects, whose effect pods show. Optional kinds are not recorded: a verdict states which are missing.
+    /// Records that the objects of a kind could not be listed. Missing Rollouts and ScaledObjects do not change the
+    /// verdict, because their effect is visible in the pods. Optional kinds are not recorded, because the verdict
+    /// itself states which of them are missing.
     pub fn record_denied(&mut self, kind: Kind) {
         if kind.is_optional() {
             return;
@@ -230,7 +231,7 @@ impl Objects {
         }
     }
 
-    /// Adds the settings to a spec, and replaces the spec with a shared equal one if there is one.
+    /// Parses `settings` into the spec, and then deduplicates the spec: equal specs share one allocation.
     fn intern_spec(&mut self, spec: &mut Arc<PodSpec>, settings: &[u8]) {
         if self.last_settings.0 != settings {
             self.last_settings = (settings.to_vec(), Arc::new(Settings::read(settings)));

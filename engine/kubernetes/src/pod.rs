@@ -36,7 +36,7 @@ pub struct Pod {
     /// The modeled flags, without dashes, if the pod is the controller manager, the scheduler, the API server or the
     /// Cluster Autoscaler. The values of `nodes` are joined by commas.
     pub flags: Labels,
-    /// Why no node can run it, if it belongs to a change that is applied on top of a dump.
+    /// Why no node can run the pod. Set only if the pod belongs to a change that is applied on top of a dump.
     pub unplaced: Option<String>,
 }
 
@@ -59,7 +59,7 @@ pub fn pod_from_json(json: &[u8]) -> Result<Pod, ReadError> {
     let raw = RawObject::standalone("Pod", json);
     let filtered = filter(&raw, raw.kind)?;
     let (_, mut pod) = Pod::read(&raw.with_json(&filtered.json), &filtered.unknown)?;
-    // This pod exists, so admission has accepted it.
+    // The pod already exists, so Pod Security admission has accepted it. Its violations do not matter.
     Arc::make_mut(&mut pod.spec).violations = Violations::default();
     Ok(pod)
 }

@@ -27,7 +27,7 @@ use volumes::PodVolume;
 /// AWS Fargate creates a node for each pod of this scheduler.
 const FARGATE: &str = "fargate-scheduler";
 
-/// GKE's scheduler is kube-scheduler with a preference for full nodes.
+/// The schedulers that Quorate can model. GKE's is kube-scheduler with a preference for full nodes.
 const KNOWN_SCHEDULERS: [&str; 4] = [
     "",
     "default-scheduler",
@@ -52,7 +52,8 @@ pub struct PodSpec {
     pub grace: Span,
     /// The longest initial delay of its startup and readiness probes.
     pub probe_delay: Span,
-    /// The settings that Quorate cannot model, which make the pod's verdict unknown: "it has scheduling gates".
+    /// A description of each setting that Quorate cannot model, such as "it has scheduling gates". Any such setting
+    /// makes the pod's verdict unknown.
     pub unknown_rules: Vec<String>,
     /// Whether one of the unknown rules is a toleration, which is therefore missing from the template.
     pub has_unknown_toleration: bool,
@@ -72,12 +73,14 @@ pub struct PodSpec {
     pub pulls: Vec<ImagePull>,
     /// Whether it does not use the cluster's DNS.
     pub has_own_dns: bool,
+    /// The server addresses and ConfigMaps that the pod's configuration refers to.
     pub(crate) settings: Arc<Settings>,
     /// Whether AWS Fargate creates a node for it.
     pub is_fargate: bool,
     pub(crate) resources: PodResources,
+    /// The pod's violations of the Pod Security Standards.
     pub(crate) violations: Violations,
-    /// Its priority class, if admission has not put the value into the spec yet.
+    /// `Some` until the numeric priority is known. The inner value is the `priorityClassName`, if the pod has one.
     pub(crate) unresolved_priority: Option<Option<String>>,
     /// Each non-empty `namespaceSelector`, with the index of its pod affinity or anti-affinity term.
     pub(crate) namespace_selectors: Vec<(usize, LabelSelector)>,
@@ -172,7 +175,8 @@ impl RawPodSpec {
         if !KNOWN_SCHEDULERS.contains(&self.scheduler_name.as_str()) {
             rules.push(format!("it uses the scheduler {}", self.scheduler_name));
         }
-        // Without a priority, the pod has not passed admission, which adds the class's overhead and node selector.
+        // Admission always sets `priority`. If it is missing, the RuntimeClass's overhead and node selector, which
+        // admission also adds, are missing too.
         if let (Some(class), None) = (&self.runtime_class_name, self.priority) {
             rules.push(format!("it uses the RuntimeClass {class}"));
         }

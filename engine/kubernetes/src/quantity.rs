@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// In thousandths, rounded up as the API server does.
+/// A quantity in thousandths of its unit, rounded up as the API server does.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Quantity(u128);
 
@@ -130,7 +130,7 @@ impl Quantities {
             } else {
                 thousandths.div_ceil(1_000)
             };
-            // Kubernetes has the same limit.
+            // Kubernetes also caps quantities at `i64::MAX`.
             (name, amount.min(i64::MAX as u128) as u64)
         });
         ResourceList(amounts.collect())

@@ -76,7 +76,7 @@ impl Objects {
         for (index, selector) in std::mem::take(&mut spec.namespace_selectors) {
             let namespaces = &mut terms[index].namespaces;
             if !self.kinds.contains(&Kind::Namespace) {
-                // For anti-affinity, the term then excludes every pod that it might select.
+                // Assume that the selector matches all namespaces, which is the strictest case for anti-affinity.
                 *namespaces = Namespaces::All;
                 let rule = "its affinity selects namespaces, but the Namespace objects are missing";
                 spec.unknown_rules.push(rule.to_owned());

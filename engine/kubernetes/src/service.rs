@@ -40,7 +40,7 @@ pub struct Service {
     pub is_node_local: bool,
     /// Whether its node ports forward only to the backends on the same node.
     pub is_external_traffic_local: bool,
-    /// The backends that it prefers, or `None` if it leaves the choice to the failover agents' topology hints.
+    /// The backends that it prefers, or `None` if the topology hints that Quorate's failover agents write decide that.
     pub distribution: Option<ServiceRouting>,
 }
 
@@ -87,8 +87,9 @@ struct ServiceSpec {
 }
 
 impl ServiceSpec {
-    /// Headless Services and those with Topology Aware Routing may use any pod: clients of the former choose a pod
-    /// themselves, and the latter overrides `trafficDistribution` but is turned off whenever zones are unbalanced.
+    /// The backends that the Service prefers, or `None` if topology hints decide. A headless Service may use any pod,
+    /// because its clients choose one themselves. So may a Service with Topology Aware Routing, which overrides
+    /// `trafficDistribution` but is turned off whenever zones are unbalanced.
     fn distribution(&self, annotations: &Labels) -> Option<ServiceRouting> {
         let mode = TOPOLOGY_ANNOTATIONS
             .iter()

@@ -42,7 +42,8 @@ fn addresses_in(name: &str, value: &str, evidence: impl Fn() -> String) -> Vec<C
 }
 
 impl Settings {
-    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume, and a trailing comma.
+    /// Parses `Filtered::settings`: JSON objects that each have one field of a container or a volume, and that are each
+    /// followed by a comma.
     pub(crate) fn read(fields: &[u8]) -> Self {
         let (mut settings, mut variables) = (Self::default(), BTreeMap::new());
         // Unlike the generic `from_slice`, `str::parse` is also optimized in the Cargo profiles `dev` and `quick`.
@@ -74,7 +75,8 @@ impl Settings {
             variables.insert(name.to_owned(), OWN_NAMESPACE.to_owned());
         } else if let Some(value) = variable["value"].as_str() {
             let value = expand(value, variables);
-            // A dump that Quorate saved stores each address as a variable whose name is the `evidence` text.
+            // A dump that Quorate saved stores each address as a variable whose name is the `evidence` text. Only such
+            // names contain a space.
             let evidence = || {
                 if name.contains(' ') {
                     name.to_owned()
@@ -87,7 +89,8 @@ impl Settings {
         }
     }
 
-    /// `evidence` names only long flags, because a short flag can have its value attached without a separator.
+    /// Adds the addresses in a command line. Only long flags are named in `evidence`, because a short flag can have its
+    /// value, which may be a credential, attached without a separator.
     fn add_arguments(&mut self, arguments: &Value, variables: &BTreeMap<String, String>) {
         let is_flag = |text: &str| {
             let name = text.strip_prefix("--").unwrap_or_default();

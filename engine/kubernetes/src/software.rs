@@ -1,6 +1,6 @@
 //! How many ready pods a workload needs, according to a table of common software and the user's declarations.
 //!
-//! Must not know where pods run, or the effects of a failure.
+//! This module does not depend on where pods run, and does not evaluate failures.
 
 mod declared;
 mod pattern;
@@ -27,7 +27,7 @@ use table::{DATA_STORES, DATABASES, STATEFUL_OWNERS, TABLE};
 pub struct Software {
     /// The name of the software.
     pub name: &'static str,
-    /// What the pods are called: `controllers`.
+    /// The word for these pods in reports, such as `controllers`.
     pub members: &'static str,
     matcher: Matcher,
     /// The row applies only in namespaces that start with this prefix.
@@ -49,13 +49,14 @@ pub struct Software {
     pub operator: &'static [&'static str],
     /// The labels by which the software marks a running pod's role, such as primary.
     pub role_labels: &'static [&'static str],
-    /// The loss of its pods is not an outage.
+    /// Whether its pods may be lost without causing an outage.
     pub ephemeral: bool,
-    /// Its pods have no controller, but an operator replaces each one that is evicted.
+    /// Whether an operator replaces each evicted pod, although the pods have no controller.
     pub is_recreated: bool,
-    /// Its `hostPath` volumes contain only logs.
+    /// Whether its `hostPath` volumes contain only logs.
     pub logs_to_node: bool,
-    /// When a node is cordoned, its operator moves the leader away or deletes the PodDisruptionBudget.
+    /// Whether its operator lets a drain proceed, by moving the leader away from a cordoned node or by deleting the
+    /// PodDisruptionBudget.
     pub releases_budget: bool,
     /// What the row assumes about the software's settings, as a clause.
     pub assumes: Option<&'static str>,
@@ -144,7 +145,7 @@ pub fn recognize(
     owner: Option<&OwnerKind>,
     pod: &PodSpec,
 ) -> impl Iterator<Item = &'static Software> {
-    // Vault's chart keeps the audit log in a separate volume.
+    // Vault's chart keeps the audit log in a separate volume, which does not count as a data volume.
     let has_volume = pod.claims.iter().any(|it| !it.starts_with("audit"));
     // Backup and setup Jobs often have the labels of the software that they work on.
     let is_job = matches!(owner, Some(OwnerKind::Job | OwnerKind::CronJob));
@@ -194,15 +195,17 @@ pub fn is_data_store(pod: &PodSpec) -> bool {
 #[must_use]
 pub fn is_database(pod: &PodSpec) -> bool {
     // A service mesh can put its proxy first.
-    let main = image_names(pod).find(|it| !matches!(*it, "proxy" | "proxyv2"));
+    let main_image = image_names(pod).find(|it| !matches!(*it, "proxy" | "proxyv2"));
     let is_version = |text: &str| text.starts_with(|it: char| it.is_ascii_digit());
     // Red Hat's images have the version in the name: `postgresql-15`.
-    let is_bare = |rest: &str| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_version);
+    let is_version_or_empty =
+        |rest: &str| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_version);
     // MongoDB's router uses the database's image, but has no data.
     pod.containers.iter().all(|it| it.name != "mongos")
         && DATABASES.split(' ').any(|name| {
-            main.and_then(|it| it.strip_prefix(name))
-                .is_some_and(is_bare)
+            main_image
+                .and_then(|it| it.strip_prefix(name))
+                .is_some_and(is_version_or_empty)
         })
 }
 

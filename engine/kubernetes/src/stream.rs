@@ -1,6 +1,6 @@
 //! Splits a JSON or YAML stream into objects, keeping only one object in memory at a time.
 //!
-//! Knows about lists and documents, but about no other kind of object.
+//! This module unpacks lists and documents, and does not interpret any other kind.
 
 mod json;
 mod logs;
@@ -203,7 +203,7 @@ impl Splitter<'_, '_> {
         meta: Option<&TypeMeta>,
     ) -> Result<(), ReadError> {
         let line = self.outer_lines.first().copied().unwrap_or(line);
-        // serde's error message would quote the value, which may be part of a Secret.
+        // Reject other values here, because serde's error message would quote the value, which may be part of a Secret.
         if !json.starts_with(b"{") {
             return Err(ReadError::syntax(line, NO_OBJECT));
         }

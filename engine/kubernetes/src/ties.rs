@@ -1,7 +1,7 @@
 //! Finds *ties*: dependencies of a cluster's objects on its current cloud, each with advice for a migration.
 //!
-//! Ties are found while objects are read, because most are in fields that are discarded afterwards. Must not know the
-//! new cluster or the content of a Secret.
+//! Ties are found while objects are read, because most are in fields that are discarded afterwards. This module does
+//! not depend on the new cluster, and never reads the content of a Secret.
 
 mod addresses;
 mod collector;

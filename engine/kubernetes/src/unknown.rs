@@ -64,7 +64,7 @@ impl UnknownReason {
 }
 
 impl Unknown {
-    /// Creates an entry with one occurrence that changes the verdict.
+    /// Creates an entry that has one occurrence and `changes_verdict` set.
     #[must_use]
     pub fn new(reason: UnknownReason, subject: &str, example: &str) -> Self {
         Self {

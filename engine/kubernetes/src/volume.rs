@@ -151,7 +151,7 @@ impl PersistentVolume {
         let location = filestore_location(&volume_handle);
         let volume = Self {
             driver: Some(driver.clone()).filter(|it| !it.is_empty()),
-            // A zone is `us-central1-a`, and a region `us-central1`.
+            // A zone such as `us-central1-a` has three parts, whereas a region such as `us-central1` has two.
             zone: location
                 .filter(|it| it.split('-').count() > 2)
                 .map(str::to_owned),

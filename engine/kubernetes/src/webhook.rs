@@ -55,7 +55,8 @@ struct Backend {
     service: Option<Name>,
 }
 
-/// Whether a rule matches Lease updates. `matches` assumes the version and scope of pods, which Leases share.
+/// Whether a rule matches Lease updates. `WebhookRule::matches` only handles the API group, version and scope of pods.
+/// Leases have the same version and scope, so only their group is checked separately.
 fn admits_leases(rule: &WebhookRule) -> bool {
     let for_core_group = WebhookRule {
         api_groups: vec![String::new()],

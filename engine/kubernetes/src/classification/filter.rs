@@ -21,7 +21,7 @@ pub(crate) struct Filtered {
 pub(crate) struct UnknownField {
     /// The field's path, such as `spec.containers.resources.claims`.
     pub(crate) path: String,
-    /// `None` if the table does not list the field.
+    /// Why the field makes the verdict unknown, or `None` if the table has no message for the field.
     message: Option<&'static str>,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn filter(raw: &RawObject<'_>, type_name: &str) -> Result<Filtered, R
     }
 }
 
-/// Helm charts render empty values for the fields that they do not use.
+/// An empty value counts as absent, because Helm charts render empty values for the fields that they do not use.
 fn is_empty(value: &[u8]) -> bool {
     matches!(value, b"[]" | b"{}" | b"\"\"")
 }
@@ -81,12 +81,12 @@ impl<'a> Filter<'a> {
 
     fn copy_field(&mut self, key: &'a [u8], section: &Section) -> Option<()> {
         let name = unquoted(key)?;
-        let is_written = self.path.len() == 1 && matches!(&*name, b"apiVersion" | b"kind");
+        let is_in_header = self.path.len() == 1 && matches!(&*name, b"apiVersion" | b"kind");
         if self.cursor.peek()? == b'n' {
             return (self.cursor.value()? == b"null").then_some(());
         }
         match section.entry(&name).map(|it| (it.class, it.content)) {
-            _ if is_written => self.cursor.value().map(drop),
+            _ if is_in_header => self.cursor.value().map(drop),
             Some((Class::Irrelevant(_), _)) => self.cursor.value().map(drop),
             Some((Class::Assumed(sentence), _)) => {
                 if !is_empty(self.cursor.value()?) && !self.out.assumptions.contains(&sentence) {
@@ -143,6 +143,7 @@ impl<'a> Filter<'a> {
         self.copy_fields(section)
     }
 
+    /// Reads the next value, appends it to `settings` together with its key, and returns it.
     fn take_setting(&mut self, key: &[u8]) -> Option<&'a [u8]> {
         let value = self.cursor.value()?;
         for part in [b"{", key, b":", value, b"},"] {

@@ -3,7 +3,7 @@
 use quorate_rules::Timers;
 
 /// The modeled flags other than the timers. The last two belong to the Cluster Autoscaler.
-const OTHERS: [&str; 5] = [
+const OTHER_FLAGS: [&str; 5] = [
     "disable-force-detach-on-timeout",
     "kube-api-burst",
     "kube-api-qps",
@@ -23,7 +23,8 @@ pub(super) fn modeled(json: &[u8]) -> Vec<String> {
     let mut flags = Vec::new();
     while let Some(word) = words.next() {
         let name = word.strip_prefix("--");
-        let Some(name) = name.filter(|it| Timers::FLAGS.contains(it) || OTHERS.contains(it)) else {
+        let Some(name) = name.filter(|it| Timers::FLAGS.contains(it) || OTHER_FLAGS.contains(it))
+        else {
             continue;
         };
         let is_value = |it: &&str| !it.starts_with('-') || it.parse::<f64>().is_ok();

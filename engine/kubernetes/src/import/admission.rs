@@ -7,7 +7,7 @@ use crate::objects::Objects;
 use crate::webhook::Webhook;
 use quorate_manifest::manifest::{Manifest, WorkloadWebhook};
 
-/// A webhook that fails closed and runs in the cluster.
+/// An admission webhook for pods or nodes that runs in the cluster and fails closed (`failurePolicy: Fail`).
 pub(super) struct ClusterWebhook<'a> {
     webhook: &'a Webhook,
     /// The names of the workloads that serve it.
@@ -17,9 +17,9 @@ pub(super) struct ClusterWebhook<'a> {
 impl<'a> ClusterWebhook<'a> {
     pub(super) fn all(objects: &'a Objects, sources: &[ImportSource<'_>]) -> Vec<Self> {
         let all = objects.webhooks.values().flatten();
-        let closed = all
+        let failing_closed = all
             .filter(|it| it.scope.fails_closed && (it.scope.admits_pods || it.scope.admits_nodes));
-        let resolved = closed.filter_map(|webhook| {
+        let resolved = failing_closed.filter_map(|webhook| {
             let name = webhook.service.as_ref()?;
             let selector = match objects.services.get(name) {
                 // A Service without a selector points outside the cluster.
@@ -35,6 +35,7 @@ impl<'a> ClusterWebhook<'a> {
         resolved.collect()
     }
 
+    /// Whether an outage of this webhook keeps `source` from creating pods, or `None` if that is unknown.
     fn blocks(&self, objects: &Objects, source: &ImportSource<'_>) -> Option<bool> {
         let pod = &source.controller.pod.template;
         let scope = &self.webhook.scope;
@@ -43,7 +44,8 @@ impl<'a> ClusterWebhook<'a> {
         })
     }
 
-    /// The dependency of `source` on this webhook, if it is known to create no pods while the webhook is down.
+    /// The dependency of `source` on this webhook, if `source` is known to be unable to create pods while the webhook
+    /// is down.
     pub(super) fn of_source(
         &self,
         objects: &Objects,
@@ -65,11 +67,11 @@ impl<'a> ClusterWebhook<'a> {
     ) {
         let running = sources.iter().filter(|it| it.is_running());
         let blocked: Vec<_> = running.map(|it| self.blocks(report.objects, it)).collect();
-        let has_unlabeled = manifest.spec.workloads.iter().any(|it| it.object.is_none());
-        let accept = "check this by hand, and accept it in the baseline of `quorate chaos`";
+        let has_unknown_labels = manifest.spec.workloads.iter().any(|it| it.object.is_none());
+        let accept_fix = "check this by hand, and accept it in the baseline of `quorate chaos`";
         let (why, fix) = if self.webhook.scope.admits_nodes {
-            ("it also admits changes of nodes", accept)
-        } else if !has_unlabeled && blocked.iter().all(|it| *it == Some(false)) {
+            ("it also admits changes of nodes", accept_fix)
+        } else if !has_unknown_labels && blocked.iter().all(|it| *it == Some(false)) {
             return;
         } else if self.backends.is_empty() {
             (
@@ -77,16 +79,16 @@ impl<'a> ClusterWebhook<'a> {
                 "add its Service and its workload to the files",
             )
         } else if blocked.contains(&None) && self.webhook.scope.has_conditions {
-            ("it has `matchConditions`", accept)
+            ("it has `matchConditions`", accept_fix)
         } else if blocked.contains(&None) {
             (
                 "it selects namespaces whose labels are unknown",
                 "add the Namespace objects to the files",
             )
-        } else if has_unlabeled {
+        } else if has_unknown_labels {
             (
                 "the labels of workloads without an object are unknown",
-                accept,
+                accept_fix,
             )
         } else {
             return;
@@ -110,12 +112,13 @@ pub(super) fn quotas(manifest: &Manifest, report: &mut ImportFindings<'_>) {
         let requested = |resource: &str| {
             let amounts = manifest.spec.workloads.iter().filter_map(|it| {
                 let pod = &it.object.as_ref()?.pod;
-                let each = if resource == "pods" {
+                let per_pod = if resource == "pods" {
                     1
                 } else {
                     pod.requests.get(resource)
                 };
-                (pod.namespace == name.namespace).then(|| each.saturating_mul(it.replicas.into()))
+                (pod.namespace == name.namespace)
+                    .then(|| per_pod.saturating_mul(it.replicas.into()))
             });
             amounts.fold(0, u64::saturating_add)
         };

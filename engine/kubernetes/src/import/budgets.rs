@@ -1,4 +1,4 @@
-//! PodDisruptionBudgets with all their pods, and other obstacles to a drain.
+//! The obstacles to a drain: PodDisruptionBudgets, which may select several workloads, and long grace periods.
 
 use super::findings::{ImportFindings, warning};
 use super::source::ImportSource;
@@ -37,16 +37,16 @@ impl<'a> SourceBudget<'a> {
             return Vec::new();
         }
         let all = objects.budgets.iter();
-        let own = all.filter(|(name, it)| source.is_selected(name, it.selector.as_ref()));
-        let own = own.map(|(name, budget)| {
-            let members = sources
+        let matching = all.filter(|(name, it)| source.is_selected(name, it.selector.as_ref()));
+        let matching = matching.map(|(name, budget)| {
+            let selected = sources
                 .iter()
                 .filter(|it| is_evicted(it) && it.is_selected(name, budget.selector.as_ref()));
-            let declared: Vec<_> = members
+            let requirements: Vec<_> = selected
                 .clone()
                 .map(|it| requirements_of(it.kind, it.controller))
                 .collect();
-            let pods: usize = members.map(|it| it.replicas as usize).sum();
+            let pods: usize = selected.map(|it| it.replicas as usize).sum();
             let other_pods = pods - source.replicas as usize;
             let min_available = budget
                 .rule
@@ -56,12 +56,12 @@ impl<'a> SourceBudget<'a> {
             Self {
                 name,
                 budget,
-                is_required: is_requirement(budget, &declared, false),
+                is_required: is_requirement(budget, &requirements, false),
                 is_shared: other_pods > 0,
                 min_available: min_available as u32,
             }
         });
-        own.collect()
+        matching.collect()
     }
 
     pub(super) fn in_manifest(&self) -> WorkloadBudget {

@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{DataSet, Resources, Spread, WhenUnsatisfiable, 
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::Span;
 
-/// A field of an entry, and what its object has instead, as in `has 1 replica`.
+/// The name of a field of a `workloads` entry, and a phrase for what the object has instead, as in `has 1 replica`.
 type Contradiction = (&'static str, String);
 
 /// Returns a warning for each field of `workloads[at]` that its object overrides in the `merged` workload.
@@ -15,10 +15,10 @@ pub(super) fn findings(entry: &Workload, at: usize, merged: &Workload) -> Vec<Fi
         return Vec::new();
     };
     let data = entry.data.zip(merged.data);
-    let of_data = data
+    let in_data = data
         .into_iter()
         .flat_map(|(declared, actual)| data_contradictions(declared, actual));
-    let all = pod_contradictions(entry, merged).into_iter().chain(of_data);
+    let all = pod_contradictions(entry, merged).into_iter().chain(in_data);
     let findings = all.map(|(field, instead)| {
         let path = field
             .split('.')

@@ -53,18 +53,19 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
         }
     }
     let pod = Arc::make_mut(&mut object.pod);
-    // These tolerations decide whether the pods are evicted by a taint that a later manifest adds.
-    let persistent = pod.tolerations.iter().filter(|it| {
-        let is_of_condition = it
+    // Keep the DaemonSet's own `NoExecute` tolerations, except those for node conditions. They decide whether its pods
+    // are evicted by a taint that a later manifest adds.
+    let no_execute = pod.tolerations.iter().filter(|it| {
+        let is_for_condition = it
             .key
             .iter()
             .any(|key| key.starts_with("node.kubernetes.io/"));
-        !is_of_condition
+        !is_for_condition
             && it
                 .effect
                 .is_none_or(|effect| effect == TaintEffect::NoExecute)
     });
-    tolerations.extend(persistent.map(|it| Toleration {
+    tolerations.extend(no_execute.map(|it| Toleration {
         effect: Some(TaintEffect::NoExecute),
         ..it.clone()
     }));

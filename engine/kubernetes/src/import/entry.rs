@@ -1,4 +1,4 @@
-//! A `workloads` entry with the name of an object, which adds what the object does not specify.
+//! Merges an imported object with the `workloads` entry of the same name, which adds what the object does not specify.
 
 use super::contradictions;
 use super::findings::entry_path;
@@ -31,7 +31,8 @@ pub(super) fn add_to(
     *entry = merged;
 }
 
-/// With `is_postgres`, the object defines its replication, and `imported` already has the entry's compatible values.
+/// Combines an entry with its object's workload. For a CloudNativePG Cluster (`is_postgres`), the replication and the
+/// operator come from `imported`, which already includes the entry's values where the object allows them.
 fn merge(entry: &Workload, imported: Workload, is_postgres: bool) -> Workload {
     let (replication, operator, minimum) = if is_postgres {
         (
@@ -66,6 +67,7 @@ fn merge(entry: &Workload, imported: Workload, is_postgres: bool) -> Workload {
     }
 }
 
+/// Returns an error for each field that the entry sets although only its object may define it.
 fn repeated_fields(
     entry: &Workload,
     at: usize,

@@ -55,7 +55,8 @@ impl ImportFindings<'_> {
         self.findings.push(finding);
     }
 
-    /// Like [`Self::add`], for input that verdicts ignore. `key` names it in a baseline (accepted findings).
+    /// Like [`Self::add`], but also records input that the simulation does not model. `key` identifies the finding in a
+    /// baseline, which is a file of accepted findings.
     pub(super) fn add_unknown(
         &mut self,
         key: String,

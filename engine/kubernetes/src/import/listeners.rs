@@ -30,12 +30,14 @@ impl IngressListener<'_> {
         self.spec.target_port.unwrap_or(self.spec.port)
     }
 
+    /// Whether this listener has a fixed target port, which is the node port of `port`.
     fn forwards_to(&self, port: &ServicePort) -> bool {
         !self.spec.service
             && port.node_port == Some(self.target_port())
             && port.protocol == self.protocol()
     }
 
+    /// Whether this listener has `service: true` and may be assigned to this port of the Service.
     fn offers(&self, name: &Name, service: &Service, port: &ServicePort) -> bool {
         let class = service.load_balancer_class.as_deref();
         self.spec.service
@@ -67,7 +69,7 @@ pub(super) fn validate(
             owner: None,
         }));
     }
-    // Listeners and Services that are restricted to one counterpart are assigned first.
+    // Listeners with `reservedFor` and Services with a `loadBalancerClass` have fewer choices, so they come first.
     listeners.sort_by_key(|it| it.spec.reserved_for.is_none());
     let mut services: Vec<_> = objects.services.iter().collect();
     services.sort_by_key(|(_, it)| it.load_balancer_class.is_none());
@@ -90,7 +92,7 @@ fn claim_ports<'a>(
     listeners: &mut [IngressListener<'a>],
     report: &mut ImportFindings<'_>,
 ) {
-    let mut unopened = Vec::new();
+    let mut missing_ports = Vec::new();
     for port in &service.ports {
         let is_forwarded = listeners.iter().any(|it| it.forwards_to(port));
         let offered = listeners
@@ -112,13 +114,13 @@ fn claim_ports<'a>(
             }
             Some(free) => *free = Some(name),
             None if is_forwarded => {}
-            None => unopened.push(port.port.to_string()),
+            None => missing_ports.push(port.port.to_string()),
         }
     }
-    if !unopened.is_empty() {
+    if !missing_ports.is_empty() {
         let message = format!(
             "no listener with `service: true` offers port {} to the Service {name}",
-            unopened.join(" or ")
+            missing_ports.join(" or ")
         );
         let finding = warning("service-without-listener", message)
             .why("a Service of type LoadBalancer gets no address for a port that the manifest does not open")
@@ -127,7 +129,8 @@ fn claim_ports<'a>(
     }
 }
 
-/// Reports a listener that forwards to nothing. Skips unexposed workloads: their ingress may not be in the files.
+/// Reports a listener that forwards to nothing, if a workload with a node port, host port or load balancer Service
+/// receives traffic through it. Other workloads may be behind an ingress controller that is not in the files.
 fn check_backend(
     manifest: &Manifest,
     listener: &IngressListener<'_>,

@@ -15,13 +15,13 @@ pub(super) fn pods(
     declared: &Declared,
     entry: Option<&Workload>,
 ) -> Option<PodsNeeded> {
-    let is_described = entry.is_some_and(|it| it.is_database() || it.min_available.is_some());
+    let is_set_by_entry = entry.is_some_and(|it| it.is_database() || it.min_available.is_some());
     Some(match declared.needs {
         _ if declared.ephemeral == Some(true) => PodsNeeded::Count(0),
         Some(Needed::Majority) => PodsNeeded::Majority,
         Some(needed) => PodsNeeded::Count(needed.of(source.replicas as usize) as u32),
-        None if is_described => return None,
-        // Unknown software that has lost half of its members may have lost its quorum.
+        None if is_set_by_entry => return None,
+        // The unknown software of a stateful workload may need a quorum, so assume that it needs a majority.
         None if is_stateful(source.kind) => PodsNeeded::Count(source.replicas / 2 + 1),
         None => return None,
     })
@@ -46,7 +46,7 @@ pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> O
     Some(Finding::note("majority-assumed", &sources_path(), message).fix(fix))
 }
 
-/// Reports the durations that the simulation does not use, if they could change the verdict.
+/// Reports a workload's own RTO and failover time, which the simulation does not use, if they could change the verdict.
 pub(super) fn validate_times(
     manifest: &Manifest,
     source: &ImportSource<'_>,
@@ -78,8 +78,10 @@ pub(super) fn validate_times(
         .map(Timers::of)
         .unwrap_or_default()
         .detection_time();
-    let slow = declared.failover.filter(|it| *it + detection > rto);
-    if let Some(failover) = slow.filter(|_| workload.replicas > 1 && !workload.is_database()) {
+    let slow_failover = declared.failover.filter(|it| *it + detection > rto);
+    if let Some(failover) =
+        slow_failover.filter(|_| workload.replicas > 1 && !workload.is_database())
+    {
         let message = format!(
             "the {title} needs {} for a failover, which may exceed the RTO and is not simulated",
             Duration(failover)

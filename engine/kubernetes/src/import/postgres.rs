@@ -19,8 +19,9 @@ use std::sync::Arc;
 
 /// The lag of asynchronous standbys, unless the manifest specifies it. No object shows the lag.
 const ASSUMED_LAG: Span = Span::from_secs(1);
-/// With fast failover: the time until the witnesses mark a lost primary as not ready, and then until writes resume.
+/// With fast failover: the time until the witnesses mark a lost primary as not ready.
 const FAST_DETECTION: Span = Span::from_secs(3);
+/// With fast failover: the time from marking the primary as not ready until writes resume.
 const FAST_PROMOTION: Span = Span::from_secs(14);
 
 /// The specs of the Clusters in the files.
@@ -42,11 +43,11 @@ impl PostgresClusters {
         let (instances, needed) = (workload.replicas, workload.needed_pods(&[]));
         if let Some(data) = workload.data.as_mut().filter(|_| instances > 1) {
             let entry = source.entry.map(|at| &manifest.spec.workloads[at]);
-            let named = entry.and_then(|it| it.operator.clone());
-            workload.operator = named.or_else(|| operator_of(source, sources));
-            let described = entry.and_then(|it| it.data?.replication);
+            let entry_operator = entry.and_then(|it| it.operator.clone());
+            workload.operator = entry_operator.or_else(|| operator_of(source, sources));
+            let declared = entry.and_then(|it| it.data?.replication);
             let has_operator = workload.operator.is_some();
-            data.replication = Some(replication(manifest, source, spec, described, has_operator));
+            data.replication = Some(replication(manifest, source, spec, declared, has_operator));
         }
         let Some(object) = workload.object.as_mut().map(Arc::make_mut) else {
             return;
@@ -78,35 +79,37 @@ fn operator_of(source: &ImportSource<'_>, sources: &[ImportSource<'_>]) -> Optio
     operator.map(|it| it.workload.clone())
 }
 
-/// Takes from `described`, the `workloads` entry's replication, only the durations that the object leaves open.
+/// The replication of a Cluster. `declared` is the replication in its `workloads` entry, from which only the values
+/// that the object does not determine are taken.
 fn replication(
     manifest: &Manifest,
     source: &ImportSource<'_>,
     spec: &ClusterSpec,
-    described: Option<Replication>,
+    declared: Option<Replication>,
     has_operator: bool,
 ) -> Replication {
     let labels = &source.controller.pod.template.labels;
     let has_label = labels.get(FAST_FAILOVER).is_some_and(|it| it == "true");
-    let claims_label = described.is_some_and(|it| it.fast_failover);
+    let declares_fast_failover = declared.is_some_and(|it| it.fast_failover);
     let delay = Span::from_secs(spec.failover_delay.into());
-    let failover = match described.filter(|_| has_label || !claims_label) {
-        Some(described) => described.failover.0.max(delay),
+    let failover = match declared.filter(|_| has_label || !declares_fast_failover) {
+        Some(declared) => declared.failover.0.max(delay),
         None => default_failover(manifest, source, has_label, has_operator) + delay,
     };
-    let lag = described.map(|it| it.lag.0).filter(|it| *it > Span::ZERO);
+    let lag = declared.map(|it| it.lag.0).filter(|it| *it > Span::ZERO);
     Replication {
         lag: Duration(match spec.commit() {
             Commit::Asynchronous => lag.unwrap_or(ASSUMED_LAG),
             Commit::ReadyStandbys | Commit::Standbys(_) => Span::ZERO,
         }),
         failover: Duration(failover),
-        fast_failover: has_label && (has_operator || claims_label),
-        operator_lease: described.and_then(|it| it.operator_lease),
+        fast_failover: has_label && (has_operator || declares_fast_failover),
+        operator_lease: declared.and_then(|it| it.operator_lease),
     }
 }
 
-/// The failover time. It includes detecting the lost primary only without an operator; otherwise the simulation does.
+/// The failover time if the entry declares none. If the operator is a workload, the simulation detects the lost primary
+/// itself. Otherwise, the detection time is included here.
 fn default_failover(
     manifest: &Manifest,
     source: &ImportSource<'_>,

@@ -22,7 +22,8 @@ pub(super) fn external(objects: &Objects, source: &ImportSource<'_>) -> Option<S
     if exposed.peek().is_some() {
         common(exposed.map(|(_, it)| with_policy(it, it.is_external_traffic_local)))
     } else if source.controller.pod.template.host_ports.is_empty() {
-        // A gateway receives the requests, and is assumed to follow the Service's preference.
+        // The pods are not exposed, so a gateway receives the requests. It is assumed to follow the traffic
+        // distribution of the Service.
         common(
             called_services(objects, source)
                 .into_iter()
@@ -33,7 +34,8 @@ pub(super) fn external(objects: &Objects, source: &ImportSource<'_>) -> Option<S
     }
 }
 
-/// The Services that callers are most likely to use. Charts often add others, for peers and for metrics.
+/// The Services that callers are most likely to use: preferably not headless, and then named like the controller.
+/// Charts often add other Services, for peers and for metrics.
 fn called_services<'a>(objects: &'a Objects, source: &ImportSource<'_>) -> Vec<&'a Service> {
     let all = objects.services.iter();
     let ranked: Vec<_> = all

@@ -26,11 +26,11 @@ pub(super) fn is_backend(source: &ImportSource<'_>, name: &Name, service: &Servi
     };
     let labels = &source.controller.pod.template.labels;
     let required = selector.match_labels.iter();
-    let mut fixed = required
+    let mut static_labels = required
         .filter(|(key, _)| labels.contains_key(*key) || !is_role_label(key))
         .peekable();
-    fixed.peek().is_some()
-        && fixed.all(|(key, value)| match key.as_str() {
+    static_labels.peek().is_some()
+        && static_labels.all(|(key, value)| match key.as_str() {
             "statefulset.kubernetes.io/pod-name" => value
                 .rsplit_once('-')
                 .is_some_and(|(set, index)| set == source.name.name && is_ordinal(index)),
@@ -76,8 +76,10 @@ pub(super) fn resolve(
             .extend(selected);
     }
     for source in sources.iter().filter(|it| is_reserved(&it.name.name)) {
-        let own = || vec![source.workload.clone()];
-        backends.entry(source.name.name.clone()).or_insert_with(own);
+        let own_workload = || vec![source.workload.clone()];
+        backends
+            .entry(source.name.name.clone())
+            .or_insert_with(own_workload);
     }
     for source in sources.iter().filter(|it| it.is_postgres()) {
         // The Services that the operator creates.
@@ -87,10 +89,10 @@ pub(super) fn resolve(
         }
     }
     let workloads = &mut manifest.spec.workloads;
-    let names: Vec<_> = workloads.iter().map(|it| it.name.clone()).collect();
+    let workload_names: Vec<_> = workloads.iter().map(|it| it.name.clone()).collect();
     for need in workloads.iter_mut().flat_map(|it| &mut it.needs) {
         if let (false, Some([only])) = (
-            names.contains(need),
+            workload_names.contains(need),
             backends.get(&**need).map(Vec::as_slice),
         ) {
             need.clone_from(only);

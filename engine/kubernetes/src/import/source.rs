@@ -88,9 +88,13 @@ impl<'a> ImportSource<'a> {
         self.replicas > 0 && (!self.is_job() || self.entry.is_some())
     }
 
-    /// Whether `selector`, which belongs to the object named `by`, matches this controller's pod template.
-    pub(super) fn is_selected(&self, by: &Name, selector: Option<&LabelSelector>) -> bool {
-        self.name.namespace == by.namespace
+    /// Whether `selector`, which belongs to the object named `selector_owner`, matches this controller's pod template.
+    pub(super) fn is_selected(
+        &self,
+        selector_owner: &Name,
+        selector: Option<&LabelSelector>,
+    ) -> bool {
+        self.name.namespace == selector_owner.namespace
             && selector.is_some_and(|it| it.matches(&self.controller.pod.template.labels))
     }
 
@@ -125,7 +129,7 @@ pub(super) fn is_referenced(objects: &Objects, kind: &OwnerKind, name: &Name) ->
 /// unique. `api` and `etcd` are reserved for parts of the cluster. A CloudNativePG Cluster never changes another
 /// workload's name, and takes the name of an entry that describes it.
 fn name_workloads(sources: &mut [ImportSource<'_>], entries: &[Workload]) {
-    let choices = |it: &ImportSource<'_>| {
+    let candidate_names = |it: &ImportSource<'_>| {
         let (Name { namespace, name }, kind) = (it.name, it.kind);
         let all = [
             name.clone(),
@@ -141,30 +145,31 @@ fn name_workloads(sources: &mut [ImportSource<'_>], entries: &[Workload]) {
                 .to_owned()
         })
     };
-    let mut taken = BTreeSet::new();
+    let mut taken_names = BTreeSet::new();
     for is_postgres in [false, true] {
-        let mut uses = BTreeMap::<String, usize>::new();
+        let mut name_counts = BTreeMap::<String, usize>::new();
         let counted = sources.iter().filter(|it| is_postgres || !it.is_postgres());
-        for name in counted.flat_map(choices) {
-            *uses.entry(name).or_default() += 1;
+        for name in counted.flat_map(candidate_names) {
+            *name_counts.entry(name).or_default() += 1;
         }
         for source in sources
             .iter_mut()
             .filter(|it| it.is_postgres() == is_postgres)
         {
-            let [short, longer, longest] = choices(source);
+            let [short, longer, longest] = candidate_names(source);
             let usable = [short, longer].into_iter();
-            let usable = usable.filter(|name| !is_reserved(name) && !taken.contains(name));
+            let usable = usable.filter(|name| !is_reserved(name) && !taken_names.contains(name));
             let has_entry =
                 |name: &String| is_postgres && entries.iter().any(|it| it.name == *name);
-            let described = usable.clone().find(has_entry);
-            let unique = usable.clone().find(|name| uses[name] == 1);
-            source.workload = described.or(unique).unwrap_or(longest);
-            taken.insert(source.workload.clone());
+            let entry_name = usable.clone().find(has_entry);
+            let unique = usable.clone().find(|name| name_counts[name] == 1);
+            source.workload = entry_name.or(unique).unwrap_or(longest);
+            taken_names.insert(source.workload.clone());
         }
     }
 }
 
+/// Whether `name` is `api` or `etcd`, which in `needs` mean parts of the cluster and not workloads.
 pub(super) fn is_reserved(name: &str) -> bool {
     !matches!(WorkloadNeed::of(name), WorkloadNeed::Workload(_))
 }

@@ -9,7 +9,7 @@ use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 
-const DESCRIBE: &str = "describe its pods in `workloads`, under the name of the object";
+const DESCRIBE_FIX: &str = "describe its pods in `workloads`, under the name of the object";
 
 pub(super) fn not_understood(message: String, fix: &str) -> Finding {
     warning("input-not-understood", message).fix(fix)
@@ -46,7 +46,7 @@ pub(super) fn validate(
         };
         let key = format!("{}/{}", unknown.reason.word(), unknown.subject);
         let input = report.add_unknown(key, unknown.line, not_understood(unknown.to_string(), fix));
-        // The workloads that an empty file should have contained are missing.
+        // An empty file affects the verdict, because it may have been meant to contain workloads.
         input.affects_verdict =
             unknown.changes_verdict || unknown.reason == UnknownReason::EmptyFile;
     }
@@ -96,7 +96,7 @@ fn possible_owners<'a>(
             "Quorate cannot tell whether an operator creates pods for the {kind} {name}{more}"
         );
         let fix =
-            format!("{DESCRIBE}; if it has none, accept it in the baseline of `quorate chaos`");
+            format!("{DESCRIBE_FIX}; if it has none, accept it in the baseline of `quorate chaos`");
         report.add_unknown(
             format!("custom-resource/{kind}"),
             *line,
@@ -105,7 +105,8 @@ fn possible_owners<'a>(
     }
 }
 
-/// Reports a mismatch instead of choosing a replica count, because only the operator knows what its number means.
+/// Reports a custom resource with replicas or storage, unless a `workloads` entry with the same replica count describes
+/// it. A different count is reported and not corrected, because only the operator knows what its number means.
 fn sized_resource(
     manifest: &Manifest,
     title: &str,
@@ -118,7 +119,7 @@ fn sized_resource(
     else {
         let message =
             format!("the pods that an operator creates for the {title} are not simulated");
-        let finding = not_understood(message, DESCRIBE);
+        let finding = not_understood(message, DESCRIBE_FIX);
         report.add_unknown(format!("custom-resource/{title}"), object.line, finding);
         return;
     };
@@ -149,7 +150,7 @@ fn uncounted_pods(report: &mut ImportFindings<'_>) {
             report.add_unknown(
                 format!("pod/{name}"),
                 pod.line,
-                not_understood(message, DESCRIBE),
+                not_understood(message, DESCRIBE_FIX),
             );
         }
     }
@@ -164,6 +165,7 @@ fn uncounted_pods(report: &mut ImportFindings<'_>) {
     }
 }
 
+/// Reports the PodDisruptionBudgets and autoscalers that apply to no workload.
 fn missing_targets(sources: &[ImportSource<'_>], report: &mut ImportFindings<'_>) {
     let objects = report.objects;
     let finding = |message: String| {

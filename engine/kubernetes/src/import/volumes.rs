@@ -7,7 +7,8 @@ use quorate_manifest::manifest::{Builtin, DataSet, LOCAL_CLASS, Manifest, Storag
 use quorate_manifest::units::Bytes;
 use quorate_model::storage::{local_volumes, longhorn_class};
 
-/// Whether this is Longhorn's class for the provider that has all worker nodes. It then equals the default class.
+/// Whether this is Longhorn's class for the provider that has all worker nodes. Such a class is equivalent to the
+/// default class.
 fn is_on_all_workers(manifest: &Manifest, class: &str) -> bool {
     manifest
         .spec
@@ -32,8 +33,8 @@ pub(super) fn data(
     let templates = &source.controller.claim_templates;
     let mut claims: Vec<(&String, &Claim)> = templates.iter().collect();
     // A claim template overrides a volume with the same name.
-    let named = source.controller.pod.claims.iter();
-    for name in named.filter(|name| !templates.contains_key(*name)) {
+    let mounted_claims = source.controller.pod.claims.iter();
+    for name in mounted_claims.filter(|name| !templates.contains_key(*name)) {
         let mounts = |it: &&ImportSource<'_>| {
             it.name.namespace == source.name.namespace && it.controller.pod.claims.contains(name)
         };
@@ -51,17 +52,17 @@ pub(super) fn data(
     let is_local = |it: &(&String, &Claim)| it.1.class.as_deref() == Some(LOCAL_CLASS);
     let local = manifest.spec.has_builtin(Builtin::LocalStorage) && claims.iter().all(is_local);
     let storage = manifest.spec.storage.as_ref().filter(|_| !local);
-    let own_class = storage.map(|it| it.engine.class());
+    let engine_class = storage.map(|it| it.engine.class());
     for (name, claim) in &claims {
-        if let Some((class, own)) = claim
+        if let Some((class, expected)) = claim
             .class
             .as_ref()
-            .zip(own_class)
+            .zip(engine_class)
             .filter(|it| it.0 != it.1 && !is_on_all_workers(manifest, it.0))
         {
             return Err(format!(
                 "its PersistentVolumeClaim {name} has the StorageClass `{class}` instead of \
-                 `{own}`"
+                 `{expected}`"
             ));
         }
         if claim.size() == 0 {

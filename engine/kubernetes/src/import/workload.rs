@@ -35,7 +35,7 @@ pub(super) fn of(
     source: &ImportSource<'_>,
 ) -> Workload {
     let (objects, controller) = (input.objects, source.controller);
-    // The manifest determines the location of volumes.
+    // Resolve the pod without its volumes, because the manifest's storage settings determine where volumes are.
     let mut spec = objects.resolve(&PodSpec {
         claims: Vec::new(),
         ephemeral_classes: Vec::new(),
@@ -118,13 +118,14 @@ fn toleration(pod: &PodTemplate) -> Result<Option<Duration>, String> {
     let Some(first) = unreachable_toleration(&pod.tolerations) else {
         return Ok(None);
     };
-    // A day is longer than any simulated loss.
+    // A toleration of more than a day counts as unlimited, because no simulated failure lasts that long.
     let seconds = first.seconds.filter(|seconds| *seconds <= 86_400);
     let seconds = seconds.ok_or("it is never evicted from an unreachable node")?;
     Ok(Some(Duration(Span::from_secs(seconds))))
 }
 
-/// The spread across the largest kind of domain, required rules first. Anti-affinity to its own pods has skew 1.
+/// The pod's strongest spread rule: required rules take precedence over preferred ones, and then larger kinds of domain
+/// over smaller ones. Anti-affinity to the workload's own pods counts as a spread with `maxSkew: 1`.
 fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     let selects =
         |it: &Option<placement::LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));

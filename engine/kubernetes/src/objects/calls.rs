@@ -52,13 +52,13 @@ impl<'a> ServiceResolver<'a> {
             self.objects.services.get_key_value(&name)
         };
         // Only the pods of a headless Service have DNS names below the Service's name.
-        let member = |name, namespace| find(name, namespace).filter(|it| it.1.is_headless);
+        let find_headless = |name, namespace| find(name, namespace).filter(|it| it.1.is_headless);
         let labels: Vec<&str> = host.split('.').collect();
         let found = match labels[..] {
             [name, ns, "svc", ..] | [_, name, ns, "svc", ..] => find(name, ns),
             [name] => find(name, namespace),
-            [first, second] => find(first, second).or_else(|| member(second, namespace)),
-            [_, name, ns] => member(name, ns),
+            [first, second] => find(first, second).or_else(|| find_headless(second, namespace)),
+            [_, name, ns] => find_headless(name, ns),
             _ => return self.by_cluster_ip.get(host).copied(),
         };
         found.map(|it| it.0)

@@ -8,8 +8,9 @@ use crate::volume::Claim;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Objects {
-    /// Reports shared claims whose volume is missing from the input. The loss of a shared volume stops pods that the
-    /// failure does not move, so an entry in the `unknown_rules` of these pods is not enough.
+    /// Reports shared claims whose volume is missing from the input. `unknown_rules` is not enough here, because it
+    /// matters only for pods that must be rescheduled, and the loss of a shared volume also stops pods on healthy
+    /// nodes.
     pub(super) fn missing_shared_volumes(&self) -> Option<Unknown> {
         let (mut first_nodes, mut shared) = (BTreeMap::new(), BTreeSet::new());
         for (name, pod) in self.pods.iter().filter(|(_, pod)| pod.is_ready) {

@@ -51,7 +51,7 @@ impl Objects {
         let name = name_of(raw.json, namespace);
         let addresses = ConfigMap::read(&name.name, raw.json);
         if addresses.is_none() {
-            // Calls that are inferred from a ConfigMap only cause warnings.
+            // The verdict does not change, because the calls that are inferred from a ConfigMap only cause warnings.
             self.add_unknown(Unknown {
                 changes_verdict: false,
                 ..Unknown::new(UnknownReason::Malformed, raw.kind, &name.to_string())

@@ -82,7 +82,7 @@ impl Objects {
             };
             added.map_err(|error| error.at_line(raw.line))
         });
-        // The text of the cached settings can contain credentials.
+        // Clear the cached settings, because their text can contain credentials.
         self.last_settings = Default::default();
         self.link_rollouts();
         result
@@ -101,15 +101,15 @@ impl Objects {
                 return Ok(());
             }
             Some(Class::Unknown(_)) | None => {
-                self.keep(&filter(raw, "Other")?.json, false);
+                self.save_for_dump(&filter(raw, "Other")?.json, false);
                 Unknown::new(UnknownReason::Kind, &subject, &display)
             }
             Some(Class::Custom) => {
                 let mut json = filter(raw, "CustomResource")?.json;
                 set_namespace(&mut json, file);
-                self.keep(&json, false);
+                self.save_for_dump(&json, false);
                 let (name, custom) = CustomResource::read(&raw.with_json(&json))?;
-                // A support bundle has each custom resource as JSON and as YAML.
+                // Count each custom resource once: a support bundle contains it both as JSON and as YAML.
                 if self.custom.insert((kind, name), custom).is_some() {
                     return Ok(());
                 }
@@ -138,7 +138,7 @@ impl Objects {
         self.insert(kind, &raw, &filtered)?;
         self.kinds.insert(kind);
         let is_volume = matches!(kind, Kind::PersistentVolume | Kind::PersistentVolumeClaim);
-        self.keep(raw.json, kind.belongs_to_pods() && !is_volume);
+        self.save_for_dump(raw.json, kind.belongs_to_pods() && !is_volume);
         filtered.assumptions.iter().for_each(|it| self.assume(it));
         if kind.is_optional() && !kind.belongs_to_pods() {
             return Ok(());
@@ -248,10 +248,10 @@ impl Objects {
 
     /// Gives each Rollout with a `workloadRef` the template of that workload.
     pub(super) fn link_rollouts(&mut self) {
-        let first = (OwnerKind::rollout(), Name::first_in(""));
+        let first_rollout = (OwnerKind::rollout(), Name::first_in(""));
         let linked = self
             .controllers
-            .range(first..)
+            .range(first_rollout..)
             .filter_map(|(key, rollout)| {
                 let target = rollout.workload_ref.as_ref()?;
                 let target = (target.kind.clone(), key.1.sibling(&target.name));

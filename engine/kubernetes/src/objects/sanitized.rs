@@ -87,8 +87,9 @@ impl Objects {
         format!("{{\"apiVersion\":\"v1\",\"kind\":\"List\",\"items\":[\n{items}{info}\n]}}\n")
     }
 
-    /// Stores an object for the sanitized dump. `has_pods` means that `last_spec` belongs to this object.
-    pub(super) fn keep(&mut self, json: &[u8], has_pods: bool) {
+    /// Stores an object for the sanitized dump. `has_pods` means that the object is a pod or a controller, whose pod
+    /// spec was just read into `last_spec`.
+    pub(super) fn save_for_dump(&mut self, json: &[u8], has_pods: bool) {
         if let Some(items) = &mut self.sanitized_items {
             let spec = has_pods.then(|| Arc::clone(&self.last_spec));
             items.push((String::from_utf8_lossy(json).into_owned(), spec));

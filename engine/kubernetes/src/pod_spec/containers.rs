@@ -89,7 +89,7 @@ impl Container {
         ContainerImage { name, image }
     }
 
-    /// `None` for an image of Docker Hub, and for one that is never pulled.
+    /// The registry that the image is pulled from, or `None` for Docker Hub and for an image that is never pulled.
     fn pull(&self) -> Option<ImagePull> {
         let (registry, path) = self
             .image
@@ -154,8 +154,9 @@ impl RawPodSpec {
         }
     }
 
-    /// The modeled flags, if the pod's name shows their component. Other programs have flags with the same names.
-    pub(crate) fn flags(&self, pod: &str) -> Labels {
+    /// The modeled flags of the component that the pod's name identifies, such as `kube-apiserver`. The name is checked
+    /// because other programs have flags with the same names.
+    pub(crate) fn flags(&self, pod_name: &str) -> Labels {
         let arguments = self
             .containers
             .iter()
@@ -163,10 +164,10 @@ impl RawPodSpec {
         let mut flags = Labels::new();
         for (name, value) in arguments.filter_map(|it| it.strip_prefix("--")?.split_once('=')) {
             let applies = match name {
-                "nodes" | "max-nodes-total" => pod.contains("autoscaler"),
-                "default-unreachable-toleration-seconds" => pod.starts_with("kube-apiserver"),
-                "kube-api-qps" | "kube-api-burst" if pod.starts_with("kube-scheduler") => true,
-                _ => pod.starts_with("kube-controller-manager"),
+                "nodes" | "max-nodes-total" => pod_name.contains("autoscaler"),
+                "default-unreachable-toleration-seconds" => pod_name.starts_with("kube-apiserver"),
+                "kube-api-qps" | "kube-api-burst" if pod_name.starts_with("kube-scheduler") => true,
+                _ => pod_name.starts_with("kube-controller-manager"),
             };
             if applies {
                 let earlier = flags.get(name).filter(|_| name == "nodes");

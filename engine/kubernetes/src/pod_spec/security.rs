@@ -86,7 +86,7 @@ impl RawPodSpec {
     pub(super) fn violations(&self) -> Violations {
         let containers = || self.init_containers.iter().chain(&self.containers);
         let contexts = || containers().map(|it| &it.security_context);
-        let of_pod = first_violated(&[
+        let pod_violation = first_violated(&[
             ("hostNetwork", self.host_network),
             ("hostPID", self.host_pid),
             ("hostIPC", self.host_ipc),
@@ -94,7 +94,7 @@ impl RawPodSpec {
             ("hostPort", containers().any(|it| it.has_host_port())),
         ]);
         let mut all = contexts().chain([&self.security_context]);
-        let baseline = of_pod.or_else(|| all.find_map(|it| self.baseline_violation(it)));
+        let baseline = pod_violation.or_else(|| all.find_map(|it| self.baseline_violation(it)));
         let has_driver = self.volumes.iter().any(|it| it.has_in_tree_driver());
         let restricted = baseline
             .or(has_driver.then_some("volumes"))

@@ -1,6 +1,7 @@
 //! Finds possible server addresses in the value of a setting, or in a configuration file.
 
-/// The name of a setting whose value is an address ends with one of these, ignoring any trailing `s`.
+/// The suffixes of the names of settings that hold an address. Every trailing `s` of a name is removed before the
+/// comparison, so `addre` matches `address`, and `proxy_pa` matches `proxy_pass`.
 const ADDRESS_NAMES: [&str; 18] = [
     "addr", "addre", "backend", "broker", "dsn", "endpoint", "host", "hostname", "node",
     "proxy_pa", "seed", "server", "service", "svc", "target", "upstream", "uri", "url",

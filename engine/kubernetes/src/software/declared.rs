@@ -59,7 +59,7 @@ impl Needed {
 pub struct Declared {
     /// How many of its pods have to be ready.
     pub needs: Option<Needed>,
-    /// The workload has a leader, and another pod takes over within this time of the leader's loss.
+    /// If the workload has a leader: the time within which another pod takes over after the leader is lost.
     pub failover: Option<Span>,
     /// Its own recovery time objective.
     pub rto: Option<Span>,
@@ -67,7 +67,7 @@ pub struct Declared {
     pub ephemeral: Option<bool>,
     /// Whether its PodDisruptionBudgets also state what it needs during a failure.
     pub budget_required: Option<bool>,
-    /// The workload serves together with the other workloads of its namespace that name this group.
+    /// The name of a group of workloads in one namespace that together provide one service.
     pub group: Option<String>,
     /// Whether its pods have data that must not be lost.
     pub data_required: Option<bool>,
@@ -85,7 +85,7 @@ impl Declared {
     pub fn of(annotations: &Labels) -> Self {
         let mut declared = Self::default();
         for (name, value) in annotations {
-            // Quorate has other annotations too, so only a similar name counts as an error.
+            // Other `quorate.dev/` annotations exist, so an unknown key is an error only if it resembles one of `KEYS`.
             let is_near_key = |key: &&str| KEYS.contains(key) || nearest(key, KEYS).is_some();
             if let Some(key) = name.strip_prefix(PREFIX).filter(is_near_key)
                 && let Err(why) = declared.set(key, value)

@@ -140,7 +140,7 @@ pub(super) static TABLE: &[Software] = &[
         source: "https://github.com/cloudnative-pg/cloudnative-pg/blob/main/docs/src/failover.md",
         ..POSTGRESQL
     },
-    // Zalando's operator: pkg/util/config/config.go and pkg/controller/node.go.
+    // Zalando's operator. The sources are its files pkg/util/config/config.go and pkg/controller/node.go.
     Software {
         matcher: Label("application", "spilo"),
         role_labels: &["spilo-role"],

@@ -134,8 +134,8 @@ impl JsonText<'_, '_> {
             if chunk.is_empty() {
                 return Err(ReadError::CutOff { line: self.line });
             }
-            let used = scan.copy(chunk, out, &mut self.line);
-            self.text.consume(used);
+            let consumed = scan.copy(chunk, out, &mut self.line);
+            self.text.consume(consumed);
             if out.len() > MAX_OBJECT_BYTES {
                 return Err(too_large(first_line));
             }
@@ -196,12 +196,12 @@ impl ValueScan {
 
     /// Copies a string through its closing quote or its next backslash, and returns the number of bytes consumed.
     fn copy_string(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
-        let escaped = usize::from(std::mem::take(&mut self.after_backslash));
-        let Some(plain) = plain_length(&bytes[escaped..]) else {
+        let escaped_len = usize::from(std::mem::take(&mut self.after_backslash));
+        let Some(plain_len) = plain_length(&bytes[escaped_len..]) else {
             out.extend_from_slice(bytes);
             return bytes.len();
         };
-        let last = escaped + plain;
+        let last = escaped_len + plain_len;
         out.extend_from_slice(&bytes[..=last]);
         self.after_backslash = bytes[last] == b'\\';
         self.in_string = self.after_backslash;

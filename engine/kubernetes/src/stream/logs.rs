@@ -27,14 +27,14 @@ impl LogFilter {
             return;
         }
         let mut filtered = String::new();
-        for line_start in text.split_inclusive('\n') {
-            if self.is_in_log || line_start.starts_with(START) {
-                self.is_in_log = !line_start.contains(END);
-            } else if !line_start.starts_with(LAST_LINE) {
-                filtered.push_str(line_start);
+        for line in text.split_inclusive('\n') {
+            if self.is_in_log || line.starts_with(START) {
+                self.is_in_log = !line.contains(END);
+            } else if !line.starts_with(LAST_LINE) {
+                filtered.push_str(line);
                 continue;
             }
-            filtered.extend(line_start.ends_with('\n').then_some('\n'));
+            filtered.extend(line.ends_with('\n').then_some('\n'));
         }
         *text = filtered;
     }

@@ -53,11 +53,11 @@ impl<'a> Utf8Text<'a> {
             self.text
                 .push_str(&std::mem::take(&mut self.logs.carry_over));
             self.consumed = 0;
-            let used = match self.utf16 {
+            let decoded_len = match self.utf16 {
                 Some(order) => decode_utf16(&self.undecoded, order, &mut self.text),
                 None => decode_utf8(&self.undecoded, &mut self.text),
             };
-            self.undecoded.drain(..used);
+            self.undecoded.drain(..decoded_len);
             self.logs.apply(&mut self.text, self.is_at_eof);
         }
         if self.consumed == self.text.len() && self.logs.is_in_log {
@@ -84,9 +84,9 @@ impl<'a> Utf8Text<'a> {
 /// Returns the number of bytes consumed. Names are ASCII, so invalid sequences, such as letters in an annotation that a
 /// console has garbled, are replaced instead of rejected.
 fn decode_utf8(bytes: &[u8], text: &mut String) -> usize {
-    let mut used = 0;
+    let mut decoded_len = 0;
     loop {
-        let rest = &bytes[used..];
+        let rest = &bytes[decoded_len..];
         let error = match std::str::from_utf8(rest) {
             Ok(valid) => {
                 text.push_str(valid);
@@ -95,12 +95,12 @@ fn decode_utf8(bytes: &[u8], text: &mut String) -> usize {
             Err(error) => error,
         };
         text.push_str(&String::from_utf8_lossy(&rest[..error.valid_up_to()]));
-        used += error.valid_up_to();
+        decoded_len += error.valid_up_to();
         let Some(invalid) = error.error_len() else {
-            return used;
+            return decoded_len;
         };
         text.push(char::REPLACEMENT_CHARACTER);
-        used += invalid;
+        decoded_len += invalid;
     }
 }
 

@@ -28,8 +28,8 @@ pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), 
         next_line += chunk.matches('\n').count();
         // troubleshoot.sh redacts values with a text that YAML takes for an alias.
         let characters: Vec<char> = chunk.replace(" ***HIDDEN***", " HIDDEN").chars().collect();
-        let used = chunk.len();
-        text.consume(used);
+        let chunk_len = chunk.len();
+        text.consume(chunk_len);
         is_at_eof.set(characters.is_empty());
         (!characters.is_empty()).then_some(characters)
     });
@@ -90,7 +90,7 @@ impl<'a> YamlEvents<'_, 'a> {
                     sink(Piece::ListEnd(b"{}"))?;
                 }
                 first => match self.value(first, 0)? {
-                    // Helm prints a document of comments for a template without output.
+                    // Skip empty documents. Helm prints one, with only comments, for a template without output.
                     Value::Null => {}
                     other => sink(Piece::Document(self.line, &to_json(&other)))?,
                 },
@@ -111,7 +111,8 @@ impl<'a> YamlEvents<'_, 'a> {
                 first => insert_field(&mut fields, key, self.value(first, 1)?),
             }
         }
-        // kubectl prints the kind after the items, and after their `apiVersion`.
+        // kubectl prints `kind` after `apiVersion` and `items`. So if the input ends with an `apiVersion` but no
+        // `kind`, it was truncated.
         match (is_list, fields.contains_key("kind")) {
             (true, true) => sink(Piece::ListEnd(&to_json(&fields))),
             (_, false) if self.is_at_eof.get() && fields.contains_key("apiVersion") => {

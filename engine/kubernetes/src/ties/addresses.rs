@@ -86,7 +86,7 @@ fn parse_address(text: &str) -> Option<(Advice, &str)> {
     if !name.contains('.') || after.starts_with('@') {
         return None;
     }
-    // A small number after a slash is more likely a Redis database than a CIDR prefix length.
+    // Skip CIDR ranges. A number below 8 after the slash is more likely a Redis database than a prefix length.
     let prefix_len = after
         .strip_prefix('/')
         .and_then(|it| split_name(it).0.parse::<u8>().ok());

@@ -16,11 +16,13 @@ const STATE_GROUPS: &str = "cilium.io crd.projectcalico.org longhorn.io metrics.
 /// The search for ties in the objects that have been read so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Collector {
+    /// The findings of each object, by its `Kind namespace/name`.
     objects: BTreeMap<String, ObjectFindings>,
     /// The kinds of which an object was seen, and the kinds and API groups that were requested from an API server.
     listed: BTreeSet<String>,
     /// The API groups of custom resources that the cluster serves, each with a version.
     apis: BTreeSet<(String, String)>,
+    /// Descriptions of what was not checked.
     skipped: BTreeSet<String>,
 }
 
@@ -112,13 +114,13 @@ impl Collector {
 
     /// The top-level controller of the object `title` (`Kind namespace/name`): at most two owners up, as for a pod.
     fn top_controller<'a>(&'a self, title: &'a str) -> &'a str {
-        let owner = |it: &'a str| {
+        let owner_of = |it: &'a str| {
             self.objects
                 .get(it)
                 .and_then(|found| found.owner.as_deref())
                 .unwrap_or(it)
         };
-        let top = owner(owner(title));
+        let top = owner_of(owner_of(title));
         self.deployment_of_missing(top).unwrap_or(top)
     }
 

@@ -86,6 +86,7 @@ pub(super) enum Condition {
 pub(super) struct ObjectFindings {
     /// The controller for which the findings are reported.
     pub(super) owner: Option<String>,
+    /// The possible ties, each with its advice, the tied part of the object, and the condition under which it counts.
     pub(super) ties: BTreeSet<(Advice, String, Condition)>,
     /// Why the object is active in both clusters, and the recommended action.
     pub(super) runs_twice: Option<(String, &'static str)>,

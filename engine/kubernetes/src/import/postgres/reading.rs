@@ -60,10 +60,10 @@ fn read(
     let Object { metadata, spec, .. }: Object<ClusterSpec> =
         raw.with_json(&filtered.json).parse()?;
     let name = metadata.name().name;
-    let own = text_at(raw.json, &["metadata", "namespace"]);
+    let own_namespace = text_at(raw.json, &["metadata", "namespace"]);
     let metadata = json!({
         "name": name,
-        "namespace": own.as_deref().or(namespace),
+        "namespace": own_namespace.as_deref().or(namespace),
         "labels": metadata.labels,
         "annotations": metadata.annotations,
     });
@@ -71,8 +71,9 @@ fn read(
     let text = object.to_string();
     let (name, mut controller) =
         Controller::read(&raw.with_json(text.as_bytes()), &filtered.unknown)?;
-    for (key, normal) in SUSPENSIONS {
-        if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != normal) {
+    for (key, normal_value) in SUSPENSIONS {
+        if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != normal_value)
+        {
             let rules = &mut Arc::make_mut(&mut controller.pod).unknown_rules;
             rules.push(format!("it has the annotation `{key}`"));
         }

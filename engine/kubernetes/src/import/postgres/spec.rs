@@ -90,7 +90,7 @@ struct Synchronous {
 pub(super) enum Commit {
     /// Only the primary.
     Asynchronous,
-    /// Standbys, but only while they are ready.
+    /// The standbys that are ready. If none is ready, writes continue.
     ReadyStandbys,
     /// This many standbys. With fewer, writes stop.
     Standbys(u32),
@@ -116,7 +116,7 @@ impl ClusterSpec {
     pub(super) fn as_stateful_set(&self, name: &str) -> Value {
         let selector =
             json!({"matchLabels": {"cnpg.io/cluster": name, "cnpg.io/podRole": "instance"}});
-        let standard = [
+        let operator_labels = [
             ("cnpg.io/cluster", name),
             ("cnpg.io/podRole", "instance"),
             ("app.kubernetes.io/name", "postgresql"),
@@ -125,7 +125,7 @@ impl ClusterSpec {
             ("app.kubernetes.io/managed-by", "cloudnative-pg"),
         ];
         let mut labels = self.inherited_metadata.labels.clone();
-        labels.extend(standard.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        labels.extend(operator_labels.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let metadata =
             json!({"labels": labels, "annotations": self.inherited_metadata.annotations});
         let mut claims = vec![self.storage.claim(name)];
@@ -145,16 +145,16 @@ impl ClusterSpec {
     fn pod(&self, selector: &Value) -> Value {
         let default = json!({"type": "RuntimeDefault"});
         let profile = self.seccomp_profile.as_ref().unwrap_or(&default);
-        let of_pod = json!({"runAsNonRoot": true, "seccompProfile": profile});
-        let of_container =
+        let pod_defaults = json!({"runAsNonRoot": true, "seccompProfile": profile});
+        let container_defaults =
             json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
         json!({
             "containers": [{
                 "name": "postgres",
                 "resources": self.resources,
-                "securityContext": with_defaults(self.security_context.as_ref(), of_container),
+                "securityContext": with_defaults(self.security_context.as_ref(), container_defaults),
             }],
-            "securityContext": with_defaults(self.pod_security_context.as_ref(), of_pod),
+            "securityContext": with_defaults(self.pod_security_context.as_ref(), pod_defaults),
             "affinity": self.affinity.of_pod(selector),
             "nodeSelector": self.affinity.node_selector,
             "tolerations": self.affinity.tolerations,
