@@ -124,7 +124,7 @@ fn is_chart_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphanumeric()) && !name.contains(['/', ':', ' '])
 }
 
-/// Helm treats everything but a full semantic version as a range.
+/// Whether `version` is a full semantic version. Helm treats anything else as a range of versions.
 fn is_exact_version(version: &str) -> bool {
     let numbers = version.trim_start_matches('v').split(['-', '+']).next();
     let numbers: Vec<&str> = numbers.unwrap_or_default().split('.').collect();

@@ -91,14 +91,18 @@ fn check_range(range: &AddressRange, found: &mut Vec<Finding>) {
                 .fix(format!("write `{}`", net.trunc())),
         );
     }
-    let private = [
+    let private_ranges = [
         "10.0.0.0/8",
         "172.16.0.0/12",
         "192.168.0.0/16",
         "100.64.0.0/10",
     ];
-    let private = private.map(|net| net.parse::<Ipv4Net>().expect("constants are ranges"));
-    if !private.iter().any(|block| block.contains(&net.trunc())) {
+    let private_ranges =
+        private_ranges.map(|net| net.parse::<Ipv4Net>().expect("constants are ranges"));
+    if !private_ranges
+        .iter()
+        .any(|block| block.contains(&net.trunc()))
+    {
         let message = format!("{net} for {} is not private", range.description);
         found.push(
             Finding::warning("cidr-not-private", path, message)

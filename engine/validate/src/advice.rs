@@ -124,7 +124,7 @@ fn refused_arguments() -> impl Iterator<Item = RuleCase> {
 #[test]
 fn every_advice_helps() {
     let example = shipped_manifest("three-clouds.yaml");
-    let mut advised = Vec::new();
+    let mut advice_cases = Vec::new();
     for case in all_cases()
         .into_iter()
         .chain(variants())
@@ -136,10 +136,10 @@ fn every_advice_helps() {
             .iter()
             .find(|it| Some(it.code) == case.primary_code)
             .cloned();
-        advised.extend(finding.map(|finding| (finding, found, document)));
+        advice_cases.extend(finding.map(|finding| (finding, found, document)));
     }
     let example = serde_json::to_value(example).expect("manifests are data");
-    let mut untested: BTreeSet<_> = advised.iter().map(|it| advice_key(&it.0)).collect();
+    let mut untested: BTreeSet<_> = advice_cases.iter().map(|it| advice_key(&it.0)).collect();
     let mut failures = Vec::new();
     for line in ADVICE.lines() {
         let [code, excerpt, edits] = line.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
@@ -150,7 +150,7 @@ fn every_advice_helps() {
                 .strip_prefix('=')
                 .map_or(fix.contains(excerpt), |all| fix == all)
         };
-        let case = advised
+        let case = advice_cases
             .iter()
             .find(|it| it.0.code == code && matches_advice(&it.0.fix));
         let (finding, before, document) = case.unwrap_or_else(|| panic!("{line}: no such advice"));

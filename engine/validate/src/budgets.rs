@@ -13,17 +13,23 @@ const WHY_BLOCKED: &str =
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let budgets = design_budgets(&view.spec.workloads);
     for (index, (path, workload)) in view.workloads().enumerate() {
-        let matched: Vec<_> = budgets
+        let own_budgets: Vec<_> = budgets
             .iter()
             .filter(|it| it.workloads.contains(&index))
             .collect();
-        let statuses: Vec<BudgetStatus> = matched.iter().map(|it| it.status(it.expected)).collect();
+        let statuses: Vec<BudgetStatus> = own_budgets
+            .iter()
+            .map(|it| it.status(it.expected))
+            .collect();
         let path = path.field("minAvailable");
         let refusal = eviction_refusal(PodHealth::Ready, &statuses);
         if workload.object.is_none() {
             found.extend(min_available_finding(&path, workload, refusal.is_some()));
         } else if refusal == Some(EvictionRefusal::Overlap) {
-            let names: Vec<&str> = matched.iter().map(|it| it.budget.name.as_str()).collect();
+            let names: Vec<&str> = own_budgets
+                .iter()
+                .map(|it| it.budget.name.as_str())
+                .collect();
             let message = format!(
                 "the pods of `{}` match several PodDisruptionBudgets: {}",
                 workload.name,
@@ -34,7 +40,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     .why(WHY_BLOCKED)
                     .fix("change their selectors so that each pod matches only one"),
             );
-        } else if let (Some(_), [only]) = (refusal, matched.as_slice())
+        } else if let (Some(_), [only]) = (refusal, own_budgets.as_slice())
             && only.workloads[0] == index
         {
             let (name, rule) = (&only.budget.name, only.budget.rule);

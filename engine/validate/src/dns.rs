@@ -125,14 +125,14 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
         );
         return;
     }
-    let detection = check.interval.0.times(check.threshold.into());
-    let exposure = detection + dns.ttl.0;
+    let detection_time = check.interval.0.times(check.threshold.into());
+    let stale_time = detection_time + dns.ttl.0;
     if let Some(rto) = view.spec.resilience.rto
-        && exposure > rto.0
+        && stale_time > rto.0
     {
         let message = format!(
-            "clients may get a failed address for {exposure}, but the RTO is {rto}: the health \
-             check needs {detection}, and the TTL is {}",
+            "clients may get a failed address for {stale_time}, but the RTO is {rto}: the health \
+             check needs {detection_time}, and the TTL is {}",
             dns.ttl
         );
         found.push(
@@ -140,13 +140,14 @@ fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: 
                 .why("clients that try only one address have no access for that time")
                 .fix(format!(
                     "lower ttl, interval or threshold, or set resilience.rto to `{}`",
-                    Duration(exposure)
+                    Duration(stale_time)
                 )),
         );
     }
 }
 
-/// Warns if the DNS zone's provider also hosts the record's load balancer, or shares a failure group with its host.
+/// Warns if the DNS zone's provider also hosts the record's load balancer, or shares a failure group with a provider
+/// that does.
 fn check_shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
     let balancer = view.load_balancer(&dns.load_balancer);
     let (Some(zone_provider), Some(balancer)) = (view.provider(&dns.provider), balancer) else {

@@ -16,7 +16,7 @@ use quorate_model::timing::{
 };
 
 /// The newest minor version whose rules for membership changes are known.
-const NEWEST_KNOWN: (u16, u16) = (3, 7);
+const NEWEST_KNOWN_VERSION: (u16, u16) = (3, 7);
 /// OpenShift 4.20 requires a round-trip time below this between etcd peers.
 const ADVISED_RTT_MAX: Span = Span::from_ms(50);
 
@@ -36,8 +36,8 @@ fn check_timing(
     path: &Path,
     found: &mut Vec<Finding>,
 ) {
-    let is_whole_ms = |given: Option<Duration>| {
-        given.is_none_or(|given| given.0.0 > 0 && given.0.0.is_multiple_of(1_000_000))
+    let is_whole_ms = |duration: Option<Duration>| {
+        duration.is_none_or(|duration| duration.0.0 > 0 && duration.0.0.is_multiple_of(1_000_000))
     };
     if !is_whole_ms(etcd.heartbeat) || !is_whole_ms(etcd.election) {
         let message = "etcd needs whole milliseconds, at least 1";
@@ -193,7 +193,9 @@ fn check_version(
                     "use {oldest} or later, or remove it to use kubeadm's default version"
                 )),
         );
-    } else if (parsed.major, parsed.minor) > NEWEST_KNOWN || (parsed.major, parsed.minor) < (3, 4) {
+    } else if (parsed.major, parsed.minor) > NEWEST_KNOWN_VERSION
+        || (parsed.major, parsed.minor) < (3, 4)
+    {
         let message = format!("etcd {version} is not known");
         found.push(
             Finding::warning("etcd-version-unsupported", &path, message)

@@ -4,7 +4,8 @@ use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Manifest;
 
-/// Limited because witnesses ping every machine five times a second, and agents that lose a peer query all witnesses.
+/// The most machines that failover supports. The limit exists because witnesses ping every machine five times a second,
+/// and agents that lose a peer query all witnesses.
 pub const MAX_FAILOVER_MACHINES: u64 = 250;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

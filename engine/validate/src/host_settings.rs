@@ -83,7 +83,7 @@ fn check_names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ("kernelModules", "kernel module", &pool.kernel_modules, "-_"),
     ] {
         for (path, name) in with_paths(path.field(field), names) {
-            // apt removes a package whose name is followed by a hyphen.
+            // A trailing hyphen is rejected because it tells `apt install` to remove the package.
             if !is_made_of(name, symbols) || name.starts_with(['-', '.']) || name.ends_with('-') {
                 found.push(
                     Finding::error(INVALID, &path, format!("`{name}` is not a {what} name"))
@@ -96,7 +96,7 @@ fn check_names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
 }
 
 fn check_sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
-    // A slash stands for a dot in the name of an interface.
+    // In a sysctl name, a slash stands for a dot in the name of a network interface, as in `eth0/100`.
     let is_name = name.split(['.', '/']).all(|part| is_made_of(part, "-_"))
         && name.split_once('.').is_some_and(|it| !it.0.contains('/'));
     if !is_name || value.is_empty() || value.contains(char::is_control) {
@@ -132,7 +132,8 @@ fn boot_sysctls(file: &HostFile) -> BTreeMap<String, &str> {
         .collect()
 }
 
-/// sshd uses the first value of a keyword. False with `Match` or `Include`, which only the machine can evaluate.
+/// Whether `file` is an sshd configuration that forbids logins as root. sshd uses the first value of a keyword. Returns
+/// false if the file has `Match` or `Include`, whose effect only the machine can evaluate.
 fn forbids_root_login(file: &HostFile) -> bool {
     let content = file.content.as_deref().unwrap_or_default();
     let content = content.to_lowercase().replace(['=', '"'], " ");
@@ -181,6 +182,7 @@ fn check_file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
     }
 }
 
+/// Whether the cluster or the operating system manages this path.
 fn is_owned(view: ManifestView<'_>, path: &str) -> bool {
     let mut registries = view.spec.kubernetes.iter().flat_map(|it| &it.registries);
     // A file must not replace a parent directory of a managed path either.

@@ -94,9 +94,9 @@ fn check_flag_names(settings: &Settings<'_>, found: &mut Vec<Finding>) {
 
 fn check_types(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     for (field, min, max) in INTEGER_FIELDS {
-        let given = kubelet.fields.get(field).filter(|value| !value.is_null());
-        let fits = |number: i64| (min..=max).contains(&number);
-        if let Some(value) = given.filter(|value| !value.as_i64().is_some_and(fits)) {
+        let configured = kubelet.fields.get(field).filter(|value| !value.is_null());
+        let is_in_range = |number: i64| (min..=max).contains(&number);
+        if let Some(value) = configured.filter(|value| !value.as_i64().is_some_and(is_in_range)) {
             let message = format!("`{field}` cannot be {value}");
             let fix = format!("write a number from {min} to {max}, without quotes");
             found.push(kubelet.rejection(field, message, fix));
@@ -144,19 +144,19 @@ fn check_related_fields(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
 }
 
 fn check_evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
-    let has = |field, signal: &str| kubelet.entries(field).any(|(key, _)| key == signal);
-    let periods = "evictionSoftGracePeriod";
+    let has_signal = |field, signal: &str| kubelet.entries(field).any(|(key, _)| key == signal);
+    let grace_periods = "evictionSoftGracePeriod";
     for (signal, value) in kubelet.entries("evictionSoft") {
         // These two values turn a threshold off.
-        if !has(periods, signal) && value != "0%" && value != "100%" {
+        if !has_signal(grace_periods, signal) && value != "0%" && value != "100%" {
             let message = format!("the soft threshold of `{signal}` has no grace period");
-            let fix = format!("add `{periods}: {{ {signal}: 90s }}`");
+            let fix = format!("add `{grace_periods}: {{ {signal}: 90s }}`");
             found.push(kubelet.rejection("evictionSoft", message, fix));
         }
     }
     let (hard, merge) = ("evictionHard", "mergeDefaultEvictionSettings");
     let is_merged = kubelet.fields.get(merge) == Some(&Value::Bool(true));
-    if kubelet.entries(hard).count() > 0 && !has(hard, "nodefs.available") && !is_merged {
+    if kubelet.entries(hard).count() > 0 && !has_signal(hard, "nodefs.available") && !is_merged {
         let message = "this turns off the default eviction thresholds for disks";
         found.push(
             Finding::warning("eviction-defaults-lost", &kubelet.path.field(hard), message)

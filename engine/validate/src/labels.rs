@@ -36,15 +36,17 @@ fn check_taints(list_path: Path, pool: &NodePool, found: &mut Vec<Finding>) {
 
 /// Returns whether a key and a value have the syntax of a label (Kubernetes documentation, "Labels and selectors").
 pub(super) fn is_valid_label(key: &str, value: &str) -> bool {
-    let ends_ok = |text: &str| {
+    let has_valid_ends = |text: &str| {
         let is_edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
         is_edge(text.chars().next()) && is_edge(text.chars().last())
     };
-    let inner = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let is_name = |text: &str| text.len() <= LABEL_MAX && ends_ok(text) && text.chars().all(inner);
-    let (prefix, last) = key.rsplit_once('/').unwrap_or(("example", key));
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    let is_name = |text: &str| {
+        text.len() <= LABEL_MAX && has_valid_ends(text) && text.chars().all(is_name_char)
+    };
+    let (prefix, name) = key.rsplit_once('/').unwrap_or(("example", key));
     let is_prefix_ok = prefix.len() <= 253 && prefix.split('.').all(is_label);
-    is_name(last) && is_prefix_ok && (value.is_empty() || is_name(value))
+    is_name(name) && is_prefix_ok && (value.is_empty() || is_name(value))
 }
 
 /// Checks the keys of labels, annotations or taints. With `check_values`, also checks their values.

@@ -1,4 +1,5 @@
-//! The cluster with every pool at its maximum size, for queries to the scheduler. Reports no findings itself.
+//! A model of the cluster with every pool at its maximum size, in which rules can run the scheduler. This module
+//! reports no findings itself.
 
 use super::view::ManifestView;
 use quorate_manifest::manifest::{NodePool, Role, Workload};
@@ -25,25 +26,27 @@ pub(super) struct LargestCluster<'a> {
 
 impl<'a> LargestCluster<'a> {
     /// Returns `None` if there is no workload, no worker, a worker of unknown size, or more nodes than Kubernetes
-    /// supports. A pool gets no more nodes than there are pods, or than `MAX_ZONES` if that is more.
+    /// supports. Each pool is capped at the total number of pods or at `MAX_ZONES` nodes, whichever is larger.
     pub(super) fn of(view: ManifestView<'a>) -> Option<Self> {
         let workers = || view.pools_with_role(Role::Worker);
-        let is_sized = workers().all(|pool| view.node_capacity(pool).is_some());
+        let are_sizes_known = workers().all(|pool| view.node_capacity(pool).is_some());
         let workloads = view.spec.workloads.iter();
         let pods = workloads
             .map(|it| u64::from(it.replicas))
             .reduce(|a, b| a + b)?;
         let size = |pool: &NodePool| pool.node_range().1.min(pods.max(MAX_ZONES));
         let is_node = |role: &Role| *role != Role::LoadBalancer;
-        let all = view.spec.node_pools.iter();
-        let all = all.filter(|pool| pool.roles.iter().any(is_node));
-        if !is_sized || workers().next().is_none() || all.clone().map(size).sum::<u64>() > MAX_NODES
+        let node_pools = view.spec.node_pools.iter();
+        let node_pools = node_pools.filter(|pool| pool.roles.iter().any(is_node));
+        if !are_sizes_known
+            || workers().next().is_none()
+            || node_pools.clone().map(size).sum::<u64>() > MAX_NODES
         {
             return None;
         }
         let (mut cluster, mut pools) = (Cluster::default(), Vec::new());
         cluster.score_at_most(SCORED_NODES);
-        for pool in all {
+        for pool in node_pools {
             let region = pool.region.as_ref().unwrap_or(&pool.provider);
             let zones = view.nodes_by_zone(pool, size(pool)).into_iter();
             let zones = zones.flat_map(|(zone, nodes)| (0..nodes).map(move |_| zone));
@@ -86,7 +89,8 @@ impl<'a> LargestCluster<'a> {
         nodes.filter(move |(node, _)| self.cluster.is_eligible(pod, *node))
     }
 
-    /// Deletes the nodes that cannot run the pod from pools with a minimum size of 0, which would not scale up for it.
+    /// Deletes each node that cannot run the pod and whose pool has a minimum size of 0. The autoscaler would not
+    /// create such a node for the pod.
     pub(super) fn delete_unused_nodes(&mut self, pod: TemplateId) {
         for (node, pool) in self.nodes().collect::<Vec<_>>() {
             let is_usable =
@@ -103,11 +107,14 @@ impl<'a> LargestCluster<'a> {
         pod: PodTemplate,
         replicas: u32,
     ) -> Option<(usize, String)> {
-        let mut alone = self.clone();
-        let template = alone.cluster.add_template(pod);
-        alone.delete_unused_nodes(template);
-        let bound = alone.bind(template, replicas).err()?;
-        Some((bound, alone.cluster.explain(template).to_string()))
+        let mut empty_cluster = self.clone();
+        let template = empty_cluster.cluster.add_template(pod);
+        empty_cluster.delete_unused_nodes(template);
+        let bound_pods = empty_cluster.bind(template, replicas).err()?;
+        Some((
+            bound_pods,
+            empty_cluster.cluster.explain(template).to_string(),
+        ))
     }
 
     /// Binds `replicas` pods of a template to nodes.

@@ -1,7 +1,8 @@
 //! Validates a manifest: reports, all at once, every error that its types cannot rule out.
 //!
 //! Each rule is a pure function that adds findings with a path, a reason and a fix. Only the module `references`
-//! reports an undefined name; all other rules ignore it. This crate knows no source text, lines or files.
+//! reports an undefined name; all other rules ignore it. This crate does not depend on the manifest's source text:
+//! findings have paths, not files and lines.
 
 mod accounts;
 mod addons;

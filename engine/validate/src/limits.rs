@@ -76,7 +76,7 @@ impl LimitCheck<'_> {
     fn check_pools(&mut self, view: ManifestView<'_>) {
         let mut nodes = 0;
         for (path, pool) in view.pools() {
-            // A single pool that is too large gets its own error.
+            // A pool that exceeds the limit by itself gets its own error, so it is left out of the total.
             let size = pool.node_range().1;
             nodes += if size <= NODES_MAX { size } else { 0 };
             if let Some(capacity) = pool.capacity {

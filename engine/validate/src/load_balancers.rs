@@ -91,7 +91,7 @@ fn check_pools(
 }
 
 fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
-    let (required, code, problem) = match listener.kind {
+    let (required_role, code, problem) = match listener.kind {
         LbKind::Api => (
             Role::ControlPlane,
             "api-target-not-control-plane",
@@ -104,7 +104,7 @@ fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: 
         ),
     };
     for (path, name) in with_paths(path.field("targetPools"), &listener.target_pools) {
-        if lacks_role(view, name, required) {
+        if lacks_role(view, name, required_role) {
             found.push(
                 Finding::error(code, &path, format!("`{name}` {problem}"))
                     .why("every backend there would be down")
@@ -117,7 +117,7 @@ fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: 
     }
     let has_no_nodes = |name: &String| view.pool(name).is_some_and(|pool| pool.count == Some(0));
     let fix = match listener.target_pools.as_slice() {
-        [] if view.pools_with_role(required).next().is_none() => {
+        [] if view.pools_with_role(required_role).next().is_none() => {
             "add a pool with the role control-plane (for api) or worker (for ingress)"
         }
         names @ [_, ..] if names.iter().all(has_no_nodes) => {
@@ -144,10 +144,11 @@ fn validate_health_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<F
 
 /// Checks that several API servers have a load balancer, and that there is no second one for the API.
 fn check_api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let mut for_api: Vec<_> = view.load_balancers().collect();
-    for_api.retain(|(_, balancer)| balancer.listeners.iter().any(|it| it.kind == LbKind::Api));
+    let mut api_balancers: Vec<_> = view.load_balancers().collect();
+    api_balancers
+        .retain(|(_, balancer)| balancer.listeners.iter().any(|it| it.kind == LbKind::Api));
     let api_servers = view.control_plane_nodes();
-    if for_api.is_empty() && api_servers > 1 {
+    if api_balancers.is_empty() && api_servers > 1 {
         let is_error = view.must_survive(Domain::Node);
         let message = format!("{api_servers} API servers have no load balancer");
         let path = view.spec_path("loadBalancers");
@@ -160,7 +161,7 @@ fn check_api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("add a load balancer with a listener of `kind: api` on port 6443"),
         );
     }
-    if let [_, (path, second), ..] = for_api.as_slice() {
+    if let [_, (path, second), ..] = api_balancers.as_slice() {
         let message = format!(
             "`{}` is a second load balancer for the API servers",
             second.name

@@ -82,9 +82,13 @@ fn check_name(
     if known.is_empty() || PARTLY_LISTED.contains(&kind) {
         return;
     }
-    let related = known.iter().copied();
-    let related: Vec<&str> = related.filter(|o| family(o) == family(name)).collect();
-    let names = if related.is_empty() { known } else { related };
+    let same_family = known.iter().copied();
+    let same_family: Vec<&str> = same_family.filter(|o| family(o) == family(name)).collect();
+    let suggestions = if same_family.is_empty() {
+        known
+    } else {
+        same_family
+    };
     let message = format!(
         "`{name}` is not a known machine type of `{}`",
         pool.provider
@@ -92,7 +96,7 @@ fn check_name(
     found.push(
         Finding::warning("unknown-machine-type", path, message)
             .why("creating machines may fail")
-            .fix(suggest_name(name, names, KEEP_IF_NEWER)),
+            .fix(suggest_name(name, suggestions, KEEP_IF_NEWER)),
     );
 }
 

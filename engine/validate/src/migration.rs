@@ -15,10 +15,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     let path = |field: &str| view.spec_path("migration").field(field);
     let steps = &migration.steps;
-    let are_whole = steps
+    let are_whole_percentages = steps
         .iter()
         .all(|it| it.0 > 0 && it.0.is_multiple_of(10_000));
-    if !are_whole || !steps.is_sorted_by(|a, b| a < b) {
+    if !are_whole_percentages || !steps.is_sorted_by(|a, b| a < b) {
         let message = "the steps are not whole, ascending percentages above 0%";
         found.push(
             Finding::error(INVALID, &path("steps"), message)

@@ -49,14 +49,14 @@ fn check_addresses(
     provider: &Provider,
     found: &mut Vec<Finding>,
 ) {
-    let hosted = view.spec.dns.iter().filter(|d| d.provider == provider.name);
-    let zones: Vec<&str> = hosted.map(|dns| dns.zone.as_str()).collect();
+    let hosted_records = view.spec.dns.iter().filter(|d| d.provider == provider.name);
+    let zones: Vec<&str> = hosted_records.map(|dns| dns.zone.as_str()).collect();
     for (path, server) in with_paths(list_path.clone(), &provider.name_servers) {
-        let has_server = |zone: &&&str| {
+        let contains_server = |zone: &&&str| {
             let prefix = server.name.strip_suffix(**zone);
             prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('.'))
         };
-        if let Some(zone) = zones.iter().find(has_server)
+        if let Some(zone) = zones.iter().find(contains_server)
             && server.address.is_none()
         {
             let message = format!(

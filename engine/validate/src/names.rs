@@ -154,16 +154,17 @@ pub(super) fn check_unique<'a>(
 /// Whether `text` is an IPv4 address or a host name. All-numeric text must be an address, and a range like
 /// `10.0.0.11-13` is neither.
 pub(super) fn is_host(text: &str) -> bool {
-    let numeric = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
-    if text.split('.').all(numeric) {
+    let is_numeric = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
+    if text.split('.').all(is_numeric) {
         return text.parse::<Ipv4Addr>().is_ok();
     }
     let range_start = text.split('-').next().unwrap_or_default();
-    if range_start.parse::<Ipv4Addr>().is_ok() && text.split(['.', '-']).all(numeric) {
+    if range_start.parse::<Ipv4Addr>().is_ok() && text.split(['.', '-']).all(is_numeric) {
         return false;
     }
-    let inner = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    let part = |part: &str| !part.is_empty() && part.len() <= LABEL_MAX && part.chars().all(inner);
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    let part =
+        |part: &str| !part.is_empty() && part.len() <= LABEL_MAX && part.chars().all(is_name_char);
     text.len() <= 253 && text.split('.').all(part)
 }
 
@@ -187,7 +188,8 @@ fn check_hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let address = host.address.parse::<Ipv4Addr>();
             if address.is_ok_and(|it| !addresses.insert(it)) || is_same_login {
                 let message = format!("the host {} is in the cluster twice", host.address);
-                // If the port differs, the plan blocks only this host and manages the rest of the cluster.
+                // A duplicate address with a different port is only a warning, because the plan then blocks only this
+                // host and still manages the rest of the cluster.
                 let path = path.field("address");
                 found.push(
                     error_or_warning(is_same_login, "duplicate-host", &path, message)

@@ -11,11 +11,11 @@ const INVALID: &str = "old-cluster-invalid";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let mut listeners = view.listeners();
-    let migrates = listeners.any(|(_, it)| it.old_cluster.is_some() && can_forward(it));
+    let has_migration = listeners.any(|(_, it)| it.old_cluster.is_some() && can_forward(it));
     for (path, balancer) in view.load_balancers() {
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
             let Some(old) = &listener.old_cluster else {
-                if migrates && listener.kind == LbKind::Ingress {
+                if has_migration && listener.kind == LbKind::Ingress {
                     found.push(missing_warning(&path, balancer, listener));
                 }
                 continue;
@@ -88,14 +88,14 @@ fn obstacle(listener: &LbRole) -> Option<(&'static str, &'static str)> {
 /// The addresses that lead back to this cluster. An existing host may serve the old cluster on another port.
 fn own_addresses(view: ManifestView<'_>, balancer: &LoadBalancer, same_port: bool) -> Vec<String> {
     let records = view.spec.dns.iter();
-    let mut own: Vec<String> = records.flat_map(|dns| dns.full_names()).collect();
+    let mut addresses: Vec<String> = records.flat_map(|dns| dns.full_names()).collect();
     if same_port {
         let pools = view.spec.node_pools.iter();
         let pools = pools.filter(|pool| balancer.pools.contains(&pool.name));
-        own.extend(pools.flat_map(|it| &it.hosts).map(|it| it.address.clone()));
-        own.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+        addresses.extend(pools.flat_map(|it| &it.hosts).map(|it| it.address.clone()));
+        addresses.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
     }
-    own
+    addresses
 }
 
 fn check_addresses(path: &Path, old: &OldCluster, own_addrs: &[String], found: &mut Vec<Finding>) {

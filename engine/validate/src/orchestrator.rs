@@ -38,31 +38,31 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 fn check_standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let Some(names) = view.spec.standbys.as_ref().map(|it| &it.pools) else {
+    let Some(pool_names) = view.spec.standbys.as_ref().map(|it| &it.pools) else {
         return;
     };
-    let list = view.spec_path("standbys").field("pools");
-    for (at, name) in names.iter().enumerate() {
+    let list_path = view.spec_path("standbys").field("pools");
+    for (at, name) in pool_names.iter().enumerate() {
         let problem = match view.pool(name) {
-            _ if names[..at].contains(name) => "is listed twice",
+            _ if pool_names[..at].contains(name) => "is listed twice",
             Some(pool) if pool.node_range().0 == 0 => "can be empty",
             Some(pool) if pool.roles.contains(&Role::Worker) => {
-                found.push(standby_on_worker(&list.index(at), name));
+                found.push(standby_on_worker(&list_path.index(at), name));
                 continue;
             }
             _ => continue,
         };
         let finding = Finding::error(
             "standby-pool-unfit",
-            &list.index(at),
+            &list_path.index(at),
             format!("`{name}` {problem}"),
         );
         found.push(finding.fix("name another pool, such as a control plane pool"));
     }
-    let pools: Option<Vec<_>> = names.iter().map(|name| view.pool(name)).collect();
+    let pools: Option<Vec<_>> = pool_names.iter().map(|name| view.pool(name)).collect();
     if pools.is_some_and(|it| view.domain_count(it.into_iter(), Domain::Provider) < 2) {
         let message = "no standby is left after the loss of one provider";
-        let finding = Finding::warning("standbys-in-one-place", &list, message);
+        let finding = Finding::warning("standbys-in-one-place", &list_path, message);
         found.push(finding.fix("name pools at several providers"));
     }
 }
@@ -86,21 +86,21 @@ fn backup_path(view: ManifestView<'_>) -> Path {
 /// The providers of the orchestrator and of buckets, each with the path of the field that names it.
 pub(super) fn named_providers(view: ManifestView<'_>) -> Vec<(Path, &str)> {
     let backup = view.spec.backup_provider();
-    let mut named = Vec::from_iter(backup.map(|name| (backup_path(view), name)));
+    let mut references = Vec::from_iter(backup.map(|name| (backup_path(view), name)));
     if let Some(backups) = &view.spec.volume_backups {
         let path = view.spec_path("volumeBackups").field("provider");
-        named.extend(backups.provider.as_deref().map(|name| (path, name)));
+        references.extend(backups.provider.as_deref().map(|name| (path, name)));
     }
     if let Some(orchestrator) = &view.spec.orchestrator {
         let path = view.spec_path("orchestrator");
         let locations = with_paths(path.field("at"), &orchestrator.at);
-        named.extend(
+        references.extend(
             locations.map(|(at, location)| (at.field("provider"), location.provider.as_str())),
         );
         let bucket = orchestrator.bucket.as_deref();
-        named.extend(bucket.map(|name| (path.field("bucket"), name)));
+        references.extend(bucket.map(|name| (path.field("bucket"), name)));
     }
-    named
+    references
 }
 
 #[cfg(test)]

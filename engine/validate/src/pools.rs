@@ -32,11 +32,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
         return;
     }
-    let list = view.spec_path("nodePools");
+    let list_path = view.spec_path("nodePools");
     if view.pools_with_role(Role::ControlPlane).next().is_none() {
         let message = "no node has the role control-plane";
         found.push(
-            Finding::error("no-control-plane", &list, message)
+            Finding::error("no-control-plane", &list_path, message)
                 .why("without API servers and etcd there is no cluster")
                 .fix(
                     "give pools this role: three pools with one node each, at three providers, are \
@@ -46,7 +46,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     if view.pools_with_role(Role::Worker).next().is_none() {
         found.push(
-            Finding::warning("no-worker", &list, "no node has the role worker")
+            Finding::warning("no-worker", &list_path, "no node has the role worker")
                 .why("control plane nodes are tainted, so no workload could run")
                 .fix("add a pool with the role worker"),
         );
@@ -119,7 +119,7 @@ fn check_machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 .fix("keep `zone` for one zone, or `zones` for several"),
         );
     }
-    let required = [
+    let required_fields = [
         ("region-missing", "region", pool.region.is_some()),
         (
             "machine-type-missing",
@@ -128,7 +128,7 @@ fn check_machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ),
         ("image-missing", "image", pool.image.is_some()),
     ];
-    for (code, field, is_set) in required {
+    for (code, field, is_set) in required_fields {
         if !is_set {
             let message = format!("`{}` has no `{field}`", pool.name);
             found.push(
@@ -152,7 +152,7 @@ fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 .fix("write `hosts: [{ address: 203.0.113.11 }]` instead of a node count"),
         );
     }
-    let ignored = [
+    let ignored_fields = [
         ("machineType", pool.machine_type.is_some()),
         ("machineTypes", !pool.machine_types.is_empty()),
         ("zones", !pool.zones.is_empty()),
@@ -160,7 +160,7 @@ fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ("spot", pool.spot),
         ("systemDisk", pool.system_disk.is_some()),
     ];
-    for (field, is_set) in ignored {
+    for (field, is_set) in ignored_fields {
         if is_set {
             let message = format!("`{field}` has no effect on existing hosts");
             found.push(

@@ -35,6 +35,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .load_balancers
             .iter()
             .filter(|it| it.name == dns.load_balancer);
+        // TCP sorts before UDP, so the minimum is UDP only if the load balancer has no TCP listener.
         let min_protocol = balancers
             .flat_map(|it| &it.listeners)
             .map(|it| it.protocol)
@@ -127,37 +128,37 @@ fn ports_in_use(
     pool: &NodePool,
     ssh_port: u16,
 ) -> BTreeMap<(u16, Protocol), String> {
-    let mut taken = BTreeMap::new();
-    let mut take = |port: u16, owner: &str| {
-        taken.insert((port, Protocol::Tcp), owner.to_owned());
+    let mut owners = BTreeMap::new();
+    let mut reserve = |port: u16, owner: &str| {
+        owners.insert((port, Protocol::Tcp), owner.to_owned());
     };
     if pool.roles.contains(&Role::ControlPlane) {
-        take(API_SERVER_PORT, "the API server");
+        reserve(API_SERVER_PORT, "the API server");
     }
-    take(22, "sshd");
+    reserve(22, "sshd");
     if pool.hosts.is_empty() {
-        take(ssh_port, "sshd");
+        reserve(ssh_port, "sshd");
     }
     for host in &pool.hosts {
-        take(host.ssh_port, "sshd");
+        reserve(host.ssh_port, "sshd");
     }
     let components = kubernetes.map(|kubernetes| component_ports(kubernetes, pool));
     for part in components.into_iter().flatten() {
         let ports = part.ports.first..=part.ports.last;
-        taken.extend(ports.map(|port| ((port, part.protocol), format!("`{}`", part.component))));
+        owners.extend(ports.map(|port| ((port, part.protocol), format!("`{}`", part.component))));
     }
-    taken
+    owners
 }
 
 fn check_port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
-    let mut taken = ports_in_use(kubernetes, pool, view.spec.ssh.port);
-    taken.insert((view.spec.mesh.port, Protocol::Udp), "the mesh".to_owned());
+    let mut owners = ports_in_use(kubernetes, pool, view.spec.ssh.port);
+    owners.insert((view.spec.mesh.port, Protocol::Udp), "the mesh".to_owned());
     for (port, is_used) in [
         (FAILOVER_PORT, view.spec.has_agents()),
         (SERVICES_PORT, view.listeners().any(|(_, it)| it.service)),
     ] {
-        taken.extend(is_used.then(|| ((port, Protocol::Tcp), "the failover agent".to_owned())));
+        owners.extend(is_used.then(|| ((port, Protocol::Tcp), "the failover agent".to_owned())));
     }
     for (path, balancer) in view.load_balancers() {
         if !balancer.pools.contains(&pool.name) {
@@ -165,7 +166,7 @@ fn check_port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<F
         }
         for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
             let owner = format!("`{}/{}`", balancer.name, listener.name);
-            if let Some(other) = taken.insert((listener.port, listener.protocol), owner.clone())
+            if let Some(other) = owners.insert((listener.port, listener.protocol), owner.clone())
                 && other != owner
                 && !found
                     .iter()

@@ -1,4 +1,5 @@
-//! Checks `prefer`: one pod of such a workload must run outside the preferred provider, so it must fit elsewhere.
+//! Validates a workload's preferred provider (`prefer`). One pod of such a workload must run at another provider, so a
+//! node there must be large enough for it.
 
 use super::largest_cluster::LargestCluster;
 use super::view::ManifestView;

@@ -10,10 +10,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         check_credentials(&path, provider, found);
         check_endpoint(&path, provider, found);
         let mut pools = view.spec.node_pools.iter();
-        let used = pools.any(|pool| pool.provider == provider.name);
+        let has_pools = pools.any(|pool| pool.provider == provider.name);
         let kind = provider.kind;
         let in_catalog = kind == ProviderKind::Static || !catalog::regions(kind).is_empty();
-        if used && kind.has_machines() && !in_catalog {
+        if has_pools && kind.has_machines() && !in_catalog {
             let message = format!("Quorate's catalog has no regions for `{}`", provider.name);
             found.push(
                 Finding::note("provider-not-in-catalogue", &path, message)
@@ -102,7 +102,8 @@ fn check_credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>)
     {
         let message = format!("`{}` specifies no credentials", provider.name);
         let finding = match provider.kind {
-            // The normal login at these vendors is not a single variable that a manifest could name.
+            // Only a note, because the usual credentials of these vendors are not a single variable that a manifest
+            // could name.
             ProviderKind::Aws
             | ProviderKind::Azure
             | ProviderKind::Gcp

@@ -31,7 +31,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 struct MemberDomains(Vec<(FailureDomain, u64)>);
 
 impl MemberDomains {
-    /// Counts the members. A pool's members in one zone become one `NodeLocation`, because there may be billions.
+    /// Counts the members in each domain. A pool's members in one zone share one `NodeLocation`, because an invalid
+    /// manifest may declare billions of them.
     fn of(view: ManifestView<'_>) -> Self {
         let (mut locations, mut counts) = (Vec::new(), Vec::new());
         let pools = view.spec.node_pools.iter().enumerate();
@@ -97,10 +98,10 @@ fn check_placement(
     found: &mut Vec<Finding>,
 ) {
     let path = &view.spec_path("nodePools");
-    let required = view.spec.resilience.survive;
-    let domain = required.unwrap_or(Domain::Provider);
+    let must_survive = view.spec.resilience.survive;
+    let domain = must_survive.unwrap_or(Domain::Provider);
     // Even if `survive` is a smaller domain, warn about two providers: users may wrongly expect redundancy.
-    if !check_domain_loss(domains, path, domain, required.is_some(), voters, found)
+    if !check_domain_loss(domains, path, domain, must_survive.is_some(), voters, found)
         && domain < Domain::Provider
         && domains.by_domain(Domain::Provider).len() == 2
     {
@@ -108,7 +109,8 @@ fn check_placement(
     }
 }
 
-/// Reports if the loss of one `domain` endangers the quorum. Returns whether a finding was added.
+/// Reports if the loss of one failure domain of the kind `domain` breaks the quorum, or, in a cluster with more than
+/// three members, leaves exactly a quorum. Returns whether a finding was added.
 fn check_domain_loss(
     domains: &MemberDomains,
     path: &Path,
@@ -120,11 +122,11 @@ fn check_domain_loss(
     let counts = domains.by_domain(domain);
     // Of several domains with the most members, this is the first.
     let largest = counts.iter().min_by_key(|(_, members)| Reverse(**members));
-    let (worst, &most) = largest.expect("voters are in some place");
-    let (remaining, needed) = (voters - most, quorum(voters));
+    let (worst_domain, &in_worst) = largest.expect("voters are in some place");
+    let (remaining, needed) = (voters - in_worst, quorum(voters));
     if remaining >= needed {
         if remaining == needed && voters > 3 {
-            found.push(no_failure_tolerance(path, voters, remaining, worst));
+            found.push(no_failure_tolerance(path, voters, remaining, worst_domain));
             return true;
         }
         return false;
@@ -133,15 +135,15 @@ fn check_domain_loss(
     let finding = if domain == Domain::Provider && counts.len() == 2 {
         let spread = join_with_and(counts.iter().map(|(place, n)| format!("{n} in {place}")));
         let message = format!(
-            "two providers are no safer than one: the loss of {worst} leaves {remaining} of {voters} \
+            "two providers are no safer than one: the loss of {worst_domain} leaves {remaining} of {voters} \
              etcd members ({spread}), and a quorum is {needed}"
         );
         error_or_warning(is_error, "two-providers-give-one", path, message)
             .why("with two providers, one of them always holds at least half of the members")
-            .fix(third_provider_fix(worst, most, remaining))
+            .fix(third_provider_fix(worst_domain, in_worst, remaining))
     } else {
         let message = format!(
-            "the loss of {worst} leaves {remaining} of {voters} etcd members, and a quorum is {needed}"
+            "the loss of {worst_domain} leaves {remaining} of {voters} etcd members, and a quorum is {needed}"
         );
         error_or_warning(is_error, "majority-in-one-location", path, message)
             .why(format!(
@@ -152,10 +154,10 @@ fn check_domain_loss(
                     "add control plane nodes until there are three".to_owned()
                 }
                 0 => format!("add control plane nodes until there are three, one per {what}"),
-                most => format!(
-                    "spread the members so that no {what} holds more than {most}: use at least {} \
+                max_lost => format!(
+                    "spread the members so that no {what} holds more than {max_lost}: use at least {} \
                      {what}s",
-                    voters.div_ceil(most)
+                    voters.div_ceil(max_lost)
                 ),
             })
     };
@@ -164,7 +166,7 @@ fn check_domain_loss(
 }
 
 /// Advice that leads to an odd number of members, of which each provider has a minority.
-fn third_provider_fix(worst: &str, in_worst: u64, remaining: u64) -> String {
+fn third_provider_fix(worst_domain: &str, in_worst: u64, remaining: u64) -> String {
     let to_keep = in_worst.midpoint(remaining);
     let add = format!(
         "add a control plane pool with `count: {}` at a third provider",
@@ -173,13 +175,13 @@ fn third_provider_fix(worst: &str, in_worst: u64, remaining: u64) -> String {
     if in_worst == to_keep {
         add
     } else {
-        format!("{add}, and keep only {to_keep} of the members in {worst}")
+        format!("{add}, and keep only {to_keep} of the members in {worst_domain}")
     }
 }
 
-fn no_failure_tolerance(path: &Path, voters: u64, remaining: u64, worst: &str) -> Finding {
+fn no_failure_tolerance(path: &Path, voters: u64, remaining: u64, worst_domain: &str) -> Finding {
     let message = format!(
-        "the loss of {worst} leaves exactly a quorum: {remaining} of {voters} etcd members"
+        "the loss of {worst_domain} leaves exactly a quorum: {remaining} of {voters} etcd members"
     );
     Finding::note("zero-slack-after-loss", path, message)
         .why("if one more member fails then, etcd accepts no writes")
@@ -202,8 +204,8 @@ fn check_shared_domains(
     let largest_kind = DomainKind::from(survive).max(DomainKind::Region);
     for (domain, members) in &domains.0 {
         let providers = domain.areas.iter().map(|area| area.provider.as_str());
-        let hosting = providers.clone().filter(|it| by_provider.contains_key(it));
-        if hosting.count() < 2 || voters - members >= quorum(voters) {
+        let with_members = providers.clone().filter(|it| by_provider.contains_key(it));
+        if with_members.count() < 2 || voters - members >= quorum(voters) {
             continue;
         }
         let (name, providers) = (&domain.name, join_with_and(providers));

@@ -109,10 +109,10 @@ fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn check_unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     for (path, provider) in view.providers() {
-        let for_pools = spec.node_pools.iter().any(|p| p.provider == provider.name);
-        let for_dns = spec.dns.iter().any(|d| d.provider == provider.name);
-        let mut named = super::orchestrator::named_providers(view).into_iter();
-        if !for_pools && !for_dns && !named.any(|(_, name)| name == provider.name) {
+        let has_pools = spec.node_pools.iter().any(|p| p.provider == provider.name);
+        let has_dns = spec.dns.iter().any(|d| d.provider == provider.name);
+        let mut references = super::orchestrator::named_providers(view).into_iter();
+        if !has_pools && !has_dns && !references.any(|(_, name)| name == provider.name) {
             let message = format!("nothing uses the provider `{}`", provider.name);
             let fix = match (provider.kind.has_machines(), provider.kind.has_dns()) {
                 (true, true) => "remove it, or give it a pool or a DNS zone",
@@ -124,8 +124,8 @@ fn check_unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     for (path, pool) in view.pools() {
         let mut balancers = spec.load_balancers.iter();
-        let used = balancers.any(|it| it.pools.contains(&pool.name));
-        if pool.roles == [Role::LoadBalancer] && pool.count != Some(0) && !used {
+        let is_used = balancers.any(|it| it.pools.contains(&pool.name));
+        if pool.roles == [Role::LoadBalancer] && pool.count != Some(0) && !is_used {
             let message = format!("no load balancer uses the pool `{}`", pool.name);
             found.push(
                 Finding::warning("unused-load-balancer-pool", &path, message)

@@ -42,7 +42,7 @@ fn check_api_spelling(
     spellings: &Spellings<'_>,
     found: &mut Vec<Finding>,
 ) {
-    // Azure also accepts display names, and OVHcloud's own names are in capitals.
+    // Skip Azure, which also accepts display names, and OVHcloud, whose region names are in capitals.
     let is_strict = !matches!(kind, ProviderKind::Azure | ProviderKind::Ovh);
     if !is_strict || catalog::region(kind, canonical).is_none() {
         return;
@@ -90,12 +90,12 @@ fn check_known(
     name: &str,
     found: &mut Vec<Finding>,
 ) {
-    let known = catalog::regions(kind);
+    let known_regions = catalog::regions(kind);
     match catalog::region(kind, name) {
-        None if known.is_empty() => {}
+        None if known_regions.is_empty() => {}
         None => {
             let message = format!("`{name}` is not a known region of `{}`", pool.provider);
-            let names = known.iter().map(|r| r.name);
+            let names = known_regions.iter().map(|r| r.name);
             found.push(
                 Finding::warning("unknown-region", &path.field("region"), message)
                     .why(
@@ -108,16 +108,16 @@ fn check_known(
         Some(region) => {
             // At Azure, using the region's name as the zone requests machines without a zone.
             let is_zone = |zone: &&String| kind != ProviderKind::Azure || *zone != name;
-            let named = pool
+            let pool_zones = pool
                 .zone
                 .iter()
                 .filter(is_zone)
                 .map(|zone| (path.field("zone"), zone));
-            let named = named.chain(with_paths(path.field("zones"), &pool.zones));
-            let unknown = named.filter(|(_, zone)| {
+            let pool_zones = pool_zones.chain(with_paths(path.field("zones"), &pool.zones));
+            let unknown_zones = pool_zones.filter(|(_, zone)| {
                 !region.zones.is_empty() && !region.zones.contains(&zone.as_str())
             });
-            for (path, zone) in unknown {
+            for (path, zone) in unknown_zones {
                 let message = format!("`{zone}` is not a known zone of `{name}`");
                 let zones = region.zones.iter().copied();
                 found.push(

@@ -1,4 +1,5 @@
-//! Warns of repair limits under which every failure counts as an outage, or no failure does.
+//! Warns of repair limits under which every failure counts as an outage, or no failure does. Quorate suspends repairs
+//! during an outage, which means that too many machines are unreachable at once.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;

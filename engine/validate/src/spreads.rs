@@ -60,8 +60,8 @@ fn object_spread(
         }
     };
     pod.spread.clear();
-    let fits_otherwise = largest.shortfall_alone(pod, workload.replicas).is_none();
-    fits_otherwise.then(|| never_met(path, workload, scheduled, &why).fix(fix))
+    let fits_without_spread = largest.shortfall_alone(pod, workload.replicas).is_none();
+    fits_without_spread.then(|| never_met(path, workload, scheduled, &why).fix(fix))
 }
 
 fn never_met(path: &Path, workload: &Workload, scheduled: usize, why: &str) -> Finding {

@@ -34,7 +34,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     sizes::validate(view, found);
 }
 
-/// Whether a workload's volumes cannot work, or miss `survive` or the RPO, with replicas in only `domains` domains.
+/// Whether `domains` failure domains are too few for the replicas of a workload's volumes: the volumes could not accept
+/// writes at all, or could not meet `resilience.survive` or the RPO.
 fn lacks_domains(
     view: ManifestView<'_>,
     storage: &Storage,
@@ -42,13 +43,14 @@ fn lacks_domains(
     domains: u64,
 ) -> bool {
     let resilience = &view.spec.resilience;
-    let needed = u64::from(storage.replicas_to_write());
-    let stops_writes = resilience.survive.is_some() && domains <= needed;
+    let replicas_to_write = u64::from(storage.replicas_to_write());
+    let stops_writes = resilience.survive.is_some() && domains <= replicas_to_write;
     let loses_data = resilience.rpo.is_some() && domains <= 1;
     // With one replica per volume, a database relies on its other pods, whose volumes may be elsewhere.
-    let is_critical = !workload.is_database() || storage.replicas > 1;
+    let relies_on_storage = !workload.is_database() || storage.replicas > 1;
     let uses_storage = workload.is_stateful() && !view.spec.has_local_volumes(workload);
-    uses_storage && (domains < needed || (is_critical && (stops_writes || loses_data)))
+    uses_storage
+        && (domains < replicas_to_write || (relies_on_storage && (stops_writes || loses_data)))
 }
 
 fn check_domains(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {

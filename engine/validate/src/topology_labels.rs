@@ -75,9 +75,10 @@ fn zone_nodes(view: ManifestView<'_>) -> Vec<ZoneNodes<'_>> {
 fn rook_conflict<'a>(groups: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     let mut levels = BTreeMap::<&str, &str>::new();
     for nodes in groups {
-        // A zone with the same name as one in another region gets a longer name.
-        let mut namesakes = groups.iter().filter(|other| other.zone == nodes.zone);
-        if namesakes.all(|other| other.region == nodes.region) {
+        // If another region has a zone with the same name, Quorate gives the zone a longer label. Its short name then
+        // cannot conflict.
+        let mut same_name = groups.iter().filter(|other| other.zone == nodes.zone);
+        if same_name.all(|other| other.region == nodes.region) {
             levels.entry(nodes.zone).or_insert("zone");
         }
         levels.insert(nodes.region, "region");
@@ -113,25 +114,28 @@ fn stopped_evictions(groups: &[ZoneNodes<'_>], timers: &Timers) -> Option<Findin
     let labelled = groups
         .iter()
         .filter(|it| it.pool.labels.contains_key(LEGACY_ZONE));
-    let label = |nodes: &ZoneNodes<'_>| {
-        let own = nodes.pool.labels.get(LEGACY_ZONE).map(String::as_str);
-        format!("{}/{}", nodes.region, own.unwrap_or(nodes.zone))
+    let merged_zone = |nodes: &ZoneNodes<'_>| {
+        let legacy_zone = nodes.pool.labels.get(LEGACY_ZONE).map(String::as_str);
+        format!("{}/{}", nodes.region, legacy_zone.unwrap_or(nodes.zone))
     };
     let mut seen = BTreeSet::new();
-    for group in labelled.filter(|nodes| seen.insert(label(nodes))) {
+    for group in labelled.filter(|nodes| seen.insert(merged_zone(nodes))) {
         let mut zones = BTreeMap::<&str, u64>::new();
-        for nodes in groups.iter().filter(|nodes| label(nodes) == label(group)) {
+        for nodes in groups
+            .iter()
+            .filter(|nodes| merged_zone(nodes) == merged_zone(group))
+        {
             *zones.entry(nodes.zone).or_default() += nodes.nodes;
         }
-        let merged: u64 = zones.values().sum();
+        let merged_nodes: u64 = zones.values().sum();
         let (zone, lost) = zones.into_iter().max_by_key(|(_, nodes)| *nodes)?;
         let health = ZoneHealth {
-            nodes: merged as usize,
+            nodes: merged_nodes as usize,
             not_ready: lost as usize,
         };
         if health.taint_interval(timers).is_none() {
             let message = format!(
-                "the label `{LEGACY_ZONE}` groups {merged} nodes into one zone, and {lost} of them \
+                "the label `{LEGACY_ZONE}` groups {merged_nodes} nodes into one zone, and {lost} of them \
                  are lost with {zone}"
             );
             let path = group.path.field("labels");

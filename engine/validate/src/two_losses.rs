@@ -1,5 +1,5 @@
 //! Checks that an etcd quorum remains after the loss of any two failure domains at once, if the manifest requires that.
-//! `quorate report` evaluates everything else.
+//! The other effects of two losses are evaluated by `quorate report`.
 
 use super::view::{ManifestView, domain_name};
 use quorate_manifest::diagnostic::Finding;
@@ -20,13 +20,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             members.iter().rev().take(2).sum()
         }
     };
-    let (left, needed) = (voters - lost, quorum(voters));
-    if voters == 0 || left >= needed {
+    let (remaining, needed) = (voters - lost, quorum(voters));
+    if voters == 0 || remaining >= needed {
         return;
     }
     let what = domain_name(domain);
     let message = format!(
-        "the loss of two {what}s at once leaves {left} of {voters} etcd members, and a quorum is \
+        "the loss of two {what}s at once leaves {remaining} of {voters} etcd members, and a quorum is \
          {needed}"
     );
     let path = view.spec_path("resilience").field("surviveTwo");

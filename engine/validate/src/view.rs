@@ -70,6 +70,7 @@ impl<'a> ManifestView<'a> {
         self.spec.providers.iter().find(|p| p.name == name)
     }
 
+    /// The kind of a pool's provider.
     pub(super) fn kind(self, pool: &NodePool) -> Option<ProviderKind> {
         self.provider(&pool.provider).map(|provider| provider.kind)
     }
@@ -91,6 +92,7 @@ impl<'a> ManifestView<'a> {
         self.pools().map(|(_, pool)| pool.node_range().1).sum()
     }
 
+    /// The worker pools without a taint that keeps ordinary pods away.
     pub(super) fn pools_taking_pods(self) -> impl Iterator<Item = &'a NodePool> {
         self.spec.node_pools.iter().filter(|pool| pool.takes_pods())
     }

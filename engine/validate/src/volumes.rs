@@ -97,7 +97,8 @@ fn unprotected_machine(path: &Path, name: &str) -> Finding {
         )
 }
 
-/// `workers` and `workers/*` look as if they meant all machines of a pool, but a namespace may have that name too.
+/// Reports an entry such as `workers` or `workers/*`, which looks as if it meant all machines of a pool. This is only a
+/// note, because a volume or a namespace may have the same name as the pool.
 fn whole_pool(view: ManifestView<'_>, path: &Path, name: &str) -> Option<Finding> {
     let pool = &view.pool(name.strip_suffix("/*").unwrap_or(name))?.name;
     let message = format!("`{name}` does not name the machines of the pool `{pool}`");

@@ -1,5 +1,5 @@
-//! Checks that the scheduler finds a node for each pod: alone, together with all other pods, and after the loss of a
-//! provider. Every pool is at its maximum size.
+//! Checks that the scheduler finds a node for each pod: with only the pod's own workload, with all workloads, and after
+//! the loss of a provider. Every pool is at its maximum size.
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, error_or_warning, provider_names};

@@ -68,6 +68,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+/// Whether the workload needs no pods to be available, so that losing them is not an outage.
 fn is_ephemeral(workload: &Workload) -> bool {
     workload
         .object

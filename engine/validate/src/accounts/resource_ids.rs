@@ -72,7 +72,8 @@ pub(super) fn validate(
     }
 }
 
-/// IDs become parts of request paths, so they may contain only characters that are valid in names.
+/// Whether `id` matches a pattern of `IdFormats`. IDs become parts of request paths, so their segments may contain only
+/// characters that are valid in names.
 fn matches_format(id: &str, pattern: &str, region: &str) -> bool {
     if let Some(prefix) = pattern.strip_suffix("ID").filter(|it| it.ends_with('-')) {
         let digits = id.strip_prefix(prefix).unwrap_or_default();

@@ -10,8 +10,8 @@ pub(super) const POD_PREFIX: u8 = 24;
 const MAX_SUBNET_BITS: u8 = 16;
 /// The kubelet's default `maxPods`.
 const MAX_PODS: u64 = 110;
-/// The network, gateway and broadcast addresses.
-const RESERVED: u64 = 3;
+/// The addresses of a pod CIDR that no pod can have: the network, gateway and broadcast addresses.
+const RESERVED_ADDRESSES: u64 = 3;
 
 /// The name and value of the controller manager argument that overrides the prefix length.
 fn prefix_argument(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
@@ -21,9 +21,12 @@ fn prefix_argument(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
 
 /// The prefix length of each node's pod CIDR. Only Flannel uses the controller manager's setting.
 pub(super) fn node_prefix(kubernetes: &Kubernetes) -> u8 {
-    let given = prefix_argument(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
-    let given = given.and_then(|(_, value)| value.parse().ok());
-    given.filter(|prefix| *prefix <= 32).unwrap_or(POD_PREFIX)
+    let configured =
+        prefix_argument(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
+    let configured = configured.and_then(|(_, value)| value.parse().ok());
+    configured
+        .filter(|prefix| *prefix <= 32)
+        .unwrap_or(POD_PREFIX)
 }
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -50,7 +53,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     }
     let prefix = node_prefix(kubernetes);
-    let capacity = (1u64 << (32 - prefix)).saturating_sub(RESERVED);
+    let capacity = (1u64 << (32 - prefix)).saturating_sub(RESERVED_ADDRESSES);
     let configured = kubernetes.kubelet.get("maxPods").and_then(|it| it.as_u64());
     let pods = configured.unwrap_or(MAX_PODS);
     if pods > capacity {

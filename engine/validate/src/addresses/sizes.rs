@@ -8,11 +8,11 @@ use quorate_manifest::manifest::{CniName, Provider, Role};
 use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, max_machines, region_ranges};
 use std::net::Ipv4Addr;
 
-/// The largest private range, 10.0.0.0/8.
+/// The prefix length of the largest private range, 10.0.0.0/8.
 const PRIVATE_PREFIX_MIN: u8 = 8;
-/// kubeadm assigns the tenth service address to DNS; 16 addresses are the smallest range that has a tenth.
+/// kubeadm assigns the tenth service address to cluster DNS, and a /28 is the smallest range with ten addresses.
 const SERVICE_PREFIX_MAX: u8 = 28;
-/// API servers refuse service ranges of more than 20 bits.
+/// API servers refuse service ranges of more than 20 host bits.
 pub(super) const SERVICE_PREFIX_MIN: u8 = 12;
 
 /// The number of addresses in a range that can be assigned to machines.
@@ -47,20 +47,20 @@ pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
         return;
     };
-    let (net, per_node) = (kubernetes.pod_cidr, node_prefix(kubernetes));
+    let (net, per_node_prefix) = (kubernetes.pod_cidr, node_prefix(kubernetes));
     let runs_pods = |roles: &[Role]| roles.iter().any(|role| *role != Role::LoadBalancer);
     let pools = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
     let max_nodes: u64 = pools.map(|p| p.node_range().1).sum();
-    let capacity = per_node
+    let capacity = per_node_prefix
         .checked_sub(net.prefix_len())
         .map_or(0, |bits| 1u64 << bits);
     if capacity < max_nodes {
         let message = format!(
-            "{net} has room for {capacity} nodes with a /{per_node} each, but the cluster can have \
+            "{net} has room for {capacity} nodes with a /{per_node_prefix} each, but the cluster can have \
                  {max_nodes}"
         );
-        let prefix =
-            u32::from(per_node).saturating_sub(max_nodes.next_power_of_two().trailing_zeros());
+        let prefix = u32::from(per_node_prefix)
+            .saturating_sub(max_nodes.next_power_of_two().trailing_zeros());
         let path = view.spec_path("kubernetes").field("podCidr");
         found.push(
             Finding::error("pods-too-small", &path, message)
@@ -70,7 +70,8 @@ pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// The built-in bridge plugin numbers each node's pod network by the host part of the node's mesh address.
+/// Checks that the pod range has a /24 for each mesh address. The built-in bridge plugin derives each node's pod CIDR
+/// from the host part of the node's mesh address.
 pub(super) fn check_bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let Some(kubernetes) = kubernetes.filter(|k| k.cni.name == CniName::Bridge) else {

@@ -85,17 +85,17 @@ pub(super) fn validate(
 ) {
     for (at, (name, _)) in arguments.pairs().into_iter().enumerate() {
         let path = argument_path(arguments, at, name, path);
-        let bare = name.trim_start_matches('-');
-        if bare != name {
+        let undashed = name.trim_start_matches('-');
+        if undashed != name {
             let message = format!("`{name}` begins with a dash");
             found.push(
                 Finding::error("argument-with-dash", &path, message)
                     .why("kubeadm adds the dashes itself, and the component would not start")
-                    .fix(format!("write `{bare}`")),
+                    .fix(format!("write `{undashed}`")),
             );
         }
-        if let Some(advice) = removed::replacement_advice(minor, component, bare) {
-            let message = format!("Kubernetes has removed the argument `{bare}`");
+        if let Some(advice) = removed::replacement_advice(minor, component, undashed) {
+            let message = format!("Kubernetes has removed the argument `{undashed}`");
             found.push(
                 Finding::error("argument-removed", &path, message)
                     .why("the component does not start with this argument")
@@ -103,9 +103,10 @@ pub(super) fn validate(
             );
         }
         let mut managed = MANAGED.iter();
-        let entry = managed.find(|(target, argument, _)| (*target, *argument) == (component, bare));
+        let entry =
+            managed.find(|(target, argument, _)| (*target, *argument) == (component, undashed));
         if let Some((_, _, advice)) = entry {
-            let message = format!("`{bare}` is managed by Quorate and cannot be overridden");
+            let message = format!("`{undashed}` is managed by Quorate and cannot be overridden");
             found.push(
                 Finding::error("argument-owned", &path, message)
                     .why("other parts of the cluster rely on its value")

@@ -4,7 +4,8 @@ use crate::view::ManifestView;
 use quorate_manifest::manifest::{Domain, NodePool};
 use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of, pool_network};
 
-/// A pool's machines in one zone, either public or behind NAT. Only counted, because a manifest may declare billions.
+/// The machines of one pool in one zone that are either all public or all behind NAT. They are counted instead of
+/// listed, because an invalid manifest may declare billions.
 pub(super) struct MachineGroup<'a> {
     pub(super) pool: &'a NodePool,
     pub(super) network: String,
@@ -48,11 +49,12 @@ impl<'a> MeshMachines<'a> {
                 }
             }
         }
-        let largest = DomainKind::from(view.spec.resilience.survive.unwrap_or(Domain::Provider));
+        let largest_kind =
+            DomainKind::from(view.spec.resilience.survive.unwrap_or(Domain::Provider));
         let mut domains = domains_of(view.spec, &locations);
         domains.retain(|domain| {
             let is_one_machine = || domain.nodes.iter().all(|at| groups[*at].count == 1);
-            domain.kind >= largest && (domain.kind != DomainKind::Node || is_one_machine())
+            domain.kind >= largest_kind && (domain.kind != DomainKind::Node || is_one_machine())
         });
         domains.reverse();
         Self { groups, domains }
@@ -62,8 +64,9 @@ impl<'a> MeshMachines<'a> {
         self.groups.iter().filter(|it| !it.is_public)
     }
 
-    /// Finds the smallest domain that contains every `is_needed` group, and for which `has_dependents` is true of the
-    /// groups behind NAT outside it. Returns a phrase such as `one machine` or `the provider aws`.
+    /// Finds the smallest failure domain whose loss removes every group for which `is_needed` is true, while other
+    /// machines still depend on those groups. `has_dependents` decides the latter, given the surviving groups behind
+    /// NAT. Returns a phrase such as `one machine` or `the provider aws`.
     pub(super) fn single_point_of_failure(
         &self,
         is_needed: impl Fn(&MachineGroup<'a>) -> bool,

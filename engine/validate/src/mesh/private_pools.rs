@@ -15,7 +15,8 @@ pub(super) fn validate(
     check_jump_nodes(view, machines, found);
 }
 
-/// Reports private load balancers and API servers. DNS points only to load balancers, so it gets no private address.
+/// Reports load balancers and API servers that clients cannot reach. DNS records point only to load balancers, so this
+/// also keeps private addresses out of DNS.
 fn check_entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         if pool.is_private() && pool.roles.contains(&Role::LoadBalancer) {
@@ -46,8 +47,8 @@ fn check_entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 fn check_jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: &mut Vec<Finding>) {
-    let unserved = networks_without_jump_node(view.spec);
-    for network in &unserved {
+    let without_jump_node = networks_without_jump_node(view.spec);
+    for network in &without_jump_node {
         let mut pools = view.pools();
         let pool = pools.find(|(_, it)| it.is_private() && pool_network(it) == *network);
         let (path, _) = pool.expect("the network has a private pool");
@@ -63,7 +64,7 @@ fn check_jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: 
     }
     let need_jump_node = |survivors: &[&MachineGroup<'_>]| {
         let mut groups = survivors.iter();
-        groups.any(|it| it.pool.is_private() && !unserved.contains(&it.network))
+        groups.any(|it| it.pool.is_private() && !without_jump_node.contains(&it.network))
     };
     if let Some(domain) = machines.single_point_of_failure(|it| it.is_public, need_jump_node) {
         let message = format!("the loss of {domain} leaves no jump node");

@@ -27,15 +27,17 @@ pub(super) fn validate(
         return;
     }
     let can_fail_over = view.spec.failover.is_some_and(|it| it.relays);
-    let is_spare = |it: &MachineGroup<'_>| it.is_public && it.pool.relay_node != Some(false);
-    let has_spares = can_fail_over && machines.groups.iter().any(is_spare);
-    if !has_spares {
+    let is_spare_relay = |it: &MachineGroup<'_>| it.is_public && it.pool.relay_node != Some(false);
+    let has_spare_relays = can_fail_over && machines.groups.iter().any(is_spare_relay);
+    if !has_spare_relays {
         found.extend(fixed_relay_finding(view, machines));
     }
-    let is_relay = |it: &MachineGroup<'_>| it.is_public && (!has_spares || is_spare(it));
+    let is_relay =
+        |it: &MachineGroup<'_>| it.is_public && (!has_spare_relays || is_spare_relay(it));
     let need_relay = |groups: &[&MachineGroup<'_>]| networks_of(groups.iter().copied()).len() > 1;
     if let Some(domain) = machines.single_point_of_failure(is_relay, need_relay) {
-        // Earlier releases accepted such manifests with existing hosts.
+        // Without a private pool, only existing hosts are behind NAT. That stays a warning, because earlier releases
+        // accepted such manifests.
         let has_private_pool = view.spec.node_pools.iter().any(NodePool::is_private);
         let is_error = has_private_pool && view.must_survive(Domain::Node);
         let message = format!("the loss of {domain} leaves no relay node");
@@ -47,21 +49,22 @@ pub(super) fn validate(
     }
 }
 
-/// Reports the etcd members, or else the workers, that the loss of one relay node would partition.
+/// For a cluster that cannot switch to another relay node: reports the etcd members, or else the workers, that the loss
+/// of one relay node would partition.
 fn fixed_relay_finding(view: ManifestView<'_>, machines: &MeshMachines<'_>) -> Option<Finding> {
-    let separated = |role| {
+    let separate_networks = |role| {
         let groups = machines.behind_nat();
         let networks = networks_of(groups.filter(|it| it.pool.roles.contains(&role)));
         (networks.len() > 1).then(|| join_with_and(networks))
     };
     let path = view.spec_path("nodePools");
-    let finding = if let Some(networks) = separated(Role::ControlPlane) {
+    let finding = if let Some(networks) = separate_networks(Role::ControlPlane) {
         let message = format!("the etcd members in {networks} depend on relay nodes");
         let is_error = view.must_survive(Domain::Node);
         error_or_warning(is_error, "etcd-behind-nat", &path, message)
             .why("nothing replaces a lost relay node, and members that it connected count as lost")
     } else {
-        let networks = separated(Role::Worker)?;
+        let networks = separate_networks(Role::Worker)?;
         let message = format!("the workers in {networks} depend on relay nodes");
         Finding::warning("workers-behind-nat", &path, message)
             .why("nothing replaces a lost relay node, and requests between their pods then fail")

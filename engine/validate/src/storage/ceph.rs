@@ -62,7 +62,8 @@ fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) ->
     false
 }
 
-/// Reports workers in exactly two domains, of which one has most monitors. `workloads` reports a single domain.
+/// Reports if the workers are in exactly two failure domains, because one of them then has a majority of the monitors.
+/// The module `workloads` reports workers that are all in one domain.
 fn check_monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let survive = view.spec.resilience.survive;
     let domains = survive

@@ -15,9 +15,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if let Some((path, workload)) = non_databases().find(|it| view.spec.has_local_volumes(it.1)) {
         found.push(unreplicated_data(view, &path, workload));
     }
-    let is_single = |it: &Storage| it.replicas == 1;
+    let has_one_replica = |it: &Storage| it.replicas == 1;
     if let Some(rpo) = view.spec.resilience.rpo
-        && non_databases().any(|it| view.spec.storage_of(it.1).is_some_and(is_single))
+        && non_databases().any(|it| view.spec.storage_of(it.1).is_some_and(has_one_replica))
     {
         let path = view.spec_path("storage").field("replicas");
         let message = format!("a single replica of the data cannot meet an RPO of {rpo}");
@@ -29,7 +29,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// `path` is the path of the workload.
+/// The finding for a workload, at `path`, whose data is on local volumes without any replica.
 fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Finding {
     let name = &workload.name;
     let (path, message) = if view.spec.storage.is_some() {
@@ -57,7 +57,8 @@ fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -
         .fix(format!("{storage_fix}, or {database_fix}"))
 }
 
-/// If each volume has one replica, a database's data is spread only as widely as its pods.
+/// Warns of databases whose pods may all be in one failure domain. If each volume has only one replica, a database's
+/// data is spread only as widely as its pods.
 fn check_databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let domain = view.spec.resilience.survive.unwrap_or(Domain::Node);
     for (path, workload) in view.workloads() {

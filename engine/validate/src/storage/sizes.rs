@@ -13,7 +13,7 @@ use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
 use quorate_placement::Cluster;
 use std::collections::BTreeMap;
 
-const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud, Hetzner and \
+const DISK_FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud, Hetzner and \
      OpenStack), a larger `systemDisk`, or a machine type with a larger disk";
 const LOCAL_FIX: &str = "give worker nodes a larger `systemDisk`, or a machine type with a larger \
      disk; `localStorage` does not use `disks`";
@@ -27,7 +27,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let path = path.field("data").field("size");
         found.extend(match view.spec.storage_of(workload) {
             None => local_volume(view, &path, workload, size),
-            // Ceph divides a volume over all disks.
+            // Ceph stripes a volume across all disks, so the volume need not fit on one.
             Some(storage) if storage.engine == StorageEngine::RookCeph => None,
             Some(storage) => longhorn_volume(view, &path, workload, storage, size),
         });
@@ -57,7 +57,7 @@ fn local_fix(view: ManifestView<'_>) -> &'static str {
     if view.spec.has_only_boot_disks_for_local_volumes() {
         LOCAL_FIX
     } else {
-        FIX
+        DISK_FIX
     }
 }
 
@@ -66,16 +66,17 @@ fn fits_locally(view: ManifestView<'_>, pool: &NodePool, size: Bytes) -> bool {
     capacity.is_none_or(|it| it >= size.0)
 }
 
-/// Never reports an error, because the pods may get volumes from a storage system that the manifest does not know.
+/// Warns if too few workers have a disk for a local volume of this size. This is never an error, because the pods may
+/// get volumes from a storage system that the manifest does not list.
 fn local_volume(
     view: ManifestView<'_>,
     path: &Path,
     workload: &Workload,
     size: Bytes,
 ) -> Option<Finding> {
-    let large = view.pools_taking_pods();
-    let large = large.filter(|it| fits_locally(view, it, size));
-    let fitting = view.domain_count(large, Domain::Node);
+    let large_pools = view.pools_taking_pods();
+    let large_pools = large_pools.filter(|it| fits_locally(view, it, size));
+    let fitting = view.domain_count(large_pools, Domain::Node);
     let workers = view.domain_count(view.pools_taking_pods(), Domain::Node);
     if fitting >= workers.min(workload.replicas.into()) {
         return spread_onto_small_disks(view, path, workload, size);
@@ -118,11 +119,12 @@ fn longhorn_volume(
     );
     let finding = error_or_warning(is_error, "volume-exceeds-disks", path, message)
         .why("Longhorn puts each replica on one disk: the first of `disks`, or else the boot disk")
-        .fix(FIX);
+        .fix(DISK_FIX);
     (fitting < replicas).then_some(finding)
 }
 
-/// The scheduler does not know the sizes of disks, so a spread also puts pods where no disk is large enough.
+/// Warns if a topology spread forces pods into a failure domain in which no disk is large enough for their volumes. The
+/// scheduler does not know the sizes of disks.
 fn spread_onto_small_disks(
     view: ManifestView<'_>,
     path: &Path,
@@ -143,9 +145,9 @@ fn spread_onto_small_disks(
             workload.name,
             domain_name(spread.across)
         );
-        let small = pools.iter().filter(|it| !fits(it)).map(|it| &it.name);
+        let small_pools = pools.iter().filter(|it| !fits(it)).map(|it| &it.name);
         Finding::warning("volume-exceeds-disks", path, message)
-            .why(format!("the disks of {} are too small", join_with_and(small)))
+            .why(format!("the disks of {} are too small", join_with_and(small_pools)))
             .fix(local_fix(view))
     })
 }
@@ -208,7 +210,7 @@ fn total_size_finding(view: ManifestView<'_>, storage: Option<&Storage>) -> Opti
         ),
     };
     let path = view.spec_path("workloads");
-    let fix = storage.map_or(local_fix(view), |_| FIX);
+    let fix = storage.map_or(local_fix(view), |_| DISK_FIX);
     let finding = Finding::warning("volumes-exceed-capacity", &path, message)
         .why("when disks are full, volumes are degraded or reject writes")
         .fix(format!("add worker nodes, or {fix}"));

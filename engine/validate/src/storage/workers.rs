@@ -57,12 +57,13 @@ fn local_storage_on_spot(view: ManifestView<'_>) -> Option<Finding> {
     Some(Finding::warning("storage-on-spot", &path, message))
 }
 
-/// Counts pools at their maximum size, because replicas are also placed on machines that are added later.
+/// Reports if all replicas of a volume may be on spot machines. Pools count at their maximum size, because replicas are
+/// also placed on machines that are added later.
 fn replicas_on_spot(view: ManifestView<'_>) -> Option<Finding> {
-    let stored = view.spec.storage.iter().map(|it| (it.replicas, it.spread));
+    let storage_layout = view.spec.storage.iter().map(|it| (it.replicas, it.spread));
     let workloads = view.spec.workloads.iter();
-    let local = workloads.filter(|it| view.spec.has_local_volumes(it));
-    let mut layouts = stored.chain(local.filter_map(local_replicas).min());
+    let local_workloads = workloads.filter(|it| view.spec.has_local_volumes(it));
+    let mut layouts = storage_layout.chain(local_workloads.filter_map(local_replicas).min());
     layouts.find_map(|(replicas, spread)| all_on_spot(view, replicas, spread))
 }
 
