@@ -1,5 +1,6 @@
 //! Describes a manifest's cluster to the evaluator of `quorate_impact`, which also evaluates dumps. The failure table
-//! and simulated runs both use it, each with its own placement of the pods.
+//! (the planning report's prediction) and simulated runs both use this description, each with its own placement of the
+//! pods.
 
 use quorate_impact::evaluator::{Behavior, BlockingWebhook, Evaluator, Replacement, VolumeMove};
 use quorate_manifest::manifest::{Cluster, Manifest, Workload};
@@ -8,9 +9,9 @@ use quorate_rules::ZoneHealth;
 use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
-/// Models how the cluster reacts without an orchestrator: no Node is deleted, and no pool grows. Failures may include
-/// the first `node_count` nodes, even deleted ones. `workload_of` returns the index of a pod template's workload, and
-/// `running_pods` returns the pods of the workload at an index.
+/// Returns an evaluator that models how the cluster reacts without an orchestrator: no Node is deleted, and no pool
+/// grows. Failures may include the first `node_count` nodes, even deleted ones. `workload_of` returns the index of a
+/// pod template's workload, and `running_pods` returns the pods of the workload at an index.
 pub fn evaluator(
     manifest: &Manifest,
     cluster: &placement::Cluster,
@@ -65,8 +66,8 @@ pub fn evaluator(
 /// be running; only Longhorn deletes such pods itself.
 #[must_use]
 pub fn pods_stay(spec: &Cluster, workload: &Workload) -> bool {
-    let is_forced = spec.moves_volumes_by_force() && !spec.has_local_volumes(workload);
-    workload.is_stateful_set_without_data() || (workload.is_stateful() && !is_forced)
+    let moves_volumes_by_force = spec.moves_volumes_by_force() && !spec.has_local_volumes(workload);
+    workload.is_stateful_set_without_data() || (workload.is_stateful() && !moves_volumes_by_force)
 }
 
 fn replacement(spec: &Cluster, workload: &Workload) -> Replacement {
@@ -98,21 +99,24 @@ fn blocking_webhooks(
     owners: &[Option<&Workload>],
     running_pods: impl Fn(usize) -> Vec<Pod>,
 ) -> Vec<BlockingWebhook> {
-    let mut admitted = BTreeMap::<_, BTreeMap<_, _>>::new();
+    let mut templates_by_webhook = BTreeMap::<_, BTreeMap<_, _>>::new();
     for (at, owner) in owners.iter().enumerate() {
         for webhook in owner.iter().flat_map(|it| it.webhooks()) {
-            let templates = admitted.entry((&webhook.name, &webhook.backends));
+            let templates = templates_by_webhook.entry((&webhook.name, &webhook.backends));
             templates.or_default().insert(TemplateId(at), true);
         }
     }
-    let webhooks = admitted.into_iter().map(|((name, backends), templates)| {
-        let servers = (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
-        BlockingWebhook {
-            title: format!("webhook {name}"),
-            pods: Some(servers.flat_map(&running_pods).collect()),
-            templates,
-            ..BlockingWebhook::default()
-        }
-    });
+    let webhooks = templates_by_webhook
+        .into_iter()
+        .map(|((name, backends), templates)| {
+            let backend_workloads =
+                (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
+            BlockingWebhook {
+                title: format!("webhook {name}"),
+                pods: Some(backend_workloads.flat_map(&running_pods).collect()),
+                templates,
+                ..BlockingWebhook::default()
+            }
+        });
     webhooks.collect()
 }

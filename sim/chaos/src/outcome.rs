@@ -84,7 +84,7 @@ pub struct RunOutcome {
     pub clients: Vec<ClientRequests>,
     /// The names and values of the run's parameters, such as its random draws, in order.
     pub parameters: Vec<(String, String)>,
-    /// The rare states that the run reached. A `sometimes` assertion requires that some run reaches its state.
+    /// The coverage points that the run reached: rare states that at least one run of a search should reach.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<Sometimes>,
     /// Why the run missed an expectation, and how it compares with the failure table (the static prediction).
@@ -150,9 +150,9 @@ mod time_ms {
 /// The outcome of one expectation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ExpectationOutcome {
-    /// Its name, such as `availability of shoppers >= 99.9%`.
+    /// The expectation's name, such as `availability of shoppers >= 99.9%`.
     pub name: String,
-    /// Its verdict.
+    /// Whether the run met the expectation.
     pub verdict: Verdict,
     /// Human-readable details of the measurement.
     pub detail: String,
@@ -160,7 +160,8 @@ pub struct ExpectationOutcome {
     pub value: Option<u64>,
     /// The unit of `value`.
     pub unit: MeasureUnit,
-    /// Marks outcomes that reports treat specially. Not in JSON, so [`crate::results::read_report`] restores it.
+    /// Marks outcomes that reports treat specially. JSON reports omit this field, so [`crate::results::read_report`]
+    /// restores it.
     #[serde(skip)]
     pub kind: OutcomeKind,
 }
@@ -230,7 +231,7 @@ pub struct ClientRecovery {
     /// When the fault started.
     #[serde(rename = "at_ms", with = "time_ms")]
     pub at: Time,
-    /// The population.
+    /// The name of the client group.
     #[serde(rename = "of")]
     pub population: String,
     /// From the fault to the end of the last failed request; zero if none failed.
@@ -243,7 +244,7 @@ pub struct ClientRecovery {
 /// The requests of a population.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientRequests {
-    /// The population.
+    /// The name of the client group.
     #[serde(rename = "of")]
     pub population: String,
     /// Requests that finished.
@@ -257,13 +258,13 @@ pub struct ClientRequests {
 pub struct RunSeries {
     /// When the run started and ended, on its own clock.
     pub span: (Time, Time),
-    /// Phases.
+    /// The interval of each phase.
     pub phases: Vec<TimelineBar>,
-    /// Faults.
+    /// The interval of each injected fault.
     pub faults: Vec<TimelineBar>,
     /// The leader of etcd, with an entry for each change.
     pub leader: Vec<(Time, Option<String>)>,
-    /// Voters and healthy voters, with an entry for each change.
+    /// The numbers of etcd voters and of healthy voters, with an entry for each change.
     pub quorum: Vec<(Time, u32, u32)>,
     /// Each population's successes and failures, by bucket.
     pub success: Vec<SuccessSeries>,
@@ -280,7 +281,7 @@ impl RunSeries {
     pub fn least_failure_tolerance(&self) -> Option<i64> {
         let history = self.quorum.iter();
         let tolerances =
-            history.map(|(_, voters, history)| i64::from(*history) - i64::from(quorum(*voters)));
+            history.map(|(_, voters, healthy)| i64::from(*healthy) - i64::from(quorum(*voters)));
         tolerances.min()
     }
 }
@@ -311,7 +312,7 @@ pub struct FaultCost {
 /// The effect of a fault on a population of clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientImpact {
-    /// The population.
+    /// The name of the client group.
     pub population: String,
     /// From the fault to the first success of a request that started after it.
     pub first_success: Option<Span>,
@@ -327,20 +328,20 @@ pub struct ClientImpact {
 /// A named time interval.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimelineBar {
-    /// Its name.
+    /// The name of the phase or fault.
     pub label: String,
-    /// Its start.
+    /// When the interval starts.
     pub from: Time,
-    /// Its end.
+    /// When the interval ends.
     pub to: Time,
 }
 
 /// A population's successes and failures over time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SuccessSeries {
-    /// The population.
+    /// The name of the client group.
     pub name: String,
-    /// The width of a bucket.
+    /// The length of time that each entry of `counts` covers.
     pub bucket: Span,
     /// Successes and failures of requests that ended in each bucket, from the start of the series.
     pub counts: Vec<(u32, u32)>,

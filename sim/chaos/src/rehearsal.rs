@@ -1,9 +1,9 @@
-//! Rehearses a migration: the real procedure moves to the new cluster and back in a model, once for each failure at
-//! each step. The model evaluates a run by what its clients see, and shares no rule with the procedure.
+//! Rehearses a migration: the real procedure moves data and traffic to the new cluster and back in a model, once for
+//! each failure at each step. The model evaluates a run by what its clients see, and shares no rule with the procedure.
 //!
 //! A run fails if both sides are writable, an acknowledged write is lost, writes stay paused, traffic moves before the
-//! data, an unhealthy cluster keeps its share, or the migration cannot be completed after a repair. Pauses assume 100
-//! ms for each command and 500 ms for a restart.
+//! data, an unhealthy cluster keeps its share, or the migration cannot be completed after a repair. The reported write
+//! pauses assume 100 ms for each command and 500 ms for a restart.
 
 mod database;
 mod fault;
@@ -26,8 +26,9 @@ use serde::Serialize;
 
 /// The time until a killed process runs again.
 const RESTART: Span = Span::from_ms(500);
-/// The cap on the migration's `interval` and `drain_timeout`. A longer watch would only repeat the same read.
-const LONGEST_WATCH: Span = Span::from_secs(2);
+/// The cap on the migration's `interval` and `drain_timeout`. The procedure polls the load balancers during these
+/// times, so longer times would only repeat the same read.
+const MAX_POLLING_TIME: Span = Span::from_secs(2);
 
 /// The record of a rehearsal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -133,8 +134,8 @@ fn all_runs(
     listeners: &[String],
     procedure: &Procedure,
 ) -> impl Iterator<Item = RehearsalRun> {
-    for watch in [&mut settings.interval, &mut settings.drain_timeout] {
-        watch.0 = watch.0.min(LONGEST_WATCH);
+    for polling_time in [&mut settings.interval, &mut settings.drain_timeout] {
+        polling_time.0 = polling_time.0.min(MAX_POLLING_TIME);
     }
     let (has_data, has_traffic) = (!settings.data_sets.is_empty(), !listeners.is_empty());
     let mut goals = if has_traffic {
@@ -142,11 +143,11 @@ fn all_runs(
     } else {
         vec![MigrationGoal::Data(New)]
     };
-    let can_return = settings
+    let can_switch_back = settings
         .data_sets
         .iter()
         .all(|it| it.commands.follow.is_some());
-    goals.extend(can_return.then_some(MigrationGoal::Data(Old)));
+    goals.extend(can_switch_back.then_some(MigrationGoal::Data(Old)));
     let simulate = move |fault: Option<(usize, Fault)>| {
         let mut model = Model::new(&settings, listeners, fault);
         let reverses = fault.is_some_and(|it| it.1 == Fault::KilledAndReversed);
@@ -185,7 +186,8 @@ fn all_runs(
     })
 }
 
-/// Acts as an operator would: runs the command and, after a failure, repairs the cause and runs it again.
+/// Acts as a human operator would: runs the command and, after a failure, repairs the cause and runs it again. If
+/// `reverses` is set, the operator first switches the data back after an interruption.
 fn run_to_goal(
     model: &mut Model,
     settings: &Migration,

@@ -1,6 +1,6 @@
 //! The results of finished runs, as text for people and for programs.
 //!
-//! Does not know who requested the text, or where it is written.
+//! This module does not depend on which command requested the text, or on where the text is written.
 
 mod failure_impact;
 mod failures;
@@ -50,7 +50,7 @@ use quorate_manifest::text::plain;
 /// All runs of one command.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct ChaosCampaign {
-    /// The version of the program that ran it.
+    /// The version of Quorate that made the runs.
     pub version: String,
     /// The shard that these runs belong to, if other runs are made elsewhere.
     pub shard: Option<CampaignShard>,
@@ -164,15 +164,15 @@ impl ScenarioRuns {
     }
 }
 
-/// Seeds to show in full: the worst one, then the first that passed.
+/// The seeds of the runs that reports show in full: the worst run, then the first run that passed.
 #[must_use]
 pub fn seeds_to_show(runs: &[RunOutcome]) -> Vec<u64> {
     let mut seeds: Vec<u64> = ScenarioStatistics::of(runs)
         .worst_seed
         .into_iter()
         .collect();
-    let good = runs.iter().find(|run| run.verdict.is_acceptable());
-    seeds.extend(good.map(|run| run.seed));
+    let first_passed = runs.iter().find(|run| run.verdict.is_acceptable());
+    seeds.extend(first_passed.map(|run| run.seed));
     seeds.dedup();
     seeds
 }

@@ -50,8 +50,11 @@ pub struct PreparedScenario {
     changed_manifests: BTreeMap<String, Arc<Manifest>>,
     /// The codes of the findings from validating the manifest.
     finding_codes: Vec<&'static str>,
+    /// The setup before the first phase.
     start: Arc<StartSettings>,
+    /// Set by [`Self::recorded`].
     is_recorded: bool,
+    /// Set by [`Self::with_risks`].
     finds_risks: bool,
 }
 
@@ -102,7 +105,7 @@ impl PreparedScenario {
     /// Makes each run name the workloads [at risk](crate::outcome::RunDiagnosis::at_risk). Nothing else changes.
     #[must_use]
     pub fn with_risks(self) -> Self {
-        // In a planned change, the pods have left a machine before it is removed.
+        // Planned changes put no workload at risk, because they drain a machine before they remove it.
         let finds_risks = self.scenario.phases.iter().all(|it| it.changes.is_empty());
         Self {
             finds_risks,

@@ -1,7 +1,7 @@
 //! Shrinks a failing run for as long as it still fails in the same way: first to the fewest faults, then to the fewest
 //! clients, phases, nodes and workloads, then to shorter and rounder times.
 //!
-//! The result depends only on the run and on which candidate of each batch fails first. This module knows neither
+//! The result depends only on the run and on which candidate of each batch fails first. This module uses neither
 //! threads nor files.
 
 mod kind;
@@ -25,7 +25,8 @@ use std::collections::BTreeMap;
 /// The maximum number of failures to shrink per scenario. More would take too long.
 pub const MAX_SHRUNK_FAILURES: usize = 5;
 
-/// Further rounds find little, and each costs as many runs as the previous round.
+/// The maximum number of passes over all reductions. Further rounds find little, and each costs as many runs as the
+/// previous round.
 const MAX_ROUNDS: usize = 3;
 
 /// A scenario that fails with its first seed, and the manifests that it refers to.
@@ -130,7 +131,8 @@ impl Shrinker<'_, '_> {
                 return;
             }
             match self.adopt_first(smaller.split_off(tried)) {
-                // Earlier candidates did not fail, and the next candidate now has this index.
+                // Skip the earlier candidates, which did not fail. The adopted candidate is missing from the next list,
+                // so its successor takes its index.
                 Some(found) => tried += found,
                 None => return,
             }

@@ -1,7 +1,8 @@
 //! The standard suite: the failures that every cluster encounters, as scenarios derived from its manifest.
 //!
 //! The suite is a pure function of the manifest: clients come from its workloads and entry points, and `resilience`
-//! limits the impact on them. A user could have written each scenario. Only the choice of seeds depends on verdicts.
+//! limits the impact on them. A user could have written each scenario. Only the number of seeds depends on the results
+//! of earlier runs.
 
 mod cause;
 mod clients;
@@ -122,8 +123,9 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         repair_limit: scenario::REPAIR_LIMIT + storage::catch_up_time(&manifest.spec),
     };
     let mut all: Vec<_> = failures.iter().map(|it| parts.scenario_of(it)).collect();
-    // The clients of resolvers that ignore the TTL keep using a load balancer that still accepts connections.
-    // Their sporadic failures would make the verdict of a partial failure depend on the seed.
+    // The clients of resolvers that ignore the TTL keep using a load balancer that still accepts connections. Their
+    // sporadic failures would make the verdict of a partial failure depend on the seed, so all resolvers respect the
+    // TTL in these scenarios.
     for clients in &mut parts.clients {
         clients["strictTtl"] = true.into();
     }

@@ -14,7 +14,7 @@
 //! workers.
 //!
 //! Here, a *world* is a numbered variation of the manifest's cluster, and its number is the seed of its runs.
-//! Everything is a function of the manifest and a [`SwarmSeed`]. This module knows no `SimWorld`, thread or file.
+//! Everything is a function of the manifest and a [`SwarmSeed`]. This module uses no `SimWorld`, thread or file.
 
 mod block;
 mod corpus;
@@ -75,7 +75,8 @@ const OPERATOR_WORLDS: u64 = 6_000_000_000;
 /// Worlds in which local volumes are copied are numbered above this value.
 const VOLUME_WORLDS: u64 = 7_000_000_000;
 
-/// Worlds with existing subnets are numbered above this value. The remainder selects their faults and changes.
+/// Worlds with existing subnets are numbered above this value. A number's offset from this value selects the kind of
+/// faults and changes, as in worlds without existing subnets.
 const SUBNET_WORLDS: u64 = 8_000_000_000;
 
 /// A cluster that several runs share, before any faults. The same number always gives the same world.
@@ -118,6 +119,7 @@ fn targets_storage(world: u64) -> bool {
     base_number(world) > STORAGE_WORLDS && !targets_procedures(world) && !has_operator(world)
 }
 
+/// Whether faults interrupt node procedures in this world.
 fn targets_procedures(world: u64) -> bool {
     base_number(world) > PROCEDURE_WORLDS && base_number(world) <= DATABASE_WORLDS
 }

@@ -33,14 +33,15 @@ pub struct RunDiagnosis {
     /// If a drain was stuck in a failed run: all PodDisruptionBudgets that block drains.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub blocking_budgets: Vec<String>,
-    /// For a failure of a standard suite: the omissions of that suite, from [`crate::suite::left_out`].
+    /// For a failure of a standard suite: the operations that the suite does not simulate, from
+    /// [`crate::suite::left_out`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
     /// If the scenario sets `worstNodes`: the nodes whose loss matters and was not simulated.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested_nodes: Vec<String>,
-    /// The workloads that the first loss would keep down for too long if their pods were on other nodes, as they could
-    /// be with another seed.
+    /// The workloads that the run's first loss of machines would keep down for too long if their pods were on other
+    /// nodes, as they could be with another seed.
     #[serde(skip)]
     pub at_risk: BTreeSet<String>,
     /// The state to compare with the failure table, or `None` if the first phase did not start with a loss.
@@ -51,9 +52,9 @@ pub struct RunDiagnosis {
 /// A workload that was down for too long.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AffectedWorkload {
-    /// Its name.
+    /// The workload's name.
     pub name: String,
-    /// Its longest outage.
+    /// The workload's longest outage, in milliseconds.
     pub down_ms: u64,
     /// Whether its outages ended within the measured phases.
     pub recovers: bool,
@@ -62,14 +63,14 @@ pub struct AffectedWorkload {
 /// Why a run missed an expectation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunCause {
-    /// One sentence.
+    /// The cause, in one sentence.
     pub text: String,
     /// The manifest path of the setting that allows the failure, such as `spec.workloads[3].replicas`.
     #[serde(rename = "place", default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
 }
 
-/// The first loss of a run, and the state of the cluster at the end of that phase.
+/// The machines and DNS records that a run lost first, and the state of the cluster at the end of the first phase.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LossAftermath {
     /// The lost machines, as `pool/number`.
@@ -78,7 +79,7 @@ pub struct LossAftermath {
     pub dns_providers: BTreeSet<String>,
     /// The load balancer listeners that had clients.
     pub entries: BTreeSet<String>,
-    /// Everything that was down at the end.
+    /// Everything that was down at the end of the first phase.
     pub down: BTreeSet<ObstacleKind>,
     /// The subset of `down` that would have stayed down.
     pub persistent: BTreeSet<ObstacleKind>,

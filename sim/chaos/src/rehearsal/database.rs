@@ -22,6 +22,7 @@ pub(super) struct Database {
     pub(super) writes: Vec<Time>,
     /// A command that is still in flight, and the latest time at which it takes effect.
     pub(super) late_command: Option<(DataCommand, ClusterSide, Time)>,
+    /// How long neither side has been writable.
     current_pause: Span,
     pub(super) longest_pause: Span,
 }
@@ -92,9 +93,10 @@ impl Database {
             self.current_pause += span;
             self.longest_pause = self.longest_pause.max(self.current_pause);
         }
-        let arrived = lag.map_or(0, |lag| self.writes.partition_point(|at| *at + lag <= now));
+        let replicated_writes =
+            lag.map_or(0, |lag| self.writes.partition_point(|at| *at + lag <= now));
         for replica in self.sides.iter_mut().filter(|it| it.is_replica) {
-            replica.applied = replica.applied.max(arrived);
+            replica.applied = replica.applied.max(replicated_writes);
         }
         None
     }

@@ -3,13 +3,18 @@
 /// The kind of a step of the procedure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StepKind {
+    /// Writes a journal entry or a traffic share to the state.
     Record,
+    /// Runs a read-only database command.
     Read,
+    /// Runs a command that changes a database.
     Change,
+    /// Calls the load balancers.
     Balancer,
 }
 
-/// The last four faults persist until the operator repairs them. The others affect one step.
+/// A failure that a rehearsal injects; [`Fault::text`] describes each one. The last four faults persist until the
+/// operator repairs them. The others affect one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fault {
     KilledBefore,

@@ -1,4 +1,5 @@
-//! The world of a rehearsal: databases, two load balancers with keep-alive connections, a state, and one failure.
+//! The world of a rehearsal: databases, two load balancers with keep-alive connections, Quorate's state, and one
+//! injected failure.
 
 use super::database::Database;
 use super::fault::{Fault, StepKind};
@@ -30,6 +31,7 @@ pub(super) struct Model {
     active_fault: Option<Fault>,
     /// The steps so far, with descriptions. The descriptions are empty unless the run has no failure.
     pub(super) steps: Vec<(StepKind, String)>,
+    /// The first guarantee that was broken.
     pub(super) violation: Option<String>,
 }
 
@@ -94,10 +96,13 @@ impl Model {
         let is_reached = match goal {
             MigrationGoal::Data(side) => self.databases.values().all(|it| it.is_writable(side)),
             MigrationGoal::Share(percent) => self.balancers.iter().all(|it| {
-                let idle = if percent == 0 { New } else { Old };
+                let side_without_traffic = if percent == 0 { New } else { Old };
                 it.share.percent == percent
                     && (it.share.step > 0) == (percent > 0)
-                    && it.listeners.iter().all(|it| it.side(idle).connections == 0)
+                    && it
+                        .listeners
+                        .iter()
+                        .all(|it| it.side(side_without_traffic).connections == 0)
             }),
         };
         if !is_reached {
@@ -279,8 +284,8 @@ impl MigrationWorld for Model {
         };
         self.step(StepKind::Balancer, text, |model, fault| {
             let responses = (0..model.balancers.len()).map(|at| {
-                let is_reached = at > 0 || model.active_fault != Some(Fault::Unreachable);
-                let response = is_reached.then(|| model.call_balancer(at, call));
+                let is_reachable = at > 0 || model.active_fault != Some(Fault::Unreachable);
+                let response = is_reachable.then(|| model.call_balancer(at, call));
                 let response = response.filter(|_| fault != Some(Fault::LosesResponse));
                 (
                     at.to_string(),

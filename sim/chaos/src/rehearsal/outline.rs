@@ -17,11 +17,11 @@ pub struct MigrationStep {
 pub(super) fn listeners(manifest: &Manifest) -> Vec<String> {
     let mut names = Vec::new();
     for balancer in &manifest.spec.load_balancers {
-        let shifted = balancer
+        let with_old_cluster = balancer
             .listeners
             .iter()
             .filter(|it| it.old_cluster.is_some());
-        names.extend(shifted.map(|it| format!("{}/{}", balancer.name, it.name)));
+        names.extend(with_old_cluster.map(|it| format!("{}/{}", balancer.name, it.name)));
     }
     names
 }

@@ -17,7 +17,7 @@ pub struct FailureImpact {
     /// In every run, users are served and the cluster works again in time during the failure, and recovers after it.
     #[serde(rename = "holds")]
     pub survives: bool,
-    /// Without `quorate run`, something would stay down.
+    /// Whether some part of the cluster would stay down without the repairs of `quorate run`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_orchestrator: bool,
     /// Why the cluster does not survive, according to the worst run.
@@ -34,7 +34,7 @@ pub struct FailureImpact {
 /// The impact of a failure on one population.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct AffectedClients {
-    /// The population.
+    /// The name of the client group.
     #[serde(rename = "of")]
     pub population: String,
     /// From the failure to the end of the last request that it made fail, in milliseconds. `None` if the scenario is a
@@ -106,11 +106,11 @@ impl AffectedClients {
 
 fn hardest_hit(runs: &[RunOutcome]) -> Option<AffectedClients> {
     let with_clients = runs.iter().find(|run| !run.clients.is_empty())?;
-    let names = with_clients
+    let populations = with_clients
         .clients
         .iter()
         .map(|clients| clients.population.as_str());
-    let impacts = names.map(|population| impact_on(population, runs));
+    let impacts = populations.map(|population| impact_on(population, runs));
     impacts.min_by_key(|hit| Reverse(hit.severity()))
 }
 

@@ -28,8 +28,11 @@ const CAPTION: &str = "Failures, worst first. Clients: those that are affected m
 /// The lists in which reports explain failures, in report order.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ReasonList {
+    /// Failures that the cluster must survive, and does not.
     Required,
+    /// Failures that the cluster does not survive, and need not survive.
     NotRequired,
+    /// Failures for which the simulation contradicts the failure table.
     QuorateErrors,
 }
 
@@ -47,7 +50,7 @@ impl ReasonList {
 struct FailureReason<'a> {
     failure: &'a ScenarioRuns,
     seed: u64,
-    /// The most important line comes first.
+    /// The explanation, with the most important line first.
     lines: Vec<String>,
 }
 
@@ -134,11 +137,11 @@ impl SuiteResult<'_> {
                     lines,
                 });
             };
-            let mut disputed = failure
+            let mut contradicting_runs = failure
                 .runs
                 .iter()
                 .filter(|run| !run.diagnosis.differences.is_empty());
-            if let Some(run) = disputed.next() {
+            if let Some(run) = contradicting_runs.next() {
                 add(QuorateErrors, run, run.diagnosis.differences.clone());
             }
             match failure.missed_run() {
@@ -155,7 +158,7 @@ impl SuiteResult<'_> {
             .collect()
     }
 
-    /// `reasons` as tables.
+    /// The lists of [`Self::reasons`] as tables.
     fn reason_tables(&self, index: usize) -> impl Iterator<Item = (ReasonList, PageTable)> {
         self.reasons()
             .into_iter()
@@ -190,7 +193,8 @@ impl SuiteResult<'_> {
         self.section_with(index, tables)
     }
 
-    /// The section for a review comment, which already starts with the required failures that are not survived.
+    /// The section for a review comment, without the required failures that are not survived, because the comment
+    /// already starts with them.
     pub(super) fn section_for_review(&self, index: usize) -> PageSection {
         let reasons = self
             .reason_tables(index)

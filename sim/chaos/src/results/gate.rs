@@ -10,7 +10,7 @@ pub struct CampaignGate {
     pub verdict: Vec<String>,
     /// A sentence for each difference from the baseline, which has the accepted results of an earlier campaign.
     pub changes: Vec<String>,
-    /// The campaign with accepted runs marked as skipped, or `None` without a baseline.
+    /// The campaign with the runs that the baseline accepts marked as skipped, or `None` without a baseline.
     pub remaining: Option<ChaosCampaign>,
     /// The keys of the unknown inputs (those that Quorate does not understand) that fail the gate.
     pub refused: BTreeSet<String>,

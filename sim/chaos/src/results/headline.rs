@@ -46,7 +46,8 @@ fn caveats(suites: &[&ScenarioRuns]) -> Vec<String> {
     texts
 }
 
-/// Whether a drill skipped all of its faults. It records a check for each. False for runs from JSON, without series.
+/// Whether a drill skipped all of its faults. A drill records a check for each skipped fault. Always false for a run
+/// that was read from JSON, because such a run has no `series`.
 fn skipped_all_faults(run: &RunOutcome) -> bool {
     let mut checks = run.expectations.iter();
     checks.any(|it| it.verdict == Verdict::Skipped && it.kind == OutcomeKind::FaultNotInjected)

@@ -38,6 +38,7 @@ struct ScenarioEntry {
     runs: usize,
     data: Option<String>,
     failure: Option<DemandEntry>,
+    /// The coverage points that no run reached. Only searches have this field.
     never: Option<Vec<Sometimes>>,
     #[serde(default)]
     shrunk: Vec<ShrunkFailure>,
@@ -45,6 +46,7 @@ struct ScenarioEntry {
 
 #[derive(Deserialize)]
 struct DemandEntry {
+    /// Whether the cluster must survive the failure.
     asked: bool,
     within_ms: u64,
 }
@@ -126,7 +128,7 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
         let owner = owner.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
         owner.runs.push(run);
     }
-    // Missing runs would look like runs that passed.
+    // Check that no run is missing, because a missing run could hide a failure.
     let mut counts = suites.iter().zip(summary_counts);
     if let Some((suite, summary_counts)) =
         counts.find(|(suite, summary_counts)| suite.runs.len() != *summary_counts)
@@ -203,17 +205,20 @@ pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, ShardMismatch
     Ok(merged)
 }
 
-/// Checks that no shard is missing, because its runs would look like runs that passed.
+/// Checks that no shard is missing, because a missing shard could hide failed runs.
 fn check_shards(reports: &[ChaosCampaign]) -> Result<(), ShardMismatch> {
-    let given: BTreeSet<Option<CampaignShard>> = reports.iter().map(|one| one.shard).collect();
-    let counts = given.iter().map(|shard| shard.map(CampaignShard::count));
+    let present_shards: BTreeSet<Option<CampaignShard>> =
+        reports.iter().map(|one| one.shard).collect();
+    let counts = present_shards
+        .iter()
+        .map(|shard| shard.map(CampaignShard::count));
     let counts: BTreeSet<Option<u64>> = counts.collect();
     if counts.len() > 1 {
         return Err(ShardMismatch::Counts);
     }
-    let first = given.iter().flatten().next();
+    let first = present_shards.iter().flatten().next();
     let missing = first.into_iter().flat_map(|shard| shard.all());
-    let missing = missing.filter(|shard| !given.contains(&Some(*shard)));
+    let missing = missing.filter(|shard| !present_shards.contains(&Some(*shard)));
     let missing: Vec<String> = missing.map(|shard| shard.to_string()).collect();
     if missing.is_empty() {
         Ok(())

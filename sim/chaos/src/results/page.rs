@@ -23,8 +23,8 @@ const MAX_LISTED_SEEDS: usize = 20;
 /// The page of a campaign. `kind` names the type of campaign: `Chaos campaign` or `Drill`.
 #[must_use]
 pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
-    let suites = suite_results(campaign).into_iter().enumerate();
-    let suites = suites.map(|(at, suite)| suite.section(at));
+    let suite_sections = suite_results(campaign).into_iter().enumerate();
+    let suite_sections = suite_sections.map(|(at, suite)| suite.section(at));
     let scenarios = campaign.suites.iter().enumerate();
     let scenarios = scenarios.filter(|(_, runs)| FailureImpact::of(runs).is_none());
     Page {
@@ -33,7 +33,7 @@ pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
         subtitle: String::new(),
         version: campaign.version.clone(),
         inputs: input_files(campaign),
-        sections: suites
+        sections: suite_sections
             .chain(super::unknown::section(campaign))
             .chain(runs_of_failures(campaign))
             .chain(scenarios.map(section))
@@ -90,8 +90,8 @@ fn section((at, suite): (usize, &ScenarioRuns)) -> PageSection {
         tables::recoveries(at, &statistics.recoveries),
         tables::predicted_times(at, &suite.times),
     ];
-    let filled = tables.into_iter().filter(|table| !table.rows.is_empty());
-    blocks.extend(filled.map(PageBlock::Table));
+    let non_empty = tables.into_iter().filter(|table| !table.rows.is_empty());
+    blocks.extend(non_empty.map(PageBlock::Table));
     blocks.extend(search::blocks(suite));
     for run in &suite.detailed_runs {
         blocks.extend(run_blocks(suite, run, &format!("{at}-{}", run.seed)));

@@ -58,7 +58,7 @@ pub struct PredictedTime {
     pub measured: Option<TimeDistribution>,
     /// The measured median divided by the predicted median.
     pub ratio: Option<f64>,
-    /// If a fault often has no effect on clients: the ratios that decide the verdict in place of the medians' ratio.
+    /// Set if the fault often has no effect on clients. These ratios then decide the verdict instead of `ratio`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub noticed: Option<NoticedRatios>,
     /// Whether the prediction was right.
@@ -170,6 +170,7 @@ fn fault_name(fault: &Fault) -> String {
     }
 }
 
+/// Identifies a row of the table: one duration of one fault.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct TimeKey {
     phase: usize,
@@ -198,7 +199,8 @@ fn times(scenario: &Scenario, runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>
     samples
 }
 
-/// The rank of downtimes. They are derived from request counts, so they vary more by chance than other durations.
+/// The position of downtimes in the table. Downtimes are derived from request counts, so they vary more by chance than
+/// other durations.
 const DOWNTIME_RANK: u8 = 7;
 
 /// The downtime of each population: its failed requests divided by its request rate.
@@ -217,6 +219,7 @@ fn downtimes(scenario: &Scenario, cost: &FaultCost) -> impl Iterator<Item = (u8,
     })
 }
 
+/// The durations of a fault's effects, each as its position in the table, its name, and its milliseconds.
 fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
     let mut times = Vec::new();
     let etcd_times = [
@@ -248,9 +251,9 @@ fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
             format!("{}: clean", impact.population),
             impact.recovery.as_ms(),
         ));
-        let healed = impact.recovery_after_end.map(|span| span.as_ms());
+        let recovery_after_end = impact.recovery_after_end.map(|span| span.as_ms());
         let what = format!("{}: clean after its end", impact.population);
-        times.extend(healed.map(|ms| (6, what, ms)));
+        times.extend(recovery_after_end.map(|ms| (6, what, ms)));
     }
     times
 }

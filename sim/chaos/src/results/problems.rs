@@ -7,7 +7,7 @@ use crate::shrink::FailureKind;
 use quorate_manifest::text::count_text;
 use std::cmp::Reverse;
 
-/// A failure, a scenario or a search, with a run that shows what went wrong.
+/// A failure of a standard suite, a scenario or a search, with a run that shows what went wrong.
 pub(super) struct CampaignProblem<'a> {
     pub(super) suite: &'a ScenarioRuns,
     pub(super) run: &'a RunOutcome,
@@ -41,7 +41,7 @@ impl CampaignProblem<'_> {
     pub(super) fn title(&self) -> String {
         let Self { suite, run } = self;
         let kind = FailureKind::of(run).filter(|_| suite.is_search);
-        let similar = suite.runs.iter().filter(|other| match &kind {
+        let similar_runs = suite.runs.iter().filter(|other| match &kind {
             Some(kind) => kind.occurs_in(other),
             None if suite.is_search => other.verdict == run.verdict,
             None if self.is_required() => !other.verdict.is_acceptable(),
@@ -52,14 +52,14 @@ impl CampaignProblem<'_> {
             None if suite.is_search => suite.file.as_str(),
             None => suite.scenario.as_str(),
         };
-        match (similar.count(), suite.runs.len()) {
+        match (similar_runs.count(), suite.runs.len()) {
             (count, all) if count == all => name.to_owned(),
             (count, all) => format!("{name} ({count} of {})", count_text(all, "run")),
         }
     }
 
-    /// The cause, if it is known, and the missed expectations. For a standard suite, whose expectations users did not
-    /// write, the cause of an outage is enough.
+    /// The cause, if it is known, and the missed expectations. For an outage in a standard suite, returns only the
+    /// first line, because users did not write the suite's expectations.
     pub(super) fn reasons(&self) -> Vec<String> {
         let mut lines = cause_lines(self.run);
         if self.suite.demand.is_some() && self.run.verdict < Verdict::FailSafety {

@@ -89,7 +89,7 @@ fn fault_rows(intervals: &[TimelineBar]) -> Vec<ChartRow> {
 
 fn leader_row(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> {
     changes.first()?;
-    let mut names: Vec<&str> = Vec::new();
+    let mut leader_names: Vec<&str> = Vec::new();
     let ends = changes
         .iter()
         .skip(1)
@@ -98,10 +98,10 @@ fn leader_row(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> 
     let mut bars = Vec::new();
     for ((from, leader), to) in changes.iter().zip(ends) {
         let color = leader.as_deref().map_or(ChartColor::Missing, |name| {
-            let known = names.iter().position(|known| *known == name);
+            let known = leader_names.iter().position(|known| *known == name);
             ChartColor::Series(known.unwrap_or_else(|| {
-                names.push(name);
-                names.len() - 1
+                leader_names.push(name);
+                leader_names.len() - 1
             }))
         });
         bars.push(ChartBar {
@@ -114,7 +114,7 @@ fn leader_row(changes: &[(Time, Option<String>)], end: f64) -> Option<ChartRow> 
 }
 
 fn voters_row(changes: &[(Time, u32, u32)]) -> Option<ChartRow> {
-    let least = changes.iter().map(|(_, _, healthy)| *healthy).min()?;
+    let fewest_healthy = changes.iter().map(|(_, _, healthy)| *healthy).min()?;
     let voters = changes.last().map_or(0, |(_, voters, _)| *voters);
     let level = |name: &str, value: fn(u32, u32) -> u32| ChartLevel {
         name: name.to_owned(),
@@ -128,7 +128,7 @@ fn voters_row(changes: &[(Time, u32, u32)]) -> Option<ChartRow> {
         level("voters", |voters, _| voters),
         level("needed for a quorum", |voters, _| quorum(voters)),
     ];
-    let note = format!("of {voters}; at least {least}");
+    let note = format!("of {voters}; at least {fewest_healthy}");
     Some(row("healthy voters", note, ChartTrack::Levels(levels)))
 }
 
@@ -144,8 +144,11 @@ fn success_row(series: &SuccessSeries) -> ChartRow {
 
 fn success_share(series: &SuccessSeries) -> String {
     let sum = |pick: fn(&(u32, u32)) -> u32| series.counts.iter().map(|c| u64::from(pick(c))).sum();
-    let (good, bad): (u64, u64) = (sum(|c| c.0), sum(|c| c.1));
-    match good.saturating_mul(1_000_000).checked_div(good + bad) {
+    let (succeeded, failed): (u64, u64) = (sum(|c| c.0), sum(|c| c.1));
+    match succeeded
+        .saturating_mul(1_000_000)
+        .checked_div(succeeded + failed)
+    {
         Some(millionths) => value_text(millionths, MeasureUnit::Share),
         None => "no requests, none".to_owned(),
     }

@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 pub(super) const SHRUNK: &str = "Shrunk to minimal scenarios";
 pub(super) const UNTESTED: &str = "Not tested, because no run reached these situations";
 
-/// The rare states that some run should have reached (`sometimes` assertions), and that none did.
+/// The coverage points that no run reached. A coverage point is a rare state that a search should reach at least once.
 #[must_use]
 pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
     let reached: BTreeSet<Sometimes> = runs.iter().flat_map(|run| &run.reached).copied().collect();
@@ -82,15 +82,15 @@ pub(super) fn blocks(suite: &ScenarioRuns) -> Vec<PageBlock> {
 
 /// A caution about the states that no run of a search reached, and that are therefore untested.
 pub(super) fn never_happened(suite: &ScenarioRuns) -> Option<PageBlock> {
-    let never = if suite.is_search {
+    let unreached = if suite.is_search {
         never_reached(&suite.runs)
     } else {
         Vec::new()
     };
-    if never.is_empty() {
+    if unreached.is_empty() {
         return None;
     }
-    let texts: Vec<&str> = never.into_iter().map(Sometimes::text).collect();
+    let texts: Vec<&str> = unreached.into_iter().map(Sometimes::text).collect();
     let (runs, texts) = (count_text(suite.runs.len(), "run"), texts.join("; "));
     let text = format!("Never happened in {runs} of {}: {texts}.", suite.file);
     Some(PageBlock::Caution(text))

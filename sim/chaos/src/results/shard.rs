@@ -4,11 +4,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 use std::str::FromStr;
 
-/// A limit is needed because a merge lists every missing shard.
+/// The maximum number of shards. A limit is needed because a merge lists every missing shard.
 const SHARDS_MAX: u64 = 100_000;
 
-/// `3/10` is every tenth run, starting with the third. The last shard may also be written `0/10`, because Kubernetes
-/// Jobs count from zero.
+/// One shard of a campaign. `3/10` is every tenth run, starting with the third. The last shard may also be written
+/// `0/10`, because Kubernetes Jobs count from zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CampaignShard {
     /// The shard's number modulo `total`, so 0 is the last shard.
@@ -23,7 +23,7 @@ impl CampaignShard {
         self.total
     }
 
-    /// Whether the shard contains the run or block with this index.
+    /// Whether the shard contains the run, or the block of a search, with this index.
     #[must_use]
     pub fn contains(self, index: u64) -> bool {
         (index + 1) % self.total == self.number

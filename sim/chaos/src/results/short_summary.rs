@@ -26,9 +26,9 @@ pub fn gated_summary(
     hint: &str,
     width: Width,
 ) -> String {
-    let found = problems(gate.decisive(campaign));
+    let all_problems = problems(gate.decisive(campaign));
     let entries = |is_required: bool| {
-        let matching = found
+        let matching = all_problems
             .iter()
             .filter(move |it| it.is_required() == is_required);
         matching.map(problem_entry)

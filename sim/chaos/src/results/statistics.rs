@@ -5,8 +5,8 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// Three significant figures: 1 part in 1,000, finer than any report shows.
-const SIGNIFICANT: u8 = 3;
+/// The precision of histograms: 1 part in 1,000, which is finer than any report shows.
+const SIGNIFICANT_FIGURES: u8 = 3;
 
 /// Statistics over the runs of a scenario.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -28,7 +28,7 @@ pub struct ScenarioStatistics {
 /// An expectation over all runs.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ExpectationStatistics {
-    /// Its name.
+    /// The expectation's name.
     pub name: String,
     /// The worst verdict of all runs.
     pub verdict: Verdict,
@@ -45,7 +45,7 @@ pub struct ExpectationStatistics {
 pub struct RecoveryStatistics {
     /// The fault.
     pub fault: String,
-    /// The population.
+    /// The name of the client group.
     #[serde(rename = "of")]
     pub population: String,
     /// How often the fault was injected, over all runs.
@@ -81,10 +81,11 @@ impl ValueDistribution {
     pub(super) fn of(values: &[u64], unit: MeasureUnit) -> Option<Self> {
         let (min, max) = (*values.iter().min()?, *values.iter().max()?);
         let less_is_worse = unit == MeasureUnit::Share;
-        // Shares are stored as their distance from the best share. The significant figures then apply to the losses,
-        // and the ranks are the same as for other units.
+        // Shares are stored as their distance from the best share. The histogram's precision then applies to these
+        // small differences, and a higher value is worse, as for other units.
         let invert = |value: u64| if less_is_worse { max - value } else { value };
-        let mut histogram = Histogram::<u64>::new(SIGNIFICANT).expect("3 figures are allowed");
+        let mut histogram =
+            Histogram::<u64>::new(SIGNIFICANT_FIGURES).expect("3 figures are allowed");
         for value in values {
             histogram
                 .record(invert(*value))
@@ -207,11 +208,11 @@ fn recoveries(runs: &[RunOutcome]) -> Vec<RecoveryStatistics> {
     for run in runs {
         for recovery in &run.recoveries {
             let key = (recovery.fault.as_str(), recovery.population.as_str());
-            let known = samples.entry(key).or_default();
-            if known.is_empty() {
+            let key_samples = samples.entry(key).or_default();
+            if key_samples.is_empty() {
                 order.push(key);
             }
-            known.push((recovery.recovery.as_ms(), run.seed));
+            key_samples.push((recovery.recovery.as_ms(), run.seed));
         }
     }
     order

@@ -171,7 +171,7 @@ pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
     let (verdict, name) = (outcome.verdict, &outcome.name);
     match outcome.detail.as_str() {
         "" => format!("{verdict}: {name}"),
-        // This check is named `... is valid`, which would say the opposite of its verdict.
+        // Omit the check's name, `... is valid`, because it would say the opposite of the verdict.
         detail if outcome.kind == OutcomeKind::InvalidRun => {
             format!("{verdict}: {detail}")
         }

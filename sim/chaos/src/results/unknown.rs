@@ -25,6 +25,7 @@ impl ChaosCampaign {
         all
     }
 
+    /// The diagnosis of each scenario's first run.
     fn diagnoses(&self) -> impl Iterator<Item = &RunDiagnosis> {
         let runs = self.suites.iter().filter_map(|it| it.runs.first());
         runs.map(|run| &run.diagnosis)
@@ -39,6 +40,7 @@ pub(super) fn unknown_workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
         .collect()
 }
 
+/// The unknown inputs other than workloads without a verdict.
 fn other_inputs(campaign: &ChaosCampaign) -> Vec<&UnknownInput> {
     let workloads = unknown_workloads(campaign);
     let all = campaign.unknown_inputs().into_iter().map(|(_, it)| it);
@@ -84,7 +86,8 @@ fn untested_nodes(campaign: &ChaosCampaign) -> BTreeSet<&String> {
     nodes.collect()
 }
 
-/// Like `not_tested`, plus a caveat for the full results: a move to a second account is no exit from a provider.
+/// Like `not_tested`, plus a caveat for the full results: the suite simulates a move to a second account at the same
+/// vendor, and not a move to another provider.
 pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let mut statements = not_tested(campaign);
     let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());

@@ -48,7 +48,8 @@ fn route_assumption(manifest: &Manifest) -> Option<String> {
     ))
 }
 
-/// Quorate does not mount additional disks for local volumes.
+/// Needed if a local volume fits only on a pool's additional disks, because Quorate does not mount those disks for
+/// local volumes.
 fn disk_assumption(manifest: &Manifest) -> Option<String> {
     let spec = &manifest.spec;
     let local = spec
@@ -73,8 +74,8 @@ fn capacity_assumption(manifest: &Manifest) -> Option<String> {
     manifest.spec.workloads.first()?;
     let pools = manifest.spec.node_pools.iter();
     let workers = pools.filter(|it| it.roles.contains(&Role::Worker) && it.count != Some(0));
-    let unknown = workers.filter(|it| pool_size(manifest, it, None).is_none());
-    let names: BTreeSet<String> = unknown.map(|it| it.name.clone()).collect();
+    let without_capacity = workers.filter(|it| pool_size(manifest, it, None).is_none());
+    let names: BTreeSet<String> = without_capacity.map(|it| it.name.clone()).collect();
     names.first()?;
     Some(format!(
         "each node of {} has {ASSUMED_CAPACITY}, because `capacity` is not set",
@@ -92,7 +93,7 @@ fn database_assumptions(workload: &Workload, workloads: &[Workload]) -> Vec<Stri
         (Span::ZERO, 1) => Some(format!(
             "`{name}` accepts writes without a standby, and still loses none in a failover"
         )),
-        // The database still works after losing as many pods as acknowledge a write.
+        // With this many replicas, the database still works after losing all the pods that acknowledged a write.
         (Span::ZERO, needed) if workload.replicas >= 2 * needed => Some(format!(
             "`{name}` loses no write even if standbys are lost together with its primary"
         )),

@@ -1,5 +1,5 @@
-//! Why a run missed an expectation, in one sentence: the obstacle that explains it best, and the dependency chain from
-//! the workload with users to that obstacle.
+//! Why a run missed an expectation, in one sentence: the obstacle (something that kept the cluster from serving) that
+//! explains the miss best, and the dependency chain from the workload with users to that obstacle.
 
 mod affected;
 mod clients;
@@ -47,7 +47,7 @@ impl FinishedRun<'_> {
         self.cause_of_timeout(run, phase.until?, phase_run)
     }
 
-    /// Obstacles that are shorter than `min_length` cannot explain the miss.
+    /// The cause of missing `expected`. Obstacles that last less than `min_length` cannot explain the miss.
     fn cause_of_miss(
         &self,
         run: &RunOutcome,
@@ -68,19 +68,20 @@ impl FinishedRun<'_> {
                 self.cause_for_clients(is_selected, &episodes().collect::<Vec<_>>(), (from, to))
             }
             ScenarioMeasure::Leaderless => {
-                let gaps = episodes().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
-                Some(self.sentence(likeliest(gaps)?, None))
+                let without_leader =
+                    episodes().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
+                Some(self.sentence(likeliest(without_leader)?, None))
             }
             ScenarioMeasure::WorkersApart => {
                 let partitions = episodes().filter(|it| it.obstacle.kind == ObstacleKind::Network);
                 Some(self.sentence(likeliest(partitions)?, None))
             }
             ScenarioMeasure::WorkloadDown | ScenarioMeasure::PodsMissing => {
-                let of_pods = |it: &&ObstacleEpisode| match &it.obstacle.kind {
+                let affects_pods = |it: &&ObstacleEpisode| match &it.obstacle.kind {
                     ObstacleKind::Pods(name) => is_selected(name),
                     kind => *kind == ObstacleKind::Leader && it.obstacle.is_persistent,
                 };
-                Some(self.sentence(likeliest(episodes().filter(of_pods))?, None))
+                Some(self.sentence(likeliest(episodes().filter(affects_pods))?, None))
             }
             ScenarioMeasure::Converged => self.cause_of_unfinished_work(run, from, to),
             ScenarioMeasure::LostVolumes => self.cause_of_lost_volume(from, to),
@@ -142,7 +143,7 @@ impl FinishedRun<'_> {
         }
         let waits = self.evidence.waits.iter();
         let ongoing = waits.filter(|it| it.from <= to && it.to.is_none_or(|end| end >= to));
-        // Steps also wait briefly in a healthy cluster, and the time limit may be reached just then.
+        // Prefer long waits: steps also wait briefly in a healthy cluster, and the time limit may be reached just then.
         let (long, short): (Vec<_>, Vec<_>) =
             ongoing.partition(|it| to.since(it.from).times(4) >= to.since(from));
         let (wait, others) = long.split_last().or(short.split_last())?;
@@ -207,7 +208,7 @@ fn likeliest<'a>(
         candidates.retain(|it| it.length().times(2) >= longest);
     }
     let rank = |kind: &ObstacleKind| match kind {
-        // An API without backends has no quorum either, which is the more informative cause.
+        // If the API's listener has no backends, etcd has no quorum either, which is the more informative cause.
         ObstacleKind::Leader => 0,
         ObstacleKind::Entry(_) => 1,
         ObstacleKind::Pods(_) => 2,

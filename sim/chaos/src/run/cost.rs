@@ -74,8 +74,8 @@ fn members_healthy_after(
     let mut later = quorum[stopped..]
         .iter()
         .filter(|(at, ..)| *at >= to && *at < until);
-    let back = later.find(|(_, voters, healthy)| healthy == voters)?;
-    Some(back.0.since(to))
+    let recovered = later.find(|(_, voters, healthy)| healthy == voters)?;
+    Some(recovered.0.since(to))
 }
 
 /// The times from a fault's start until each affected node is NotReady, and from its end until each is Ready again.
@@ -108,16 +108,16 @@ fn node_readiness(
     (to_not_ready, to_ready)
 }
 
-/// The time from a fault until each pod that a workload loses is ready again. Only the fault's duration counts, because
-/// afterwards the old pod may be the one that returns.
+/// The time from a fault until each pod that a workload loses has a ready replacement. Only pods that become ready
+/// during the fault count, because a pod that becomes ready afterwards may be the old pod.
 fn replacement_pods(missing: &[(Time, u32)], from: Time, to: Time) -> Vec<Span> {
     let first = missing.partition_point(|(at, _)| *at < from);
     let mut previous = missing[..first].last().map_or(0, |(_, count)| *count);
-    let (mut lost, mut spans) = (0, Vec::new());
+    let (mut awaiting_replacement, mut spans) = (0, Vec::new());
     for (at, count) in missing[first..].iter().take_while(|(at, _)| *at < to) {
-        let replaced = previous.saturating_sub(*count).min(lost);
+        let replaced = previous.saturating_sub(*count).min(awaiting_replacement);
         spans.extend((0..replaced).map(|_| at.since(from)));
-        lost = lost + count.saturating_sub(previous) - replaced;
+        awaiting_replacement = awaiting_replacement + count.saturating_sub(previous) - replaced;
         previous = *count;
     }
     spans

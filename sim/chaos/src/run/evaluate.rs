@@ -246,7 +246,7 @@ fn verdict_if_above(measure: ScenarioMeasure) -> Verdict {
 /// The verdict if a measure is below its lower bound.
 fn verdict_if_below(measure: ScenarioMeasure) -> Verdict {
     match measure {
-        // The faults were meant to cause these events, so without them the run proves nothing.
+        // The faults were meant to cause these events, so without the events the run proves nothing.
         ScenarioMeasure::Elections | ScenarioMeasure::Crashes | ScenarioMeasure::FailedCalls => {
             Verdict::Invalid
         }

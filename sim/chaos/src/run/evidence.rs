@@ -1,7 +1,7 @@
 //! The measurements of one run of a scenario, as plain data.
 //!
-//! Each world fills in the same struct, so that a drill on real machines gets its verdicts by the
-//! same rules as a simulated run. Must not know any world.
+//! Each world fills in the same struct, so that a drill on real machines gets its verdicts by the same rules as a
+//! simulated run. This module does not depend on any particular world.
 
 use super::share::{ShareResult, evaluate_share};
 use crate::scenario::Scenario;
@@ -22,18 +22,18 @@ pub struct InjectedFault {
     pub fault: usize,
     /// The fault's targets and effect.
     pub label: String,
-    /// Its start.
+    /// When the fault started.
     pub from: Time,
-    /// Its end.
+    /// When the fault ended.
     pub to: Time,
 }
 
 /// A fault or a change that this world did not apply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedFault {
-    /// The index of its phase.
+    /// The index of the fault's phase.
     pub phase: usize,
-    /// Its description, as in the scenario.
+    /// The fault's description, as in the scenario.
     pub what: String,
     /// Why it was skipped.
     pub reason: String,
@@ -44,15 +44,15 @@ pub struct SkippedFault {
 /// A phase that has been run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PhaseRun {
-    /// Its name.
+    /// The phase's name.
     pub name: String,
-    /// Its start.
+    /// When the phase started.
     pub from: Time,
-    /// Its end.
+    /// When the phase ended.
     pub to: Time,
-    /// The number of machines by pool, at its end.
+    /// The number of machines by pool, at the end of the phase.
     pub machines: BTreeMap<String, u64>,
-    /// The number of etcd voters by provider, at its end.
+    /// The number of etcd voters by provider, at the end of the phase.
     pub voters: BTreeMap<String, u64>,
     /// The number of failed calls by provider, from the start of the first phase to the end of this phase.
     pub failed_calls: BTreeMap<String, u64>,
@@ -90,8 +90,8 @@ pub struct RunEvidence {
     pub leader: Vec<(Time, Option<String>)>,
     /// The numbers of etcd voters and of healthy voters.
     pub quorum: Vec<(Time, u32, u32)>,
-    /// Whether a write from outside could succeed, according to the state of the world. Only scenarios without writing
-    /// clients need it.
+    /// Whether a write from outside could succeed, according to the state of the world. This list is needed only if no
+    /// client writes.
     pub writable: Vec<(Time, bool)>,
     /// When leaders were elected.
     pub elections: Vec<Time>,
@@ -101,7 +101,7 @@ pub struct RunEvidence {
     pub lost_writes: u64,
     /// The part of `lost_writes` that etcd restores discarded.
     pub discarded_writes: u64,
-    /// Claims whose data was lost.
+    /// The PersistentVolumeClaims whose data was lost.
     pub lost_volumes: Vec<(Time, String)>,
     /// Machines that were deleted or recreated.
     pub replaced: Vec<(Time, String)>,

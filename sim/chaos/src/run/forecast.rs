@@ -1,6 +1,7 @@
 //! Predicts the effect of losing machines with the static [`Evaluator`], from the pod placement in a started world.
 //!
-//! Chooses which losses are worth simulating, and decides no verdict. Machines are named `pool/number`.
+//! The forecast only chooses which losses are worth simulating, and decides no verdict. Machines are named
+//! `pool/number`.
 
 use super::evaluate::bound;
 use crate::evaluator::evaluator;
@@ -12,7 +13,8 @@ use quorate_world::kube::PodProgress;
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most pods that are moved: it is unlikely that more of one workload land in one failure domain by chance.
+/// The maximum number of pods in a hypothetical move. It is unlikely that more pods of one workload land in one failure
+/// domain by chance.
 const MAX_MOVES: usize = 4;
 
 /// The pod placement of a started world, and the evaluator that predicts how its cluster reacts.
@@ -20,6 +22,7 @@ pub(super) struct LossForecast<'a> {
     workloads: &'a [Workload],
     cluster: Cluster,
     evaluator: Evaluator,
+    /// The node of each machine, by machine name.
     nodes: BTreeMap<String, NodeId>,
     /// For each workload, its ready pods with their nodes.
     ready_pods: Vec<BTreeMap<Pod, NodeId>>,
@@ -95,7 +98,7 @@ impl<'a> LossForecast<'a> {
     }
 
     /// The workloads that would miss the scenario's bound without these machines, if the scheduler had chosen other
-    /// nodes that are equally good by its rules. It may do so with another seed.
+    /// nodes that are equally good by its rules. The scheduler may choose those nodes with another seed.
     pub(super) fn at_risk(
         &mut self,
         machines: &BTreeSet<String>,
@@ -119,8 +122,8 @@ impl<'a> LossForecast<'a> {
     fn unlucky_moves(&mut self, workload: usize, lost: &[usize]) -> Option<Vec<PodMove>> {
         let pods = self.ready_pods[workload].iter();
         let surviving: Vec<_> = pods.filter(|(_, node)| !lost.contains(&node.0)).collect();
-        let spare = surviving.len().checked_sub(self.needed_pods[workload])?;
-        if self.needed_pods[workload] == 0 || spare >= MAX_MOVES {
+        let spare_pods = surviving.len().checked_sub(self.needed_pods[workload])?;
+        if self.needed_pods[workload] == 0 || spare_pods >= MAX_MOVES {
             return None;
         }
         self.cluster.trial(|cluster| {
@@ -131,8 +134,8 @@ impl<'a> LossForecast<'a> {
                 moved.apply(cluster);
                 Some(moved)
             });
-            let moves: Vec<PodMove> = moves.take(spare + 1).collect();
-            (moves.len() > spare).then_some(moves)
+            let moves: Vec<PodMove> = moves.take(spare_pods + 1).collect();
+            (moves.len() > spare_pods).then_some(moves)
         })
     }
 

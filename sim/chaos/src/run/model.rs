@@ -53,8 +53,11 @@ pub(super) struct ModelRun<'a> {
     active: BTreeMap<usize, (AppliedFault, &'a Fault)>,
     /// Reasons why the run proves nothing.
     invalid: Vec<String>,
+    /// The names and values of the run's parameters, for reports.
     parameters: Vec<(String, String)>,
+    /// Detects idle time that can be skipped.
     quiet: QuietTime,
+    /// Records the obstacles that keep the cluster from serving.
     watch: watch::ClusterWatch,
     recorder: Option<recorder::SimRunRecorder>,
 }
@@ -164,7 +167,7 @@ impl<'a> ModelRun<'a> {
         }
     }
 
-    /// A fault without targets is reported at the end of the run, as never injected.
+    /// Injects a fault. A fault that finds no target is reported at the end of the run, as never injected.
     fn start_fault(&mut self, mut due: DueFault<'a>, timeline: &mut ScenarioTimeline<'a>) {
         let now = self.world.now();
         if let Ok(applied) = self.world.start_fault(due.fault, &mut due.rng) {

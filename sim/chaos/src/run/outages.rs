@@ -10,6 +10,7 @@ pub(super) struct WorkloadOutage<'a> {
     pub(super) workload: &'a str,
     from: Time,
     to: Time,
+    /// Whether the workload recovered within the measured phases.
     pub(super) is_over: bool,
 }
 

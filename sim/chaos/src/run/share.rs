@@ -7,7 +7,8 @@ const WHOLE: u64 = 1_000_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ShareResult {
     Met,
-    /// A single request would decide the result, so it is unknown. At least `needed` requests would prevent that.
+    /// The result is unknown, because a single request would decide it. A conclusive result takes at least `needed`
+    /// requests.
     TooFew {
         needed: u64,
     },
@@ -22,8 +23,8 @@ pub(super) fn requests_needed(allowed: u64) -> Option<u64> {
 
 /// Evaluates a bound by the requests that violate it: for "at least 99% succeed", the requests that failed.
 ///
-/// A single slow request may be chance: among 27 requests it is 3.7%, which breaks a bound of 99% but says nothing
-/// about the cluster. So one request alone never decides, unless the bound allows none. Two requests do.
+/// A single violation may be chance: among 27 requests it is 3.7%, which breaks a bound of 99% but says nothing about
+/// the cluster. So one request alone never decides, unless the bound allows no violation. Two violations do decide.
 pub(super) fn evaluate_share(violating: u64, total: u64, allowed: u64) -> ShareResult {
     if violating * WHOLE <= total * allowed {
         return ShareResult::Met;

@@ -1,7 +1,7 @@
 //! Schedules the start and end of a scenario's phases, changes and faults.
 //!
 //! Every world runs a scenario by this one timeline: the world requests the next step, executes it, and reports what
-//! was injected. The timeline has no clock and must not know any world.
+//! was injected. The timeline has no clock, and does not depend on any particular world.
 
 mod early_end;
 mod fault_ends;
@@ -39,13 +39,13 @@ pub enum TimelineStep<'a> {
 /// A fault that is due.
 #[derive(Debug)]
 pub struct DueFault<'a> {
-    /// The index of its phase.
+    /// The index of the fault's phase.
     pub phase: usize,
-    /// Its index in the phase.
+    /// The fault's index in that phase.
     pub number: usize,
     /// The fault.
     pub fault: &'a Fault,
-    /// Picks its targets. The same seed affects the same machines in every world.
+    /// The random generator that picks the fault's targets. The same seed affects the same machines in every world.
     pub rng: SeededRng,
 }
 
@@ -57,17 +57,20 @@ pub struct ScenarioTimeline<'a> {
     /// Selects the faults that the world injects by itself.
     is_excluded: fn(&Scenario, &Fault) -> bool,
     phase: usize,
+    /// When the current phase started.
     from: Time,
+    /// When the current phase ends.
     to: Time,
     /// How much time of the phase was skipped.
     skipped: Span,
-    stage: RoundPart,
+    stage: TimelineStage,
+    /// The steps that are due, and that [`Self::next`] has not returned yet.
     steps: VecDeque<TimelineStep<'a>>,
     /// The fault starts of this phase that are still to come.
     planned: Vec<PlannedStart>,
-    /// Faults of this phase whose condition has not been met yet.
+    /// The indices of this phase's faults whose condition has not been met yet.
     waiting: Vec<usize>,
-    /// Changes of the phase that were not made yet.
+    /// The indices of the phase's changes that have not been made yet.
     changes: Vec<usize>,
     /// The injected faults that have not ended: their indices in `injected`, and their end times.
     active: Vec<(usize, Time)>,
@@ -84,7 +87,7 @@ struct PlannedStart {
 
 /// The stages of a phase. At each instant, faults end first, then changes are made, and then other faults start.
 #[derive(Debug, Clone, Copy)]
-enum RoundPart {
+enum TimelineStage {
     StartPhase,
     Wait,
     EndFaults,
@@ -111,7 +114,7 @@ impl<'a> ScenarioTimeline<'a> {
             from: Time::ZERO,
             to: Time::ZERO,
             skipped: Span::ZERO,
-            stage: RoundPart::StartPhase,
+            stage: TimelineStage::StartPhase,
             steps: VecDeque::new(),
             planned: Vec::new(),
             waiting: Vec::new(),
@@ -137,36 +140,36 @@ impl<'a> ScenarioTimeline<'a> {
                 return Some(step);
             }
             self.stage = match self.stage {
-                RoundPart::StartPhase => {
+                TimelineStage::StartPhase => {
                     self.start_phase(now)?;
-                    RoundPart::Wait
+                    TimelineStage::Wait
                 }
-                RoundPart::Wait => {
+                TimelineStage::Wait => {
                     let next = self.next_instant(now);
                     self.steps.push_back(TimelineStep::RunUntil(next));
                     if next < self.to {
-                        RoundPart::EndFaults
+                        TimelineStage::EndFaults
                     } else {
-                        RoundPart::EndPhase
+                        TimelineStage::EndPhase
                     }
                 }
-                RoundPart::EndFaults => {
+                TimelineStage::EndFaults => {
                     self.end_faults(now);
-                    RoundPart::Changes
+                    TimelineStage::Changes
                 }
-                RoundPart::Changes => {
+                TimelineStage::Changes => {
                     self.make_changes(now);
-                    RoundPart::Conditions
+                    TimelineStage::Conditions
                 }
-                RoundPart::Conditions => {
+                TimelineStage::Conditions => {
                     self.check_conditions();
-                    RoundPart::StartFaults
+                    TimelineStage::StartFaults
                 }
-                RoundPart::StartFaults => {
+                TimelineStage::StartFaults => {
                     self.start_faults(now);
-                    RoundPart::Wait
+                    TimelineStage::Wait
                 }
-                RoundPart::EndPhase => {
+                TimelineStage::EndPhase => {
                     self.end_faults_of_phase();
                     let phase = PhaseRun {
                         name: self.scenario.phases[self.phase].name.clone(),
@@ -176,7 +179,7 @@ impl<'a> ScenarioTimeline<'a> {
                     };
                     self.steps.push_back(TimelineStep::EndPhase(phase));
                     self.phase += 1;
-                    RoundPart::StartPhase
+                    TimelineStage::StartPhase
                 }
             };
         }

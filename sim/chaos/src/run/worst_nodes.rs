@@ -11,7 +11,8 @@ use crate::scenario::Scenario;
 use quorate_world::fault::{FaultTarget, TargetPick};
 use std::collections::BTreeSet;
 
-/// The seed that simulates all of the worst nodes. A minimized failure keeps its seed, and therefore its nodes.
+/// The seed that simulates all of the worst nodes. Other seeds simulate only one node. A shrunk failure keeps its seed,
+/// and therefore its nodes.
 const THOROUGH_SEED: u64 = 1;
 
 /// The maximum number of nodes to simulate. Each node costs one run.
@@ -20,13 +21,13 @@ pub(crate) const MAX_WORST_NODES: usize = 16;
 /// Returns the target of the first fault, if it picks one machine by pool or role.
 pub(super) fn target(scenario: &Scenario) -> Option<&FaultTarget> {
     let target = scenario.phases.first()?.faults.first()?.target.as_ref()?;
-    let supported = FaultTarget {
+    let plain_target = FaultTarget {
         pool: target.pool.clone(),
         role: target.role,
         pick: TargetPick::One,
         ..FaultTarget::default()
     };
-    (*target == supported).then_some(target)
+    (*target == plain_target).then_some(target)
 }
 
 pub(super) fn run(
@@ -39,7 +40,8 @@ pub(super) fn run(
     let worst = stakes::worst_nodes(started.world(), &prepared.manifest, &candidates, forecast);
     let count = match worst.first() {
         _ if started.seed() == THOROUGH_SEED => MAX_WORST_NODES,
-        // Other seeds place the pods differently, and only some placements may be fatal.
+        // Other seeds place the pods differently, so they lose the worst node if that is predicted to miss an
+        // expectation. Otherwise they lose a random node.
         Some((_, impact)) if impact.misses(&prepared.scenario) => 1,
         _ => 0,
     };

@@ -16,7 +16,7 @@ pub struct FailureKind {
 
 impl FailureKind {
     /// Returns the failure kind of the first expectation that has the run's verdict. Returns `None` if the run passes,
-    /// or if two runs of its seed differ, because nondeterminism needs no shrinking.
+    /// or if two runs of its seed differ, because nondeterminism is reported without shrinking.
     #[must_use]
     pub fn of(run: &RunOutcome) -> Option<Self> {
         if run.verdict.is_acceptable() || run.verdict == Verdict::Nondeterministic {
@@ -71,7 +71,7 @@ impl FailureKind {
                 .phase
                 .as_ref()
                 .is_none_or(|name| *name == phase.name);
-            // These measures can only decrease in a shorter phase.
+            // These measures can only decrease in a shorter phase, so a shorter phase cannot break an upper bound.
             let is_cumulative = expected.at_least.is_none()
                 && matches!(
                     expected.measure,

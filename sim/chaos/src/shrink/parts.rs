@@ -23,29 +23,33 @@ impl Shrinker<'_, '_> {
         }
         let mut granularity = 2;
         while kept.len() > 1 {
-            let size = kept.len().div_ceil(granularity);
-            let mut sets: Vec<Vec<PartPosition>> = kept.chunks(size).map(<[_]>::to_vec).collect();
-            let chunk_count = sets.len();
+            let chunk_size = kept.len().div_ceil(granularity);
+            let mut subsets: Vec<Vec<PartPosition>> =
+                kept.chunks(chunk_size).map(<[_]>::to_vec).collect();
+            let chunk_count = subsets.len();
             // With two chunks, each is already the complement of the other.
             if chunk_count > 2 {
-                let complements = |piece: &Vec<PartPosition>| {
-                    let complements = kept.iter().filter(|part| !piece.contains(part));
+                let complements = |chunk: &Vec<PartPosition>| {
+                    let complements = kept.iter().filter(|part| !chunk.contains(part));
                     complements.copied().collect()
                 };
-                let complements: Vec<Vec<PartPosition>> = sets.iter().map(complements).collect();
-                sets.extend(complements);
+                let complements: Vec<Vec<PartPosition>> = subsets.iter().map(complements).collect();
+                subsets.extend(complements);
             }
-            let candidates = sets.iter().map(|set| with_parts(&original, set)).collect();
+            let candidates = subsets
+                .iter()
+                .map(|set| with_parts(&original, set))
+                .collect();
             match self.adopt_first(candidates) {
                 Some(at) => {
-                    kept = sets.swap_remove(at);
+                    kept = subsets.swap_remove(at);
                     granularity = if at < chunk_count {
                         2
                     } else {
                         (granularity - 1).max(2)
                     };
                 }
-                None if size == 1 => return,
+                None if chunk_size == 1 => return,
                 None => granularity = (granularity * 2).min(kept.len()),
             }
         }

@@ -11,31 +11,31 @@ fn edited(run: &FailingRun, change: impl FnOnce(&mut Scenario)) -> FailingRun {
 
 /// Returns candidates that each omit one thing that the failure may not need.
 pub(super) fn without_one(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
-    let mut smaller = Vec::new();
+    let mut candidates = Vec::new();
     let scenario = &run.scenario;
     // A scenario needs an expectation. If an invariant failed, keep `lost-writes`, which every run must pass.
-    let needed = kind.find_expectation(scenario);
-    let needed = needed.or_else(|| scenario.expect.iter().find(is_lost_writes));
-    if let Some(needed) = needed.filter(|_| scenario.expect.len() > 1) {
-        let needed = vec![needed.clone()];
-        smaller.push(edited(run, |scenario| scenario.expect = needed));
+    let kept_expectation = kind.find_expectation(scenario);
+    let kept_expectation = kept_expectation.or_else(|| scenario.expect.iter().find(is_lost_writes));
+    if let Some(kept_expectation) = kept_expectation.filter(|_| scenario.expect.len() > 1) {
+        let kept_expectation = vec![kept_expectation.clone()];
+        candidates.push(edited(run, |scenario| scenario.expect = kept_expectation));
     }
     for (at, phase) in scenario.phases.iter().enumerate() {
         if !kind.depends_on_length(phase, scenario) {
-            smaller.push(edited(run, |scenario| drop(scenario.phases.remove(at))));
+            candidates.push(edited(run, |scenario| drop(scenario.phases.remove(at))));
         }
     }
     for at in 0..scenario.clients.len() {
-        smaller.push(edited(run, |scenario| drop(scenario.clients.remove(at))));
+        candidates.push(edited(run, |scenario| drop(scenario.clients.remove(at))));
     }
     if scenario.orchestrator != Orchestrator::default() {
         let reset = |scenario: &mut Scenario| scenario.orchestrator = Orchestrator::default();
-        smaller.push(edited(run, reset));
+        candidates.push(edited(run, reset));
     }
     if !scenario.round_trips.is_empty() {
-        smaller.push(edited(run, |scenario| scenario.round_trips.clear()));
+        candidates.push(edited(run, |scenario| scenario.round_trips.clear()));
     }
-    smaller
+    candidates
 }
 
 fn is_lost_writes(expected: &&Expectation) -> bool {
@@ -45,9 +45,9 @@ fn is_lost_writes(expected: &&Expectation) -> bool {
 /// Returns candidates that each remove one setting that only helped to reproduce the failure: a first seed other than
 /// 1, a fault's pinned random stream (`drawn_as`), or its `optional` flag.
 pub(super) fn without_shrink_aids(run: &FailingRun, _: &FailureKind) -> Vec<FailingRun> {
-    let mut smaller = Vec::new();
+    let mut candidates = Vec::new();
     if run.scenario.first_seed != 1 {
-        smaller.push(edited(run, |scenario| scenario.first_seed = 1));
+        candidates.push(edited(run, |scenario| scenario.first_seed = 1));
     }
     for (phase, planned) in run.scenario.phases.iter().enumerate() {
         for (number, fault) in planned.faults.iter().enumerate() {
@@ -56,13 +56,13 @@ pub(super) fn without_shrink_aids(run: &FailingRun, _: &FailureKind) -> Vec<Fail
                 (fault.drawn_as, fault.optional) = (drawn_as, false);
             };
             if fault.drawn_as.is_some() {
-                smaller.push(edited(run, |scenario| reset(scenario, None)));
+                candidates.push(edited(run, |scenario| reset(scenario, None)));
             }
             if fault.optional {
                 let drawn_as = fault.drawn_as.clone();
-                smaller.push(edited(run, |scenario| reset(scenario, drawn_as)));
+                candidates.push(edited(run, |scenario| reset(scenario, drawn_as)));
             }
         }
     }
-    smaller
+    candidates
 }

@@ -38,16 +38,16 @@ impl TimeField {
 
 /// Returns candidates that each shorten one time field.
 pub(super) fn with_shorter_times(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
-    let mut smaller = Vec::new();
+    let mut candidates = Vec::new();
     for field in time_fields(&run.scenario, kind) {
         let time = field.get_mut(&mut run.scenario.clone()).0;
         for value in shorter(time, field.minimum()) {
             let mut next = run.clone();
             field.get_mut(&mut next.scenario).0 = value;
-            smaller.push(next);
+            candidates.push(next);
         }
     }
-    smaller
+    candidates
 }
 
 fn time_fields(scenario: &Scenario, kind: &FailureKind) -> Vec<TimeField> {

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 /// Returns candidates that each remove one part of the cluster.
 pub(super) fn with_smaller_cluster(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
     let spec = &run.manifest().spec;
-    let mut smaller = Vec::new();
+    let mut candidates = Vec::new();
     let mut add = |mut next: Cluster| {
         if kind.is_safety() || (can_lose_one(spec, &next) && keeps_dns_records(spec, &next)) {
             remove_unused(&mut next);
@@ -18,7 +18,7 @@ pub(super) fn with_smaller_cluster(run: &FailingRun, kind: &FailureKind) -> Vec<
             for manifest in run.manifests.values_mut() {
                 mirror_reduction(&mut manifest.spec, spec, &next);
             }
-            smaller.push(run);
+            candidates.push(run);
         }
     };
     for at in 0..spec.workloads.len() {
@@ -46,7 +46,7 @@ pub(super) fn with_smaller_cluster(run: &FailingRun, kind: &FailureKind) -> Vec<
             add(next);
         }
     }
-    smaller
+    candidates
 }
 
 /// Applies the reduction of the first manifest to another manifest of the run. Otherwise a change that applies the
@@ -168,8 +168,8 @@ fn remove_unused(spec: &mut Cluster) {
         .retain(|dns| balancers.contains(&dns.load_balancer));
     let workloads = spec.workloads.iter();
     let workloads: BTreeSet<String> = workloads.map(|workload| workload.name.clone()).collect();
-    let used = spec.node_pools.iter().map(|pool| pool.provider.clone());
-    let used: BTreeSet<String> = used
+    let used_providers = spec.node_pools.iter().map(|pool| pool.provider.clone());
+    let used_providers: BTreeSet<String> = used_providers
         .chain(spec.dns.iter().map(|dns| dns.provider.clone()))
         .collect();
     for workload in &mut spec.workloads {
@@ -180,12 +180,12 @@ fn remove_unused(spec: &mut Cluster) {
         let traffic = workload.traffic.take();
         workload.traffic = traffic.filter(|traffic| has_balancer(&traffic.through));
         let prefer = workload.prefer.take();
-        workload.prefer = prefer.filter(|prefer| used.contains(&prefer.provider));
+        workload.prefer = prefer.filter(|prefer| used_providers.contains(&prefer.provider));
         let is_known =
             |need: &String| ["api", "etcd"].contains(&&**need) || workloads.contains(need);
         workload.needs.retain(is_known);
         workload.operator.take_if(|it| !workloads.contains(it));
     }
     spec.providers
-        .retain(|provider| used.contains(&provider.name));
+        .retain(|provider| used_providers.contains(&provider.name));
 }

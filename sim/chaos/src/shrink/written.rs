@@ -43,8 +43,8 @@ impl ShrunkFailure {
     pub fn new(run: &FailingRun, kind: &FailureKind, seed: u64) -> Self {
         let mut scenario = run.scenario.clone();
         let changes = run.scenario.phases.iter().flat_map(|phase| &phase.changes);
-        let applied = changes.filter_map(|change| change.apply.as_ref());
-        let paths: BTreeSet<&String> = applied.chain([&run.scenario.manifest]).collect();
+        let applied_paths = changes.filter_map(|change| change.apply.as_ref());
+        let paths: BTreeSet<&String> = applied_paths.chain([&run.scenario.manifest]).collect();
         let texts = paths.iter().map(|path| &run.manifests[*path]);
         let texts: Vec<String> = texts.map(|one| document_text(&shortest(one))).collect();
         scenario.title = format!("{}: {}", kind.verdict, kind.expectation);

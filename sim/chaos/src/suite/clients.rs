@@ -58,10 +58,11 @@ fn has_backends(cluster: &Cluster, listener: &LbRole) -> bool {
 }
 
 fn clients_with(manifest: &Manifest, has_full_rate: impl Fn(&Workload) -> bool) -> Vec<Value> {
-    let used = with_traffic(&manifest.spec.workloads);
-    let max_rate = (MAX_TOTAL_RATE * 1_000 / used.len().max(1) as u64).max(MIN_RATE * 1_000);
+    let served_workloads = with_traffic(&manifest.spec.workloads);
+    let max_rate =
+        (MAX_TOTAL_RATE * 1_000 / served_workloads.len().max(1) as u64).max(MIN_RATE * 1_000);
     let mut clients: Vec<Value> = Vec::new();
-    for (at, &(workload, Traffic { rate, through, .. })) in used.iter().enumerate() {
+    for (at, &(workload, Traffic { rate, through, .. })) in served_workloads.iter().enumerate() {
         let rate = if has_full_rate(workload) {
             rate.0.max(MIN_RATE * 1_000)
         } else {
@@ -72,7 +73,8 @@ fn clients_with(manifest: &Manifest, has_full_rate: impl Fn(&Workload) -> bool) 
             "name": clients_name(workload), "through": through, "rate": rate,
             "connectTimeout": CONNECT_TIMEOUT,
         });
-        if used[at + 1..]
+        // Clients call the last workload behind their listener by default, so name any other workload.
+        if served_workloads[at + 1..]
             .iter()
             .any(|(_, later)| later.through == *through)
         {
@@ -102,10 +104,10 @@ pub(super) fn clients_name(workload: &Workload) -> String {
 }
 
 fn with_traffic(workloads: &[Workload]) -> Vec<(&Workload, &Traffic)> {
-    let used = workloads
+    let served_workloads = workloads
         .iter()
         .filter_map(|it| Some((it, it.traffic.as_ref()?)));
-    used.collect()
+    served_workloads.collect()
 }
 
 #[cfg(test)]

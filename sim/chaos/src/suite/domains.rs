@@ -49,7 +49,7 @@ pub(super) fn failures(
     objectives: &Objectives,
 ) -> Vec<Failure> {
     let mut failures = lost_locations(topology, domains, objectives);
-    // No objective covers failure groups or DNS providers.
+    // The loss of a failure group or a DNS provider is optional, because no objective covers it.
     failures.extend(domains.iter().filter_map(|domain| {
         let (name, title) = match (domain.kind, &domain.name) {
             (DomainKind::Group, name) => (
@@ -81,23 +81,23 @@ fn lost_locations(
     domains: &[FailureDomain],
     objectives: &Objectives,
 ) -> Vec<Failure> {
-    let mut distinct: Vec<(&FailureDomain, DomainKind)> = Vec::new();
+    let mut distinct_domains: Vec<(&FailureDomain, DomainKind)> = Vec::new();
     let is_area = |it: &&FailureDomain| it.kind.is_location() && it.kind != DomainKind::Node;
     for domain in domains.iter().filter(is_area) {
-        match distinct
+        match distinct_domains
             .iter_mut()
             .find(|(one, _)| one.has_same_losses(domain))
         {
-            Some((_, smallest)) => *smallest = domain.kind,
-            None => distinct.push((domain, domain.kind)),
+            Some((_, smallest_kind)) => *smallest_kind = domain.kind,
+            None => distinct_domains.push((domain, domain.kind)),
         }
     }
-    let failure = |(domain, smallest): (&FailureDomain, DomainKind)| {
+    let failure = |(domain, smallest_kind): (&FailureDomain, DomainKind)| {
         let word = domain.kind.word();
         Failure {
             name: format!("{word}-{}", short_name(&domain.name)),
             title: format!("{word} {} lost", domain.name),
-            course: if smallest >= objectives.survive.into() {
+            course: if smallest_kind >= objectives.survive.into() {
                 FailureCourse::Survived
             } else {
                 FailureCourse::Optional
@@ -106,7 +106,7 @@ fn lost_locations(
             changes: Vec::new(),
         }
     };
-    distinct.into_iter().map(failure).collect()
+    distinct_domains.into_iter().map(failure).collect()
 }
 
 /// Returns a failure for each pool, in which one of its machines is lost. The run chooses the machine.

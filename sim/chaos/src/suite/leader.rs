@@ -9,15 +9,15 @@ struct LeaderFailure {
     name: &'static str,
     title: &'static str,
     course: FailureCourse,
-    /// Whether the failure requires other etcd members.
+    /// Whether the failure applies only if etcd has more than one member.
     needs_others: bool,
     fault: Value,
 }
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
-    let has_others = topology.with_role(Role::ControlPlane).count() > 1;
+    let has_other_members = topology.with_role(Role::ControlPlane).count() > 1;
     let possible = leader_failures().into_iter();
-    let possible = possible.filter(|one| has_others || !one.needs_others);
+    let possible = possible.filter(|one| has_other_members || !one.needs_others);
     let failure = |one: LeaderFailure| Failure {
         name: one.name.to_owned(),
         title: one.title.to_owned(),

@@ -19,14 +19,16 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
     };
     let cluster = &topology.manifest.spec;
     let pools = cluster.node_pools.iter();
-    let created = pools.filter(|it| it.hosts.is_empty() && it.node_range().0 > 0);
-    let created: Vec<&NodePool> = created.collect();
-    let why = |is_affected: fn(&NodePool) -> bool, otherwise: &str| {
-        let has_pods = created.iter().any(|it| is_affected(it) && it.takes_pods());
+    let created_pools = pools.filter(|it| it.hosts.is_empty() && it.node_range().0 > 0);
+    let created_pools: Vec<&NodePool> = created_pools.collect();
+    let reason = |is_affected: fn(&NodePool) -> bool, otherwise: &str| {
+        let has_pods = created_pools
+            .iter()
+            .any(|it| is_affected(it) && it.takes_pods());
         let data = why_data_is_not_moved(cluster).filter(|_| has_pods);
         data.unwrap_or_else(|| otherwise.to_owned())
     };
-    let provider_reason = match created.len() {
+    let provider_reason = match created_pools.len() {
         0 => EXISTING_HOSTS,
         _ => "clients cannot find a new load balancer without a DNS record",
     };
@@ -38,17 +40,17 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
         (
             "workers-replaced",
             "replacing all worker nodes",
-            why(NodePool::takes_pods, EXISTING_HOSTS),
+            reason(NodePool::takes_pods, EXISTING_HOSTS),
         ),
         (
             "provider-left",
             "leaving a provider",
-            why(|_| true, provider_reason),
+            reason(|_| true, provider_reason),
         ),
         (
             "control-planes-replaced",
             "replacing all control plane nodes",
-            why(
+            reason(
                 |pool| pool.roles.contains(&Role::ControlPlane),
                 EXISTING_HOSTS,
             ),
@@ -62,7 +64,7 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
     operations
         .into_iter()
         .filter(|(name, ..)| failures.iter().all(|it| it.scenario.name != *name))
-        .map(|(_, what, why)| format!("{what} is not simulated, because {why}"))
+        .map(|(_, what, reason)| format!("{what} is not simulated, because {reason}"))
         .chain(old_cluster_note(manifest))
         .collect()
 }

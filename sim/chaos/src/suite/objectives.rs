@@ -5,10 +5,11 @@ use quorate_manifest::time::Span;
 use quorate_manifest::units::Percent;
 
 /// Caps the recovery time objective, so that an objective of days does not prolong a run.
-const LONGEST_RTO: Span = Span::from_secs(3_600);
+const MAX_RTO: Span = Span::from_secs(3_600);
 
-/// A run has a few hundred requests per client group, too few to tell 99.9% from 99.99%.
-const HIGHEST_SHARE: Percent = Percent(990_000);
+/// Caps the availability objective. A run has a few hundred requests per client group, too few to tell 99.9% from
+/// 99.99%.
+const MAX_AVAILABILITY: Percent = Percent(990_000);
 
 /// The objectives of a manifest, limited to what a run of a few minutes can evaluate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,13 +24,13 @@ pub(super) struct Objectives {
 
 impl Objectives {
     pub(super) fn of(resilience: &Resilience) -> Self {
-        let availability = resilience.availability.unwrap_or(HIGHEST_SHARE);
+        let availability = resilience.availability.unwrap_or(MAX_AVAILABILITY);
         Self {
             survive: resilience.survive.unwrap_or(Domain::Node),
             rto: resilience
                 .rto
-                .map_or(Resilience::DEFAULT_RTO, |rto| rto.0.min(LONGEST_RTO)),
-            availability: availability.min(HIGHEST_SHARE),
+                .map_or(Resilience::DEFAULT_RTO, |rto| rto.0.min(MAX_RTO)),
+            availability: availability.min(MAX_AVAILABILITY),
         }
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
                 json!({"do": "provider.stock-out", "where": {"provider": name}}),
             ),
         ];
-        // Without a machine to create, only an API outage can matter.
+        // Without a scale-up, no machine is created, so only the first failure, the API outage, can matter.
         let count = if growth.is_some() { 3 } else { 1 };
         for (prefix, title, mut fault) in api_failures.into_iter().take(count) {
             fault["for"] = json!(OUTAGE_DURATION);

@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
 use serde_json::{Value, json};
 
 pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
-    // Existing hosts cannot be replaced.
+    // Use only pools whose machines Quorate creates, because existing hosts cannot be replaced.
     let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
     let created = || cluster.node_pools.iter().filter(is_created);
     let control_planes: Vec<_> = created()
@@ -38,7 +38,7 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             replace(&workers),
         ),
     ];
-    // Leave the provider that has the most node pools.
+    // Move away from the provider that has the most node pools.
     let pools_at = |provider: &str| {
         created()
             .filter(|it| it.provider == provider)

@@ -20,7 +20,8 @@ const MARGIN: Span = Span::from_secs(60);
 const OPTIONAL_DURATION: Span = Span::from_secs(180);
 const OPTIONAL_TAIL: Span = Span::from_secs(30);
 
-/// The longest wait for DNS caches to expire. Beyond it, clients run without a cache, as they do after the TTL.
+/// The longest wait for DNS caches to expire. If the TTL would need a longer wait, clients are simulated without a
+/// cache, which is their state once the TTL has expired.
 const LONGEST_CACHING: Span = Span::from_secs(3_600);
 
 /// The time limit for the cluster to converge again, excluding the time for its data.
@@ -33,7 +34,8 @@ const SWITCHOVER_SHARE: Percent = Percent(950_000);
 /// The seed limit for runs that move data, which take ten times as long as other runs.
 const MOVE_SEEDS: usize = 10;
 
-/// The seeds of a [`FailureCourse::Advisory`] failure. They are few, because such a failure decides no check.
+/// The number of seeds of a [`FailureCourse::Advisory`] failure. It is small, because the cluster need not survive such
+/// a failure.
 const ADVISORY_SEEDS: usize = 5;
 
 /// A failure, before it becomes a scenario.
@@ -74,6 +76,7 @@ pub(super) struct ScenarioParts<'a> {
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
+    /// The time limit for the cluster to converge again, including the time for its data.
     pub(super) repair_limit: Span,
 }
 
@@ -85,8 +88,9 @@ impl Failure {
     /// Returns the providers whose DNS service, if they have one, this failure takes down.
     fn dns_providers_down(&self) -> Vec<&str> {
         let stops_dns = |fault: &&Value| {
-            let is_whole = fault["where"].get("region").is_none() && fault.get("planes").is_none();
-            fault["do"] == "dns.outage" || (fault["do"] == "provider.outage" && is_whole)
+            let hits_whole_provider =
+                fault["where"].get("region").is_none() && fault.get("planes").is_none();
+            fault["do"] == "dns.outage" || (fault["do"] == "provider.outage" && hits_whole_provider)
         };
         let faults = self.faults.iter().filter(stops_dns);
         faults
@@ -163,8 +167,9 @@ impl ScenarioParts<'_> {
                 phase[field] = json!(values);
             }
         }
-        // The orchestrator may converge before the pods are ready.
-        let last = match failure.course {
+        // A second phase checks the recovery. It is needed even after `converged`, because the orchestrator may
+        // converge before the pods are ready.
+        let recovery_phase = match failure.course {
             FailureCourse::Survived | FailureCourse::Optional => {
                 json!({"name": "back", "for": duration_text(self.repair_limit), "until": "converged"})
             }
@@ -174,7 +179,7 @@ impl ScenarioParts<'_> {
             FailureCourse::DataKept => json!({"name": "after", "for": duration}),
             FailureCourse::Advisory => return vec![phase],
         };
-        vec![phase, last]
+        vec![phase, recovery_phase]
     }
 
     /// `within` is how long a part of the cluster may be down.
@@ -186,9 +191,9 @@ impl ScenarioParts<'_> {
                 .any(|it| change.get(it).is_some())
         });
         let switches_over = |one: &Workload| drains && one.is_database();
-        let share = |group: &Value| {
-            let mut own = workloads.iter().filter(|one| *group == clients_name(one));
-            if own.any(|one| one.reaches(workloads, switches_over)) {
+        let required_availability = |group: &Value| {
+            let mut group_workloads = workloads.iter().filter(|one| *group == clients_name(one));
+            if group_workloads.any(|one| one.reaches(workloads, switches_over)) {
                 self.objectives.availability.min(SWITCHOVER_SHARE)
             } else {
                 self.objectives.availability
@@ -196,7 +201,7 @@ impl ScenarioParts<'_> {
         };
         let for_clients = |group: &Value| match failure.course {
             FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
-                json!({"measure": "availability", "of": group, "atLeast": share(group).to_string()})
+                json!({"measure": "availability", "of": group, "atLeast": required_availability(group).to_string()})
             }
             _ => {
                 json!({"measure": "recovery", "of": group, "in": "failure", "atMost": duration_text(demand.within)})
@@ -210,7 +215,8 @@ impl ScenarioParts<'_> {
         let measures = [
             ("leaderless", true),
             ("workload-down", !workloads.is_empty()),
-            // Other failures wait until everything works.
+            // Only for phases of fixed length. Most other failures wait until everything works, which includes the
+            // network between workers.
             (
                 "workers-apart",
                 !workloads.is_empty()

@@ -40,12 +40,14 @@ fn replaces_machines(scenario: &Scenario) -> bool {
     changes.any(|it| !it.replace.is_empty() || it.leave.is_some())
 }
 
+/// Whether more seeds may change the result.
 fn is_undecided(scenario: &Scenario, runs: &[RunOutcome]) -> bool {
     let mut outcomes = BTreeMap::<&str, Vec<&ExpectationOutcome>>::new();
     for outcome in runs.iter().flat_map(|run| &run.expectations) {
         outcomes.entry(&outcome.name).or_default().push(outcome);
     }
-    // A missed optional expectation already shows that the failure is not survived, and baseline files omit those.
+    // Once an optional expectation is missed, only required expectations matter: the failure is already known not to be
+    // survived, and baseline files omit optional expectations.
     let is_excused = outcomes.values().flatten().any(|it| it.is_excused());
     let matters = |outcome: &ExpectationOutcome| {
         !is_excused
@@ -79,13 +81,15 @@ fn problems(run: &RunOutcome) -> Vec<&String> {
 /// by twice the spread of these runs, or by 50%.
 fn is_near_bound(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool {
     let first = outcomes[0];
-    let loss = |value: u64| match first.unit {
+    let badness = |value: u64| match first.unit {
         MeasureUnit::Share => WHOLE.saturating_sub(value),
         MeasureUnit::Ms | MeasureUnit::Count | MeasureUnit::None => value,
     };
-    let losses = || outcomes.iter().filter_map(|it| it.value).map(loss);
-    let allowed = allowance(first, scenario).map(loss);
-    let (Some(best), Some(worst), Some(allowed)) = (losses().min(), losses().max(), allowed) else {
+    let badness_values = || outcomes.iter().filter_map(|it| it.value).map(badness);
+    let allowed = allowance(first, scenario).map(badness);
+    let (Some(best), Some(worst), Some(allowed)) =
+        (badness_values().min(), badness_values().max(), allowed)
+    else {
         return false;
     };
     // The 50% margin does not apply to the length of a phase, which is mostly a fixed observation time.
@@ -96,9 +100,9 @@ fn is_near_bound(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool 
 
 /// Whether a workload that no run has seen down may be down with another placement of its pods.
 fn has_unseen_risk(runs: &[RunOutcome]) -> bool {
-    let seen = || runs.iter().flat_map(|run| &run.diagnosis.affected);
+    let affected = || runs.iter().flat_map(|run| &run.diagnosis.affected);
     let mut risks = runs.iter().flat_map(|run| &run.diagnosis.at_risk);
-    risks.any(|name| seen().all(|it| it.name != *name))
+    risks.any(|name| affected().all(|it| it.name != *name))
 }
 
 #[cfg(test)]

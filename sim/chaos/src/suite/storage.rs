@@ -13,14 +13,14 @@ use serde_json::{Value, json};
 const LONGEST_MOVE: Span = Span::from_secs(6 * 3_600);
 
 /// Copying between distant regions takes this many times as long as the disks' speed would allow.
-const SLOWDOWN: u64 = 4;
+const COPY_SLOWDOWN: u64 = 4;
 
 /// The time limit for removing one machine, excluding the time to copy its data.
 const REMOVAL_LIMIT: Span = Span::from_secs(900);
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
     let cluster = &topology.manifest.spec;
-    // Existing hosts cannot be destroyed, stopped or replaced.
+    // Use only pools whose machines Quorate creates, because existing hosts cannot be destroyed, stopped or replaced.
     let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
     let created = || cluster.node_pools.iter().filter(is_created);
     let has_data = cluster.workloads.iter().any(Workload::is_stateful);
@@ -33,10 +33,10 @@ pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
     let spot: Vec<&NodePool> = created().filter(is_reclaimed).collect();
     // With fewer than three control plane nodes, losing one loses the quorum.
     let has_spare_member = topology.with_role(Role::ControlPlane).count() >= 3;
-    let losable = pools
+    let expendable_pools = pools
         .iter()
         .filter(|it| has_spare_member || it.roles == [Role::Worker]);
-    let mut failures: Vec<Failure> = losable.map(|pool| lost_disk(pool)).collect();
+    let mut failures: Vec<Failure> = expendable_pools.map(|pool| lost_disk(pool)).collect();
     failures.extend(all_at_once(
         "workers-stopped",
         "all on-demand worker VMs stopped",
@@ -131,7 +131,7 @@ pub(super) fn why_data_is_not_moved(cluster: &Cluster) -> Option<String> {
 pub(super) fn catch_up_time(cluster: &Cluster) -> Span {
     let workloads = cluster.workloads.iter();
     let replicated = workloads.filter(|it| !cluster.has_local_volumes(it));
-    let seconds = copy_time(cluster, replicated).as_secs() * SLOWDOWN / COMPARE_SPEEDUP;
+    let seconds = copy_time(cluster, replicated).as_secs() * COPY_SLOWDOWN / COMPARE_SPEEDUP;
     Span::from_secs(seconds - seconds % 600).min(LONGEST_MOVE)
 }
 
@@ -143,5 +143,5 @@ pub(super) fn removal_time_limit(cluster: &Cluster, has_pods: bool, machines: u6
     } else {
         Span::ZERO
     };
-    Some(duration.times(SLOWDOWN) + REMOVAL_LIMIT.times(machines + 1))
+    Some(duration.times(COPY_SLOWDOWN) + REMOVAL_LIMIT.times(machines + 1))
 }

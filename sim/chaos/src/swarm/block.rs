@@ -38,10 +38,10 @@ impl SwarmBlock {
     #[must_use]
     pub fn new(number: u64, earlier: &SwarmCorpus) -> Self {
         let seeds = earlier.seeds();
-        let drawn = Seed(number)
+        let parent_index = Seed(number)
             .stream("block", "swarm-parent")
             .below(seeds.len() as u64);
-        let parent = seeds.get(drawn as usize).filter(|_| number % 2 == 1);
+        let parent = seeds.get(parent_index as usize).filter(|_| number % 2 == 1);
         Self {
             number,
             parent: parent.cloned(),
@@ -77,19 +77,19 @@ impl SwarmBlock {
     pub fn next_run(&mut self) -> (u64, SwarmSeed) {
         let run = self.number * RUNS_PER_BLOCK + self.runs_started + 1;
         let mut rng = Seed(run).stream("block", "swarm-varied");
-        let own_seeds = &self.corpus.seeds()[self.earlier_seeds..];
-        let base = match (&self.parent, own_seeds.len() as u64) {
+        let block_seeds = &self.corpus.seeds()[self.earlier_seeds..];
+        let seed_to_vary = match (&self.parent, block_seeds.len() as u64) {
             (None, 0) => None,
             (None, _) if self.runs_started < FRESH_RUNS => None,
-            (None, count) => Some(&own_seeds[rng.below(count) as usize]),
-            // The extra index selects the parent itself.
+            (None, count) => Some(&block_seeds[rng.below(count) as usize]),
+            // The index after the last seed selects the parent itself.
             (Some(parent), count) => Some(
-                own_seeds
+                block_seeds
                     .get(rng.below(count + 1) as usize)
                     .unwrap_or(parent),
             ),
         };
-        let seed = match base {
+        let seed = match seed_to_vary {
             Some(seed) => seed.varied_by(run),
             None => SwarmSeed {
                 world: self.world(),
@@ -101,7 +101,7 @@ impl SwarmBlock {
         (run, seed)
     }
 
-    /// Records the states that a run reached, so that later runs can vary it.
+    /// Records the states that a run reached, so that later runs can be variations of that run.
     pub fn learn(&mut self, seed: &SwarmSeed, reached: &BTreeSet<Sometimes>) {
         self.corpus.add(seed, reached);
     }

@@ -39,8 +39,11 @@ pub(super) fn can_place_replicas(manifest: &Manifest) -> bool {
             .filter(|node| is_match(&cluster.node_pools[node.pool]));
         nodes.collect::<Vec<_>>()
     };
-    let storing = nodes_where(&|pool| cluster.stores_volumes(pool));
-    let domains: BTreeSet<_> = storing.iter().map(|it| it.domain(storage.spread)).collect();
+    let storage_nodes = nodes_where(&|pool| cluster.stores_volumes(pool));
+    let domains: BTreeSet<_> = storage_nodes
+        .iter()
+        .map(|it| it.domain(storage.spread))
+        .collect();
     let monitors = match storage.engine {
         StorageEngine::Longhorn => 0,
         StorageEngine::RookCeph => CEPH_MONITORS as usize,
@@ -56,7 +59,8 @@ pub(super) fn fewest_workers(manifest: &Manifest) -> u64 {
     pools.map(|pool| pool.node_range().0).sum()
 }
 
-/// Whether there is a worker for each replica of a database on local volumes. A node with two cannot be drained.
+/// Whether there is a worker for each replica of a database on local volumes. A node with two replicas cannot be
+/// drained.
 pub(super) fn keeps_replicas_apart(manifest: &Manifest) -> bool {
     let cluster = &manifest.spec;
     let workers = fewest_workers(manifest);

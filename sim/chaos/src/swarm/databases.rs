@@ -30,11 +30,12 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     let workers = fewest_workers(manifest);
     if !spec.workloads.iter().any(can_move_replicas) {
         let lag = ["0s", "2s"][rng.below(2) as usize];
-        // A spread constraint would let two replicas share a node during a fault, and only a person can separate them.
+        // Use anti-affinity: a topology spread constraint would let two replicas share a node during a fault, and only
+        // a person can separate them.
         let labels = json!({"app": "search-database"});
-        let apart =
+        let affinity_term =
             json!({"topologyKey": "kubernetes.io/hostname", "selector": {"matchLabels": labels}});
-        let pod = json!({"namespace": "default", "labels": labels, "podAntiAffinity": {"required": [apart]}});
+        let pod = json!({"namespace": "default", "labels": labels, "podAntiAffinity": {"required": [affinity_term]}});
         let database = json!({
             "name": "search-database",
             "replicas": workers.min(2 + rng.below(4).min(1)),

@@ -96,7 +96,9 @@ const CONDITIONS: [&str; 4] = [
 pub(super) struct FaultDraws<'a> {
     pub(super) world: &'a SwarmWorld,
     pub(super) rng: SeededRng,
+    /// The random subset of fault kinds that this run uses.
     kinds: Vec<FaultKind>,
+    /// Faults start within this time.
     start_window: Span,
 }
 
@@ -129,8 +131,8 @@ impl<'a> FaultDraws<'a> {
     }
 
     pub(super) fn fault(&mut self) -> Option<Fault> {
-        let drawn = self.below(self.kinds.len());
-        let mut fault = self.kinds[drawn](self)?;
+        let kind_index = self.below(self.kinds.len());
+        let mut fault = self.kinds[kind_index](self)?;
         fault["optional"] = json!(true);
         let verb = fault["do"].as_str().unwrap_or_default();
         // Some faults last until the end of their phase, and so outlast the deadline of a step.
@@ -253,8 +255,8 @@ fn process(draws: &mut FaultDraws<'_>) -> Option<Value> {
 }
 
 fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
-    let among_members = draws.rng.chance(0.6);
-    let mut fault = if among_members {
+    let among_etcd_members = draws.rng.chance(0.6);
+    let mut fault = if among_etcd_members {
         let member = draws.target(Some(Role::ControlPlane))?;
         let both_ways = draws.rng.chance(0.5);
         json!({"between": [member, {"role": "control-plane"}], "symmetric": both_ways})
@@ -295,12 +297,13 @@ fn orchestrator(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(if draws.world.is_built {
         json!({"do": "orchestrator.crash"})
     } else {
-        // While a cluster is built from nothing, something is changing all the time.
+        // Crash repeatedly: while a cluster is built from nothing, a change is in progress all the time.
         json!({"do": "orchestrator.crash", "every": "90s", "poisson": true})
     })
 }
 
-/// Draws the loss of a machine with its disk. Control plane nodes are excluded, to protect the quorum: see `rest`.
+/// Draws the loss of a machine with its disk. Control plane nodes are excluded, to protect the quorum. Only the modules
+/// `rest` and `moments` destroy them.
 fn lost_machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let role = draws.pick(&[Role::Worker, Role::Worker, Role::LoadBalancer])?;
     let nodes = draws.world.topology.with_role(role);

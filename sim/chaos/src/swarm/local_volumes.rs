@@ -5,6 +5,7 @@ use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, Workload};
 use serde_json::json;
 
+/// The workloads that are added, each with its number of replicas.
 const WORKLOADS: [(&str, u32); 2] = [("search-members", 3), ("search-single", 1)];
 
 /// Whether [`with_local_volumes`] added this workload, whose volumes are then known to be movable.

@@ -4,7 +4,7 @@ use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, Role, Standbys};
 
 /// Returns the manifest with standbys on its control plane nodes and without `protect`, so that only the notice period
-/// stands between a wrong manifest and a deletion.
+/// can prevent a deletion that a wrong manifest requests.
 pub(super) fn with_standbys(manifest: &Manifest) -> Manifest {
     let mut next = manifest.clone();
     let spec = &mut next.spec;

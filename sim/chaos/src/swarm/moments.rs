@@ -14,10 +14,11 @@ use serde_json::{Value, json};
 /// The faults of a moment start within this time.
 const MOMENT_LENGTH: Span = Span::from_secs(2);
 
-/// The range of the time until a failing control plane node is destroyed: NotReady, but before the repair timeout.
+/// The shortest and longest time from a hung kubelet until its control plane node is destroyed. By then the node is
+/// NotReady, but the repair timeout has not expired.
 const TIME_TO_LOSS: (Span, Span) = (Span::from_secs(60), Span::from_secs(100));
 
-/// Draws the faults of a run, whose moment lies in the first `window`.
+/// Draws the faults of a run, whose moment lies within `window` after the start of the operation.
 pub(super) fn faults(
     world: &SwarmWorld,
     routine: &Routine,
@@ -51,8 +52,9 @@ pub(super) fn faults(
     routine.faults.iter().map(optional).chain(faults).collect()
 }
 
-/// A control plane node is lost permanently, at once or after its kubelet has hung. The delayed loss needs a stable
-/// membership: a member that the manifest drops is removed as soon as it is unreachable, but could be needed later.
+/// Draws faults that destroy a control plane node, at once or after its kubelet has hung. The delayed loss is drawn
+/// only if the operation keeps the etcd members: a member that the manifest drops is removed as soon as it is
+/// unreachable, but could be needed later.
 fn lost_member(routine: &Routine, rng: &mut SeededRng) -> Vec<Value> {
     let target = |pick: &str| json!({"role": "control-plane", "pick": pick});
     if routine.changes_members || rng.chance(0.4) {

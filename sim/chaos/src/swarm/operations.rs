@@ -38,23 +38,23 @@ fn with_new_pool(
     let pools = next.spec.node_pools.iter_mut();
     let pools = pools.filter(|pool| pool.hosts.is_empty() && pool.roles.contains(&role));
     let pool = pick(pools.collect(), rng)?;
-    let new = format!("{}-2", pool.name);
-    let old = std::mem::replace(&mut pool.name, new.clone());
+    let new_name = format!("{}-2", pool.name);
+    let old_name = std::mem::replace(&mut pool.name, new_name.clone());
     pool.image.get_or_insert_default().push_str("-newer");
     let standbys = next.spec.standbys.iter_mut().flat_map(|it| &mut it.pools);
-    for name in standbys.filter(|name| **name == old) {
-        name.clone_from(&new);
+    for name in standbys.filter(|name| **name == old_name) {
+        name.clone_from(&new_name);
     }
     for balancer in &mut next.spec.load_balancers {
         let listeners = balancer.listeners.iter_mut();
         let targets = listeners.flat_map(|role| &mut role.target_pools);
         for name in targets.chain(&mut balancer.pools) {
-            if *name == old {
-                name.clone_from(&new);
+            if *name == old_name {
+                name.clone_from(&new_name);
             }
         }
     }
-    Some((format!("{new} in the place of {old}"), next))
+    Some((format!("{new_name} in the place of {old_name}"), next))
 }
 
 /// Draws one operation for the start of a run. Returns `None` if the cluster allows no operation.

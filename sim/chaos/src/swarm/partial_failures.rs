@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 /// The length of the first phase: long enough for a flapping link to make traffic switch paths too often.
 pub(super) const DURATION: Span = Span::from_secs(480);
 
-/// Faults start after this many seconds, when cluster startup can no longer explain an avoidance.
+/// Faults start after this many seconds, so that any avoidance is caused by a fault and not by the start of the
+/// cluster.
 const FIRST_FAULT_S: u64 = 30;
 
 /// Draws the faults of one run. There are none if the cluster has only one provider.
@@ -30,12 +31,12 @@ pub(super) fn faults(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     };
     let degraded = merged(&symptom(rng), json!({"where": first}));
     let faults = match rng.below(7) {
-        0 => vec![merged(&degraded, period(rng))],
+        0 => vec![merged(&degraded, start_and_duration(rng))],
         1 => vec![
             degraded,
             merged(
                 &merged(&symptom(rng), json!({"where": second})),
-                period(rng),
+                start_and_duration(rng),
             ),
         ],
         2 => vec![merged(&degraded, flapping(rng))],
@@ -43,20 +44,24 @@ pub(super) fn faults(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
             &merged(&symptom(rng), json!({"between": [first, second]})),
             flapping(rng),
         )],
-        4 => between_all(&providers, &merged(&loss(rng), period(rng))),
+        4 => between_all(&providers, &merged(&loss(rng), start_and_duration(rng))),
         5 => vec![merged(
-            &period(rng),
+            &start_and_duration(rng),
             json!({"do": "cpu.slow", "where": first, "factor": 10 << rng.below(10)}),
         )],
         _ => {
             let node =
                 json!({"do": "node.no-forwarding", "where": {"role": "worker", "pick": "one"}});
-            vec![merged(&node, period(rng)), merged(&degraded, period(rng))]
+            vec![
+                merged(&node, start_and_duration(rng)),
+                merged(&degraded, start_and_duration(rng)),
+            ]
         }
     };
     faults.iter().map(optional).collect()
 }
 
+/// Returns `fields` with the fields of `fault` added.
 fn merged(fault: &Value, mut fields: Value) -> Value {
     for (name, value) in fault.as_object().into_iter().flatten() {
         fields[name] = value.clone();
@@ -79,6 +84,7 @@ fn loss(rng: &mut SeededRng) -> Value {
     json!({"do": "net.loss", "share": share})
 }
 
+/// Draws the way in which a network link is degraded, without a target or times.
 fn symptom(rng: &mut SeededRng) -> Value {
     match rng.below(6) {
         0 => json!({"do": "net.partition"}),
@@ -89,13 +95,13 @@ fn symptom(rng: &mut SeededRng) -> Value {
     }
 }
 
-fn period(rng: &mut SeededRng) -> Value {
+fn start_and_duration(rng: &mut SeededRng) -> Value {
     json!({"at": seconds(FIRST_FAULT_S + rng.below(90)), "for": seconds(30 + rng.below(180))})
 }
 
 fn flapping(rng: &mut SeededRng) -> Value {
-    let (bad, good) = (3 + rng.below(30), 10 + rng.below(120));
-    json!({"at": seconds(FIRST_FAULT_S), "for": seconds(bad), "every": seconds(bad + good)})
+    let (down_secs, up_secs) = (3 + rng.below(30), 10 + rng.below(120));
+    json!({"at": seconds(FIRST_FAULT_S), "for": seconds(down_secs), "every": seconds(down_secs + up_secs)})
 }
 
 fn seconds(count: u64) -> Duration {

@@ -24,7 +24,8 @@ use serde_json::{Value, json};
 /// An unreachable machine is replaced after this time. It is shorter than the default, to keep runs short.
 const REPAIR_TIMEOUT: &str = "3m";
 
-/// The time limit for serving clients again once the *core*, all but one lost failure domain, has healed.
+/// The time limit for serving clients again once the *core* has healed. The core is the whole cluster except the
+/// failure domain that stays down.
 const RECOVERY_LIMIT: &str = "30m";
 
 /// The time limit for the cluster to converge once everything works.
@@ -93,7 +94,8 @@ impl SwarmPlan {
         }
     }
 
-    /// Uses a separate random stream, so that the other runs are not affected.
+    /// Draws a run with partial failures, or returns `None`. Uses a separate random stream, so that the other runs are
+    /// not affected.
     fn draw_partial_failure(world: &SwarmWorld, seed: u64) -> Option<Self> {
         let mut rng = Seed(seed).stream_of(world.number, "swarm-partial-failure");
         let is_drawn = world.is_built && world.manifest().spec.avoids_degraded() && rng.chance(0.5);
@@ -110,14 +112,14 @@ impl SwarmPlan {
         let duration = Span::from_secs(60 * (5 + rng.below(11)));
         let change = operation(world, &mut rng);
         let members_stay = change.as_ref().is_none_or(|change| change.apply.is_none());
-        let broken = broken_member(world, members_stay, &mut rng).filter(|_| rng.chance(0.4));
+        let member_fault = broken_member(world, members_stay, &mut rng).filter(|_| rng.chance(0.4));
         let count = 1 + rng.below(MAX_FAULTS / 2 + 1);
         let mut draws = FaultDraws::new(world, rng, OPERATION_TIME);
         let others = (0..count).filter_map(|_| draws.fault());
         Self {
             duration,
             within: OPERATION_TIME,
-            faults: broken.into_iter().chain(others).collect(),
+            faults: member_fault.into_iter().chain(others).collect(),
             changes: change.into_iter().collect(),
         }
     }
@@ -185,7 +187,8 @@ impl SwarmPlan {
     pub(super) fn vary(&mut self, world: &SwarmWorld, seed: u64) {
         let rng = Seed(seed).stream_of(world.number, "swarm-variation");
         if has_moments(world.number) {
-            // Faults at different moments could permanently destroy a majority of the etcd members.
+            // Draw the whole plan again, because faults at different moments could permanently destroy a majority of
+            // the etcd members.
             *self = Self::draw_moment(world, rng);
             return;
         }
@@ -199,13 +202,14 @@ impl SwarmPlan {
         }
     }
 
-    /// Keeps the faults from `persistent_outage`, because the recovery of the core depends on them.
+    /// Adds, removes or changes one fault. Keeps the faults from `persistent_outage`, because the recovery of the core
+    /// depends on them.
     fn vary_once(&mut self, draws: &mut FaultDraws<'_>) {
-        let mutable = self.faults.iter().enumerate();
-        let mutable = mutable.filter(|(_, fault)| fault.lasts_until.is_none());
-        let mutable: Vec<usize> = mutable.map(|(at, _)| at).collect();
-        let drawn = mutable
-            .get(draws.rng.below(mutable.len() as u64) as usize)
+        let changeable_faults = self.faults.iter().enumerate();
+        let changeable_faults = changeable_faults.filter(|(_, fault)| fault.lasts_until.is_none());
+        let changeable_faults: Vec<usize> = changeable_faults.map(|(at, _)| at).collect();
+        let drawn = changeable_faults
+            .get(draws.rng.below(changeable_faults.len() as u64) as usize)
             .copied();
         let (choice, Some(at)) = (draws.rng.below(6), drawn) else {
             return self.faults.extend(draws.fault());
@@ -240,7 +244,8 @@ impl SwarmPlan {
         if has_moments(world.number)
             || (is_changing(world.number) && world.number.is_multiple_of(2))
         {
-            // The orchestrator then sees transient states, and restarts before providers list what it has created.
+            // With these short times, the orchestrator sees transient states, and restarts before providers list what
+            // it has created.
             orchestrator["interval"] = json!("10s");
             orchestrator["restart"] = json!("1s");
         }

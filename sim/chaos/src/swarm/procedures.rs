@@ -1,5 +1,5 @@
 //! Faults that interrupt a node procedure between two of its steps, and the operations that are specific to these runs.
-//! Faults at random times would nearly always occur while a procedure is waiting.
+//! Faults at random times would rarely hit such a point, because a procedure spends nearly all its time waiting.
 
 use super::SwarmWorld;
 use super::faults::FaultDraws;

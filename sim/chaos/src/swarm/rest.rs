@@ -1,6 +1,7 @@
 //! Persistent outages: one failure domain whose loss the cluster can survive stays down while the rest has to work.
 //!
-//! A cluster that cannot survive the loss of any domain loses none, because being unavailable by design is no failure.
+//! If the cluster cannot survive the loss of any domain, it gets no persistent outage, because being unavailable by
+//! design is not a bug.
 
 use super::SwarmWorld;
 use crate::run::is_valid_with;
@@ -17,14 +18,14 @@ pub(super) const HEALED: &str = "healed";
 
 /// A persistent outage starts within this time, before the orchestrator has given up on any other machine. Otherwise
 /// the etcd members that the orchestrator removed and those lost permanently could together be a majority.
-const BROKEN_WITHIN: Span = Span::from_secs(120);
+const OUTAGE_START_WINDOW: Span = Span::from_secs(120);
 
 /// Returns the largest kind of failure domain, up to the objectives' `survive`, whose loss the cluster survives.
 pub(super) fn survived_domain(manifest: &Manifest) -> Option<Domain> {
     let required = manifest.spec.resilience.survive.unwrap_or(Domain::Node);
     let domains = [Domain::Provider, Domain::Region, Domain::Zone, Domain::Node];
-    let mut smaller = domains.into_iter().filter(|domain| *domain <= required);
-    smaller.find(|domain| {
+    let mut candidates = domains.into_iter().filter(|domain| *domain <= required);
+    candidates.find(|domain| {
         let survive = Resilience {
             survive: Some(*domain),
             ..Resilience::default()
@@ -36,16 +37,16 @@ pub(super) fn survived_domain(manifest: &Manifest) -> Option<Domain> {
 /// Draws an outage of one failure domain that lasts until the `HEALED` phase.
 pub(super) fn persistent_outage(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     let nodes = &world.topology.nodes;
-    let drawn = nodes.get(rng.below(nodes.len() as u64) as usize);
-    let Some((node, domain)) = drawn.zip(world.survived_domain) else {
+    let random_node = nodes.get(rng.below(nodes.len() as u64) as usize);
+    let Some((node, domain)) = random_node.zip(world.survived_domain) else {
         return Vec::new();
     };
     let mut kinds = [domain, Domain::Node].into_iter();
-    let Some(lost) = kinds.find(|size| survives_loss(world, node, *size)) else {
+    let Some(lost_kind) = kinds.find(|kind| survives_loss(world, node, *kind)) else {
         return Vec::new();
     };
-    let at = Duration(Span::from_secs(rng.below(BROKEN_WITHIN.as_secs())));
-    let target = match lost {
+    let at = Duration(Span::from_secs(rng.below(OUTAGE_START_WINDOW.as_secs())));
+    let target = match lost_kind {
         Domain::Provider => json!({"provider": node.provider}),
         Domain::Region => json!({"provider": node.provider, "region": node.region}),
         Domain::Zone => {
@@ -54,7 +55,7 @@ pub(super) fn persistent_outage(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<
         Domain::Node => json!({"name": world.label(node)}),
     };
     let mut verbs = vec!["node.kill", "node.pause", "net.partition"];
-    match lost {
+    match lost_kind {
         Domain::Node if node.existing.is_none() => verbs.push("node.destroy"),
         Domain::Node => {}
         Domain::Provider | Domain::Region | Domain::Zone => verbs.push("provider.outage"),
@@ -66,8 +67,9 @@ pub(super) fn persistent_outage(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<
     vec![serde_json::from_value(fault).expect("a valid fault")]
 }
 
-/// If the faults destroy machines, keeps the provider's API working during a persistent zone or region outage. Without
-/// a complete list of its machines, none is replaced at that provider, so service could never recover.
+/// If the faults destroy machines, keeps the provider's API working during a persistent zone or region outage. The
+/// orchestrator replaces no machine at a provider whose machines it cannot list completely, so service could otherwise
+/// never recover.
 pub(super) fn with_api_for_replacements(faults: Vec<&Fault>) -> Vec<Fault> {
     let destroys = faults.iter().any(|it| it.verb == FaultVerb::NodeDestroy);
     let mut faults: Vec<Fault> = faults.into_iter().cloned().collect();
@@ -81,7 +83,8 @@ pub(super) fn with_api_for_replacements(faults: Vec<&Fault>) -> Vec<Fault> {
 }
 
 /// Draws a fault for an operation: a control plane node is lost permanently, or the etcd leader receives nothing from
-/// its peers until `HEALED`. The latter requires `members_stay`, because a member removed meanwhile could be needed.
+/// its peers until `HEALED`. The latter is drawn only if the operation keeps the etcd members (`members_stay`), because
+/// a member that it removes could be needed for the quorum.
 pub(super) fn broken_member(
     world: &SwarmWorld,
     members_stay: bool,
@@ -100,7 +103,7 @@ pub(super) fn broken_member(
         _ => json!({"do": "node.destroy", "where": target("one")}),
     };
     fault["at"] = json!(Duration(Span::from_secs(
-        rng.below(BROKEN_WITHIN.as_secs())
+        rng.below(OUTAGE_START_WINDOW.as_secs())
     )));
     fault["lastsUntil"] = json!(HEALED);
     fault["optional"] = json!(true);
@@ -115,9 +118,9 @@ pub(super) fn can_lose_a_member(world: &SwarmWorld) -> bool {
 }
 
 /// Whether a quorum, half of each load balancer's nodes and a worker remain without the failure domain of `node`.
-fn survives_loss(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
-    let lost = node.domain(size);
-    let is_lost = |node: &Node| node.domain(size) == lost;
+fn survives_loss(world: &SwarmWorld, node: &Node, kind: Domain) -> bool {
+    let lost = node.domain(kind);
+    let is_lost = |node: &Node| node.domain(kind) == lost;
     let topology = &world.topology;
     let (members, members_lost) = count(topology.with_role(Role::ControlPlane), is_lost);
     let (workers, workers_lost) = count(topology.with_role(Role::Worker), is_lost);

@@ -17,14 +17,14 @@ pub(super) const OPEN_WINDOW: &str = "a maintenance window that is open";
 const CLOSED_WINDOW: &str = "a maintenance window that is closed";
 const NEW_CAS: &str = "new certificate authorities";
 const LAST_HOST_REMOVED: &str = "a list without its last host";
-/// This would renumber the remaining hosts, so the orchestrator must refuse it.
+/// Removing the first host would renumber the remaining hosts, so the orchestrator must refuse it.
 pub(super) const FIRST_HOST_REMOVED: &str = "a list without its first host";
 
-/// This change cannot be rolled back in one step.
+/// Enabling the encryption of Secrets cannot be rolled back in one step.
 pub(super) const ENCRYPTION: &str = "encrypted Secrets";
 
-/// The `caIssuedAfter` date: from this time on, CAs that were issued ten minutes earlier are replaced. A cluster is
-/// initialised in its first five minutes.
+/// The `caIssuedAfter` date, 15 minutes after the start. From then on, CAs that were issued at least ten minutes
+/// earlier are replaced. That includes the cluster's CAs, which are issued in its first five minutes.
 const CAS_DUE: Date = Date(15 * 60);
 
 /// The longest time from the start of a run until the CAs are due for replacement.

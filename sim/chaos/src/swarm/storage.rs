@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 /// Faults start within this time after an operation on workers starts.
 pub(super) const MOVE_WINDOW: Span = Span::from_secs(600);
 
-/// Drops the faults that destroy workers during a persistent outage, if clients need data. A cluster is designed for
-/// only one of these losses: after both, the remaining volume replicas may not be a majority.
+/// Drops the faults that destroy workers during a persistent outage, if clients need data. A cluster is designed to
+/// survive either the outage or the loss of a worker: after both, the remaining volume replicas may not be a majority.
 pub(super) fn without_second_loss<'a>(world: &SwarmWorld, faults: &'a [Fault]) -> Vec<&'a Fault> {
     let workloads = &world.manifest().spec.workloads;
     let mut with_users = workloads

@@ -30,7 +30,8 @@ const FOR_OPERATIONS: [Variation; 4] = [
 /// How many minor Kubernetes releases a cluster may be behind. These releases cover etcd 3.5 and 3.6.
 const RELEASES_BEHIND: u64 = 4;
 
-/// Returns the manifest of a world. One in three is the user's manifest, apart from the size of its volumes.
+/// Returns the manifest of a world. Of the worlds without operations, one in three gets no variation: it has the user's
+/// manifest, apart from the size of its volumes.
 pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut rng = Seed(world).stream("manifest", "swarm-topology");
     let mut varied = with_small_volumes(manifest);
@@ -79,12 +80,12 @@ pub(super) fn other_quorum(manifest: &mut Manifest, rng: &mut SeededRng) {
     let members: u64 = pools.map(|pool| pool.node_range().0).sum();
     let mut counts = pool_counts(manifest, Role::ControlPlane);
     shuffle(&mut counts, rng);
-    let spare: u32 = counts.iter().map(|count| count.saturating_sub(1)).sum();
+    let removable_members: u32 = counts.iter().map(|count| count.saturating_sub(1)).sum();
     for at in 0..2 {
         if members < 5 && !counts.is_empty() {
             let at = at % counts.len();
             *counts[at] += 1;
-        } else if spare >= 2
+        } else if removable_members >= 2
             && let Some(count) = counts.iter_mut().find(|count| ***count > 1)
         {
             **count -= 1;
@@ -114,7 +115,7 @@ fn earlier_release(manifest: &mut Manifest, rng: &mut SeededRng) {
     }
 }
 
-/// The newest etcd has different rules for new members.
+/// Selects the newest etcd release, which has different rules for adding members.
 fn newest_etcd(manifest: &mut Manifest, _: &mut SeededRng) {
     if let Some(kubernetes) = &mut manifest.spec.kubernetes {
         kubernetes.etcd.version = Some(EtcdVersion::NEWEST.to_string());

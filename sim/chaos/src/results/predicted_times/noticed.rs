@@ -1,7 +1,7 @@
 //! Predictions for a fault that often has no effect on clients.
 //!
 //! If about half of the values are zero, chance decides whether their median is zero or a whole outage. So two other
-//! figures are compared: how often clients notice the fault, and its mean cost when they do.
+//! figures are compared: how often clients notice the fault, and the mean duration of its effect when they do.
 
 use super::{MIN_SAMPLES, PredictionAgreement};
 use serde::Serialize;
@@ -21,21 +21,24 @@ pub struct NoticedRatios {
 impl NoticedRatios {
     /// Returns `None` unless 25% to 75% of the predicted values are zero, and at least one measured value is not zero.
     pub(super) fn of(predicted: &[u64], measured: &[u64]) -> Option<Self> {
-        let noticed = |values: &[u64]| {
+        let count_share_and_mean = |values: &[u64]| {
             let n = values.iter().filter(|it| **it > 0).count();
             let sum: u64 = values.iter().sum();
             (n > 0).then(|| (n, n as f64 / values.len() as f64, sum as f64 / n as f64))
         };
-        let ((_, share, mean), (n, seen_share, seen_mean)) =
-            (noticed(predicted)?, noticed(measured)?);
+        let ((_, share, mean), (n, measured_share, measured_mean)) = (
+            count_share_and_mean(predicted)?,
+            count_share_and_mean(measured)?,
+        );
         (0.25..=0.75).contains(&share).then(|| Self {
             n,
-            share: seen_share / share,
-            mean: seen_mean / mean,
+            share: measured_share / share,
+            mean: measured_mean / mean,
         })
     }
 
-    /// Shares and downtimes are close within a factor of two, and other times within a fifth.
+    /// A prediction counts as close if shares and downtimes differ by at most a factor of two, and other durations by
+    /// at most a fifth.
     pub(super) fn verdict(self, is_downtime: bool) -> PredictionAgreement {
         let is_within = |ratio: f64, factor: f64| (1.0 / factor..=factor).contains(&ratio);
         let factor = if is_downtime { 2.0 } else { 1.2 };

@@ -38,8 +38,8 @@ fn survived(campaign: &ChaosCampaign) -> Vec<String> {
         count => format!(", {count} of them only with `quorate run`"),
     };
     let line = format!("✓ Survived: {} of {failures}{condition}.", suites.len());
-    let hit = impact.hardest_hit.as_ref();
-    let time = hit
+    let most_affected = impact.hardest_hit.as_ref();
+    let time = most_affected
         .and_then(|it| recovery_text(slowest, it.recovery?.p99, &it.population, slowest.heading()));
     let time = time.map(|text| format!("In these, client requests {text}"));
     [line].into_iter().chain(time).collect()

@@ -1,4 +1,4 @@
-//! Shortens lists until they fit one screen. Does not know what they list.
+//! Shortens lists until they fit one screen. This module does not depend on the content of the lists.
 
 use quorate_manifest::text::plain;
 use quorate_pages::terminal::{SCREEN, SCREEN_LINES, Width, fits_screen, wrapped};
@@ -24,6 +24,7 @@ pub(super) struct SummaryList {
     heading: &'static str,
     bullet: char,
     entries: Vec<ListEntry>,
+    /// How many of the first entries are shown.
     visible: usize,
 }
 
@@ -64,10 +65,11 @@ impl SummaryList {
 
 /// The complete content of a summary.
 pub(super) struct SummaryScreen {
-    /// Never wrapped, so that scripts can read it.
+    /// The first line. It is never wrapped, so that scripts can read it.
     pub(super) headline: String,
     /// The most important list comes first.
     pub(super) lists: Vec<SummaryList>,
+    /// The paragraphs after the lists.
     pub(super) closing: Vec<String>,
 }
 
@@ -75,9 +77,9 @@ impl SummaryScreen {
     /// Shortens the last lists first. Each list keeps one entry as long as possible, and the first list always does.
     pub(super) fn fitted(mut self) -> Self {
         self.lists.retain(|list| !list.entries.is_empty());
-        for (first, minimum) in [(0, 1), (1, 0)] {
-            for at in (first..self.lists.len()).rev() {
-                while self.lists[at].visible > minimum && !fits_screen(&self.text(SCREEN)) {
+        for (first_list, min_entries) in [(0, 1), (1, 0)] {
+            for at in (first_list..self.lists.len()).rev() {
+                while self.lists[at].visible > min_entries && !fits_screen(&self.text(SCREEN)) {
                     self.lists[at].visible -= 1;
                 }
             }

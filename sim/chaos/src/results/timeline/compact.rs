@@ -28,7 +28,7 @@ struct TimelineLine<'a> {
     first: &'a TimelineNote,
     count: usize,
     last_at: Time,
-    /// The line only counts notes that are not shown.
+    /// Whether the line only counts notes that are not shown.
     is_remainder: bool,
 }
 
@@ -146,38 +146,39 @@ fn single(note: &TimelineNote) -> TimelineLine<'_> {
 /// The part of a text that must be equal for notes to be merged.
 fn merge_key(text: &str, similarity: Similarity) -> String {
     let words = text.split(' ');
-    let shaped: Vec<String> = words
+    let masked_words: Vec<String> = words
         .map(|word| match similarity {
             Similarity::None | Similarity::Equal => word.to_owned(),
             Similarity::Names if word.contains('/') => "@".to_owned(),
             Similarity::Numbers | Similarity::Names => without_numbers(word),
         })
         .collect();
-    shaped.join(" ")
+    masked_words.join(" ")
 }
 
 fn without_numbers(word: &str) -> String {
-    let mut shaped: String = word
+    let mut masked: String = word
         .chars()
         .map(|c| if c.is_ascii_digit() { '#' } else { c })
         .collect();
-    while shaped.contains("##") {
-        shaped = shaped.replace("##", "#");
+    while masked.contains("##") {
+        masked = masked.replace("##", "#");
     }
-    shaped
+    masked
 }
 
 /// Keeps the first `per_track` lines of each track in each phase, and replaces the others with one line.
 fn shorten<'a>(lines: &[TimelineLine<'a>], per_track: usize) -> Vec<TimelineLine<'a>> {
     let mut short: Vec<TimelineLine<'a>> = Vec::new();
-    let mut seen: BTreeMap<TimelineTrack, (usize, Option<usize>)> = BTreeMap::new();
+    // For each track: the number of lines shown, and the index of the line that counts the remaining notes.
+    let mut by_track: BTreeMap<TimelineTrack, (usize, Option<usize>)> = BTreeMap::new();
     for line in lines {
         if line.first.track == TimelineTrack::Phase {
-            seen.clear();
+            by_track.clear();
             short.push(line.clone());
             continue;
         }
-        let (shown, remainder) = seen.entry(line.first.track).or_default();
+        let (shown, remainder) = by_track.entry(line.first.track).or_default();
         match remainder {
             _ if *shown < per_track => {
                 *shown += 1;

@@ -17,7 +17,7 @@ impl FinishedRun<'_> {
             .expectations
             .iter()
             .filter(|it| !it.verdict.is_acceptable());
-        let mut worst = BTreeMap::new();
+        let mut by_workload = BTreeMap::new();
         for at in missed.filter_map(|it| expectation_of(it, self.scenario)) {
             let expected = &self.scenario.expect[at];
             let (from, to) = interval(self.evidence, expected);
@@ -25,16 +25,18 @@ impl FinishedRun<'_> {
             for outage in
                 outages.filter(|it| self.outage_misses(expected, it.workload, it.length().as_ms()))
             {
-                let affected = worst.entry(outage.workload).or_insert(AffectedWorkload {
-                    name: outage.workload.to_owned(),
-                    down_ms: 0,
-                    recovers: true,
-                });
+                let affected = by_workload
+                    .entry(outage.workload)
+                    .or_insert(AffectedWorkload {
+                        name: outage.workload.to_owned(),
+                        down_ms: 0,
+                        recovers: true,
+                    });
                 affected.down_ms = affected.down_ms.max(outage.length().as_ms());
                 affected.recovers &= outage.is_over;
             }
         }
-        worst.into_values().collect()
+        by_workload.into_values().collect()
     }
 
     fn outage_misses(&self, expected: &Expectation, workload: &str, down_ms: u64) -> bool {
@@ -56,24 +58,27 @@ impl FinishedRun<'_> {
 
     /// The budgets that blocked a drain for much of a failed run, and those that would block later drains.
     pub(in crate::run) fn blocking_budgets(&self, run: &RunOutcome) -> Vec<String> {
-        let mut blocked = BTreeSet::new();
+        let mut blocked_workloads = BTreeSet::new();
         for phase in &self.evidence.phases {
             for episode in self.long_drains(phase.from, phase.to) {
                 if let ObstacleKind::Drain(workload) = &episode.obstacle.kind {
-                    blocked.insert(workload);
+                    blocked_workloads.insert(workload);
                 }
             }
         }
-        if blocked.is_empty() || run.verdict.is_acceptable() {
+        if blocked_workloads.is_empty() || run.verdict.is_acceptable() {
             return Vec::new();
         }
         let budgets = design_budgets(&self.cluster.workloads);
         let mut names = BTreeSet::new();
         for (at, workload) in self.cluster.workloads.iter().enumerate() {
             let own_budgets = || budgets.iter().filter(|it| it.workloads.contains(&at));
-            let healthy: Vec<_> = own_budgets().map(|it| it.status(it.expected)).collect();
-            let is_refused = eviction_refusal(PodHealth::Ready, &healthy).is_some();
-            if blocked.contains(&workload.name) || (is_refused && !workload.is_daemon_set()) {
+            let statuses_when_healthy: Vec<_> =
+                own_budgets().map(|it| it.status(it.expected)).collect();
+            let is_refused = eviction_refusal(PodHealth::Ready, &statuses_when_healthy).is_some();
+            if blocked_workloads.contains(&workload.name)
+                || (is_refused && !workload.is_daemon_set())
+            {
                 names.extend(own_budgets().map(|it| it.budget.name.clone()));
             }
         }

@@ -17,16 +17,16 @@ impl FinishedRun<'_> {
         (from, to): (Time, Time),
     ) -> Option<RunCause> {
         let populations = self.scenario.clients.iter().zip(&self.evidence.clients);
-        let failed = populations
-            .filter(|(it, _)| is_selected(&it.name))
-            .map(|(clients, seen)| {
-                let all = seen.requests.failures.iter();
+        let failed = populations.filter(|(it, _)| is_selected(&it.name)).map(
+            |(clients, client_evidence)| {
+                let all = client_evidence.requests.failures.iter();
                 (
                     clients,
                     all.filter(|it| (from..=to).contains(&it.end))
                         .collect::<Vec<_>>(),
                 )
-            });
+            },
+        );
         let (clients, failed) = failed.max_by_key(|(_, failed)| failed.len())?;
         let last_failure = failed.last()?;
         let coincides = |episode: &ObstacleEpisode| {
@@ -52,12 +52,12 @@ impl FinishedRun<'_> {
                 last_failure.end.since(fault.from)
             )
         });
-        let (requests, how) = (
+        let (requests, error) = (
             count_text(failed.len(), "request"),
             last_failure.cause.name(),
         );
         Some(RunCause {
-            text: format!("{requests} of {} failed ({how}){timing}", clients.name),
+            text: format!("{requests} of {} failed ({error}){timing}", clients.name),
             path: None,
         })
     }
@@ -93,7 +93,7 @@ impl FinishedRun<'_> {
             ObstacleKind::Entry(listener) | ObstacleKind::LostAddress(listener) => {
                 *listener == clients.through
             }
-            // Without a quorum, no lost pod is detected or replaced.
+            // A lasting loss of the quorum affects all clients, because no lost pod is then detected or replaced.
             ObstacleKind::Leader => {
                 episode.obstacle.is_persistent
                     || self.uses_api(clients)

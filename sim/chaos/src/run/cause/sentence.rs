@@ -8,7 +8,8 @@ use quorate_world::obstacle::{Obstacle, ObstacleEpisode, ObstacleKind};
 use std::collections::{BTreeSet, VecDeque};
 
 impl FinishedRun<'_> {
-    /// `frontend` is the workload whose clients were affected. By default, the first dependent workload with traffic.
+    /// Describes an episode. `frontend` is the workload whose clients were affected. If it is `None`, the nearest
+    /// dependent workload with traffic is used.
     pub(super) fn sentence(
         &self,
         episode: &ObstacleEpisode,

@@ -19,8 +19,8 @@ pub(super) fn unavailable_by_design(
     evidence: &RunEvidence,
 ) -> Vec<ExpectationOutcome> {
     let phase_run = scenario.phases.iter().zip(&evidence.phases);
-    let marked = phase_run.filter(|(phase, _)| phase.unavailable_by_design);
-    marked
+    let unavailable_phases = phase_run.filter(|(phase, _)| phase.unavailable_by_design);
+    unavailable_phases
         .map(|(_, phase_run)| outcome(scenario, evidence, phase_run))
         .collect()
 }
@@ -66,8 +66,8 @@ fn longest_without_writes(
 ) -> Result<Span, &'static str> {
     let writers = writers(scenario, evidence);
     if !writers.is_empty() {
-        let nothing = "no client sent a write in this phase";
-        return longest_failure(&writers, *from, *to).ok_or(nothing);
+        let no_writes = "no client sent a write in this phase";
+        return longest_failure(&writers, *from, *to).ok_or(no_writes);
     }
     if evidence.writable.is_empty() {
         return Err(
@@ -82,13 +82,13 @@ fn longest_without_writes(
 /// The requests of the scenario's writing clients. Clients that a drill or its simulated prediction adds for a single
 /// load balancer do not count, because they bypass DNS.
 fn writers<'a>(scenario: &Scenario, evidence: &'a RunEvidence) -> Vec<&'a RequestStats> {
-    let is_own = |clients: &&ClientEvidence| {
-        let mut own = scenario.clients.iter();
-        own.any(|own| own.name == clients.name && !own.through.contains('@'))
+    let is_from_scenario = |clients: &&ClientEvidence| {
+        let mut scenario_clients = scenario.clients.iter();
+        scenario_clients.any(|it| it.name == clients.name && !it.through.contains('@'))
     };
     let writers = evidence.clients.iter().filter(|clients| clients.writes);
     writers
-        .filter(is_own)
+        .filter(is_from_scenario)
         .map(|clients| &clients.requests)
         .collect()
 }

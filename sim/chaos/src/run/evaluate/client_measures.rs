@@ -7,7 +7,8 @@ use quorate_manifest::time::{Span, Time};
 use quorate_world::traffic::RequestStats;
 use quorate_world::traffic::stats::RECOVERY_PERIOD;
 
-/// Failures within this time after an election are attributed to it, because clients were still waiting.
+/// Failures within this time after an election are attributed to the election, because clients were still waiting for
+/// the new leader.
 const ELECTION_MARGIN: Span = Span::from_secs(2);
 
 /// The first failure after a fault occurs within this time: resolvers cache a record for one TTL, and a request may
@@ -97,21 +98,23 @@ pub(super) fn outside_elections(
 ) -> Result<MeasuredValue, String> {
     let requests = requests(evidence, population, from, to)?;
     let mut gaps = evidence.leaderless(evidence.zero, to);
-    // A leadership transfer leaves no gap, but drops the writes that the old leader was proposing.
+    // A leadership transfer leaves no time without a leader, but drops the writes that the old leader was proposing.
     gaps.extend(evidence.elections.iter().map(|at| (*at, *at)));
-    let is_excused = |start: Time, end: Time| {
+    let overlaps_election = |start: Time, end: Time| {
         gaps.iter()
             .any(|(begin, stop)| start <= *stop + ELECTION_MARGIN && end >= *begin)
     };
-    let outside: Vec<Time> = requests
+    let other_failures: Vec<Time> = requests
         .failures
         .iter()
-        .filter(|f| f.start >= from && f.start < to && !is_excused(f.start, f.end))
+        .filter(|f| f.start >= from && f.start < to && !overlaps_election(f.start, f.end))
         .map(|f| f.start)
         .collect();
-    let first = outside.first().map(|at| Time(at.since(evidence.zero).0));
+    let first = other_failures
+        .first()
+        .map(|at| Time(at.since(evidence.zero).0));
     let detail = first.map_or(String::new(), |at| format!("the first began at {at}"));
-    Ok(MeasuredValue::count(outside.len() as u64, detail))
+    Ok(MeasuredValue::count(other_failures.len() as u64, detail))
 }
 
 /// For how long after `from` requests failed, and how many. Counts requests that were in flight then or started later,

@@ -52,8 +52,8 @@ pub(super) fn measure(
         }
         ScenarioMeasure::Converged => converged(evidence, from, to),
         ScenarioMeasure::LostWrites => lost_writes(evidence),
-        ScenarioMeasure::LostVolumes => named_within(&evidence.lost_volumes, from, to),
-        ScenarioMeasure::Replaced => named_within(&evidence.replaced, from, to),
+        ScenarioMeasure::LostVolumes => count_entries_within(&evidence.lost_volumes, from, to),
+        ScenarioMeasure::Replaced => count_entries_within(&evidence.replaced, from, to),
         ScenarioMeasure::Crashes => MeasuredValue::count(u64::from(evidence.crashes), ""),
         ScenarioMeasure::Diagnosed => {
             let found = evidence.findings.iter().filter(|code| **code == subject);
@@ -116,7 +116,7 @@ fn count_at_end(
 }
 
 /// The number of entries within an interval, with their names.
-fn named_within(entries: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
+fn count_entries_within(entries: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
     let within = entries.iter().filter(|(at, _)| (from..=to).contains(at));
     let names: Vec<&str> = within.map(|(_, name)| name.as_str()).collect();
     MeasuredValue::count(names.len() as u64, names.join(", "))
@@ -148,13 +148,18 @@ fn converged(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
         .filter(|fault: &&InjectedFault| within(fault.from))
         .map(|fault| fault.to);
     let changes = evidence.changes.iter().copied().filter(|at| within(*at));
-    let last = ends.chain(changes).max().unwrap_or(from);
-    match evidence.converged.iter().find(|at| **at >= last) {
-        Some(at) => MeasuredValue::ms(at.since(last), ""),
+    let last_disturbance = ends.chain(changes).max().unwrap_or(from);
+    match evidence
+        .converged
+        .iter()
+        .find(|at| **at >= last_disturbance)
+    {
+        Some(at) => MeasuredValue::ms(at.since(last_disturbance), ""),
         None => MeasuredValue::never("the orchestrator still had work to do at the end"),
     }
 }
 
+/// The longest time in which workers could not reach each other. Consecutive episodes count as one.
 fn workers_apart(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
     let (mut started, mut end, mut longest) = (from, None, Span::ZERO);
     let all = evidence.obstacles_within(from, to);
@@ -167,7 +172,7 @@ fn workers_apart(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue 
     MeasuredValue::ms(longest, "")
 }
 
-/// An empty `subject` selects every workload.
+/// The longest outage of a workload. An empty `subject` selects every workload.
 fn workload_down(evidence: &RunEvidence, subject: &str, from: Time, to: Time) -> MeasuredValue {
     let outages = evidence.workload_outages(from, to).into_iter();
     let selected = outages.filter(|it| subject.is_empty() || it.workload == subject);
@@ -189,18 +194,18 @@ fn pods_missing(
     let states = evidence.pods_missing.get(subject);
     let states = states.ok_or_else(|| format!("{subject} was never deployed"))?;
     let mut longest = Span::ZERO;
-    let mut short_since: Option<Time> = None;
+    let mut missing_since: Option<Time> = None;
     for (at, missing) in states.iter().filter(|(at, _)| *at <= to) {
-        match (*missing > 0, short_since) {
-            (true, None) => short_since = Some(*at),
+        match (*missing > 0, missing_since) {
+            (true, None) => missing_since = Some(*at),
             (false, Some(start)) => {
                 longest = longest.max(at.max(&from).since(start.max(from)));
-                short_since = None;
+                missing_since = None;
             }
             (true, Some(_)) | (false, None) => {}
         }
     }
-    if let Some(start) = short_since {
+    if let Some(start) = missing_since {
         longest = longest.max(to.since(start.max(from)));
     }
     Ok(MeasuredValue::ms(longest, ""))

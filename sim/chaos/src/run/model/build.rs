@@ -76,22 +76,23 @@ impl StartedWorld {
         }
         self.add_clients(&settings);
         // Backends, resolvers and elections settle; then the steady state is observed.
-        let settled = self.world.now() + Span::from_secs(30);
-        self.world.run(settled);
-        let ready = settled + WARM_UP;
-        self.world.run(ready);
-        self.check_steady(settled, ready);
+        let warm_up_start = self.world.now() + Span::from_secs(30);
+        self.world.run(warm_up_start);
+        let warm_up_end = warm_up_start + WARM_UP;
+        self.world.run(warm_up_end);
+        self.check_steady(warm_up_start, warm_up_end);
         self.world.take_notes();
         true
     }
 
     fn start_pods(&mut self) {
         let workloads = self.settings.manifest.spec.workloads.iter();
-        let probe_delay = workloads
+        let longest_ready_delay = workloads
             .map(Workload::ready_delay)
             .max()
             .unwrap_or_default();
-        self.world.run(self.world.now() + POD_START + probe_delay);
+        self.world
+            .run(self.world.now() + POD_START + longest_ready_delay);
     }
 
     /// Runs until pools have stopped growing and pods have started on the new nodes. Returns false on a timeout.
@@ -101,9 +102,10 @@ impl StartedWorld {
         let end = self.world.now() + limit;
         while self.world.now() < end {
             let machines = self.world.endpoint_count();
-            let since = self.world.now() + OBSERVATION_LIMIT;
+            let earliest_convergence = self.world.now() + OBSERVATION_LIMIT;
             let is_settled = |world: &SimWorld| {
-                world.monitor().converged().last() >= Some(&since) && world.nodes_ready()
+                world.monitor().converged().last() >= Some(&earliest_convergence)
+                    && world.nodes_ready()
             };
             self.world.run_until(end, is_settled);
             self.start_pods();

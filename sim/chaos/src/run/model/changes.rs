@@ -70,7 +70,8 @@ fn with_newer_image(manifest: &Manifest, names: &[String]) -> Manifest {
     next
 }
 
-/// The provider stays in the manifest, because its machines have to be deleted.
+/// Moves the provider's node pools to a copy of the provider with a new name, which stands for a second account. The
+/// old provider stays in the manifest, because its machines have to be deleted.
 fn without_machines_at(manifest: &Manifest, provider: &str) -> Manifest {
     let mut next = manifest.clone();
     let (spec, mut name) = (&mut next.spec, format!("{provider}-2"));
@@ -88,8 +89,8 @@ fn without_machines_at(manifest: &Manifest, provider: &str) -> Manifest {
     }));
     let pools = spec.node_pools.iter_mut().map(|pool| &mut pool.provider);
     let preferences = spec.workloads.iter_mut().flat_map(|it| &mut it.prefer);
-    let named = pools.chain(preferences.map(|prefer| &mut prefer.provider));
-    named
+    let provider_references = pools.chain(preferences.map(|prefer| &mut prefer.provider));
+    provider_references
         .filter(|it| *it == provider)
         .for_each(|it| it.clone_from(&name));
     next

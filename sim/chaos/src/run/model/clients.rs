@@ -5,8 +5,8 @@ use crate::scenario::Clients;
 use quorate_manifest::time::Span;
 use quorate_world::traffic::{Arrivals, HappyEyeballs, PopulationSettings, RequestKind};
 
-/// Connection attempt delay of RFC 8305, section 5.
-const HEAD_START: Span = Span::from_ms(250);
+/// The delay between two connection attempts in Happy Eyeballs (RFC 8305, section 5).
+const CONNECTION_ATTEMPT_DELAY: Span = Span::from_ms(250);
 
 pub(super) fn population(clients: &Clients, site: u16, kind: RequestKind) -> PopulationSettings {
     PopulationSettings {
@@ -21,7 +21,9 @@ pub(super) fn population(clients: &Clients, site: u16, kind: RequestKind) -> Pop
         work: clients.work.0,
         connect_timeout: clients.connect_timeout.map(|timeout| timeout.0),
         happy_eyeballs: if clients.happy_eyeballs {
-            HappyEyeballs::DualStack { delay: HEAD_START }
+            HappyEyeballs::DualStack {
+                delay: CONNECTION_ATTEMPT_DELAY,
+            }
         } else {
             HappyEyeballs::Off
         },

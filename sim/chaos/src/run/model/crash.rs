@@ -26,7 +26,7 @@ pub(super) fn is_planned_crash(scenario: &Scenario, fault: &Fault) -> bool {
 
 impl ModelRun<'_> {
     /// Schedules the crash. If the scenario names no journal entry, the seed picks the entry and whether the crash
-    /// comes before or after it is durable, so twice as many seeds as entries cover all crashes.
+    /// comes before or after it is durable, so two seeds for each entry cover all crash points.
     pub(super) fn plan_crash(&mut self) {
         let prepared = self.prepared;
         let Some(crash) = planned_crash(&prepared.scenario) else {
@@ -53,7 +53,7 @@ impl ModelRun<'_> {
             let is_crash = fault.verb == FaultVerb::OrchestratorCrash;
             if !is_crash && fault.at.0 == Span::ZERO && fault.when.is_none() {
                 let mut rng = target_rng(Seed(self.seed), &fault.draw_position(0, number), 0);
-                // A fault without targets is reported by the run itself.
+                // Ignore a fault that finds no target: the real run reports it.
                 let _ = dry_run.start_fault(fault, &mut rng);
             }
         }

@@ -9,7 +9,8 @@ use quorate_world::traffic::stats::RECOVERY_PERIOD;
 /// How often the world is checked.
 pub(super) const CHECK_INTERVAL: Span = Span::from_secs(1);
 
-/// The effects of a fault may start this long after it: a resolver caches a record for one TTL, normally a minute.
+/// Clients may first notice a fault this long after it starts: a resolver caches a record for one TTL, normally a
+/// minute.
 const EFFECT_LIMIT: Span = Span::from_secs(120);
 
 /// For this long after a fault, the orchestrator may still be finishing an observation from before the fault.

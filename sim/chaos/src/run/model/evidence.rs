@@ -59,14 +59,14 @@ impl ModelRun<'_> {
             self.safety_check(Invariant::Deletion, "Quorate deleted no machine on a guess");
         let has_operator = scenario.orchestrator.safeguards.is_some();
         checks.extend(Some(deletions).filter(|row| has_operator || row.verdict != Verdict::Pass));
-        let avoidance = self.safety_check(
+        let avoidance_check = self.safety_check(
             Invariant::Avoidance,
             "automatic avoidance stays within its limits",
         );
-        checks.extend(Some(avoidance).filter(|row| row.verdict != Verdict::Pass));
-        // Only a broken engine gets this row, so that the reports of all other runs do not change.
-        let progress = self.safety_check(Invariant::Progress, "the engine makes progress");
-        checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));
+        checks.extend(Some(avoidance_check).filter(|row| row.verdict != Verdict::Pass));
+        // This check is listed only if it fails, so that the reports of all other runs do not change.
+        let progress_check = self.safety_check(Invariant::Progress, "the engine makes progress");
+        checks.extend(Some(progress_check).filter(|row| row.verdict != Verdict::Pass));
         checks.extend(aborted);
         let mut notes = self.world.take_notes();
         notes.append(&mut self.watch.notes);

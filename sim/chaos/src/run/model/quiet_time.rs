@@ -1,6 +1,6 @@
 //! Phases whose idle ("quiet") time is skipped: whether the world is idle, and how far one skip may go.
 //!
-//! The world's own view of idleness, and the effects of a skip, are in `world::shared::calendar`.
+//! The world's own conditions for being idle, and the effects of a skip, are in `world::shared::calendar`.
 
 use super::ModelRun;
 use super::early_end::{CHECK_INTERVAL, OBSERVATION_LIMIT};
@@ -28,6 +28,7 @@ pub(super) struct QuietTime {
     change_count: usize,
     /// When `change_count` last increased.
     changed_at: Time,
+    /// When time was last skipped.
     skipped_at: Time,
     /// When the world was last idle, or was kept busy by an active fault.
     idle_at: Time,
@@ -95,7 +96,8 @@ impl ModelRun<'_> {
         self.world.skip_time(span);
         timeline.skip_time(span);
         self.quiet.skipped_at = now;
-        // A step before the next planned event only checks a condition, and such checks follow the clock.
+        // A step before the next planned event only checks a fault's condition. Such checks follow the clock, which a
+        // skip does not advance, so they keep their time.
         if until < planned {
             until
         } else {

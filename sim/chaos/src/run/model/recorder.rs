@@ -1,6 +1,6 @@
 //! Makes the recording of a run: for each fact about the cluster, the seconds in which it was true.
 //!
-//! Must not influence the world.
+//! The recorder only reads the world, so recording does not change a run.
 
 use super::watch::ClusterWatch;
 use quorate_manifest::manifest::Manifest;
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 /// A recording in progress.
 pub(super) struct SimRunRecorder {
     started_at: Time,
+    /// The last pod that was created before the recording started.
     last_old_pod: Option<PodId>,
     /// The facts of the last observation, in the world's order.
     last_facts: Vec<ClusterFact>,
@@ -45,20 +46,20 @@ impl SimRunRecorder {
         if facts == self.last_facts {
             return;
         }
-        let mut open = BTreeMap::new();
+        let mut current_facts = BTreeMap::new();
         for fact in &facts {
             let from = self.true_since.remove(fact).unwrap_or(second);
-            open.entry(fact.clone()).or_insert(from);
+            current_facts.entry(fact.clone()).or_insert(from);
         }
         self.close(second);
-        (self.true_since, self.last_facts) = (open, facts);
+        (self.true_since, self.last_facts) = (current_facts, facts);
     }
 
     /// Ends the facts in `true_since` before the second `end`.
     fn close(&mut self, end: u32) {
-        let open = std::mem::take(&mut self.true_since).into_iter();
-        let lasted = open.filter(|(_, from)| *from < end);
-        let facts = lasted.map(|(fact, from)| (fact, from..end));
+        let current_facts = std::mem::take(&mut self.true_since).into_iter();
+        let with_duration = current_facts.filter(|(_, from)| *from < end);
+        let facts = with_duration.map(|(fact, from)| (fact, from..end));
         self.recording.facts.extend(facts);
     }
 
@@ -82,6 +83,7 @@ impl SimRunRecorder {
     }
 }
 
+/// The percentage of requests that succeeded in the `SUCCESS_WINDOW_S` seconds before `second`, if there were any.
 fn success_before(counts: &[SecondCounts], second: usize) -> Option<u8> {
     let window = (second.saturating_sub(SUCCESS_WINDOW_S)..second).filter_map(|at| counts.get(at));
     let (ok, all) = window.fold((0_u64, 0_u64), |(ok, all), it| {

@@ -1,7 +1,7 @@
 //! The simulated world at the start of a scenario's first phase.
 //!
 //! Building this world takes most of a run's time, so scenarios with the same setup can each run in a copy of one
-//! world. Must not know phases, faults or expectations.
+//! world. Building therefore does not depend on a scenario's phases, faults or expectations.
 
 use crate::run::PreparedScenario;
 use crate::scenario::{Clients, Orchestrator, RoundTrip, Scenario, ScenarioStart};
@@ -20,6 +20,7 @@ pub(in crate::run) struct StartSettings {
     pub(super) clients: Vec<Clients>,
     pub(super) orchestrator: Orchestrator,
     round_trips: Vec<RoundTrip>,
+    /// The mean time that a pod spends on a request, if the scenario sets it.
     pod_work: Option<Duration>,
     start: ScenarioStart,
     /// Whether etcd snapshots are taken, which is needed if a phase restores etcd.
@@ -76,6 +77,7 @@ pub struct StartedWorld {
     pub(super) is_ready: bool,
     /// Reasons why runs in this world prove nothing.
     pub(super) invalid: Vec<String>,
+    /// The names and values of the world's parameters, for reports.
     pub(super) parameters: Vec<(String, String)>,
 }
 

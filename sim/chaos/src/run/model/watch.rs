@@ -1,6 +1,6 @@
 //! Observes the simulated world once a second, and records the obstacles that kept the cluster from serving.
 //!
-//! Must not influence the world: its timeline entries are not part of the trace.
+//! This module only reads the world, and the timeline entries that it adds are not part of the trace.
 
 mod pods;
 
@@ -14,7 +14,7 @@ use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The timing of runs already allows for a TTL of this length.
+/// The DNS TTL that the time limits of runs already allow for. Longer TTLs extend these limits.
 const NORMAL_TTL: Span = Span::from_secs(60);
 
 /// How much longer than `NORMAL_TTL` resolvers cache the DNS records at these providers.
@@ -27,14 +27,17 @@ pub(crate) fn longer_caching(cluster: &Cluster, providers: &[&str]) -> Span {
 /// The observations of a run so far.
 #[derive(Debug, Default)]
 pub(super) struct ClusterWatch {
+    /// Each period in which one obstacle existed, in order of start time.
     pub(super) episodes: Vec<ObstacleEpisode>,
     pub(super) notes: Vec<TimelineNote>,
+    /// The first loss of machines or DNS records, if one happened in the first phase.
     pub(super) aftermath: Option<LossAftermath>,
     /// The indices of the episodes (periods with one obstacle) that have not ended.
     ongoing: BTreeMap<ObstacleKind, usize>,
     workloads: Vec<PodWatch>,
     lost_machines: BTreeSet<EndpointId>,
-    /// The obstacles for requests, cached together with the number of timeline notes at that time.
+    /// The cached obstacles for client requests, and the number of timeline notes when they were computed. A new note
+    /// invalidates the cache.
     request_obstacles: (Vec<Obstacle>, usize),
     /// The number of network endpoints (machines) at the start of the run, and the machines that were lost first.
     first_loss: (usize, BTreeSet<EndpointId>),
@@ -57,11 +60,11 @@ impl ClusterWatch {
         watch
     }
 
-    /// New obstacles count as having started at `since`, the time of the previous observation.
+    /// Observes the world. New obstacles count as having started at `since`, the time of the previous observation.
     pub(super) fn observe(&mut self, world: &SimWorld, since: Time) {
         let (now, lost) = (world.now(), world.lost_machines());
         let has_loss_changed = lost != self.lost_machines;
-        // Relays can end a partition without a timeline entry.
+        // Do not use the cache during a partition, because relays can end a partition without a timeline entry.
         if has_loss_changed
             || self.is_partitioned()
             || self.request_obstacles.1 != world.notes().len()
@@ -88,17 +91,17 @@ impl ClusterWatch {
     }
 
     /// Starts, extends and ends episodes. Only the first obstacle of each kind counts.
-    fn record(&mut self, of_cluster: &[Obstacle], since: Time, now: Time) {
+    fn record(&mut self, cluster_obstacles: &[Obstacle], since: Time, now: Time) {
         for at in self.ongoing.values() {
             self.episodes[*at].is_over = true;
         }
-        let of_pods = self.workloads.iter().flat_map(PodWatch::obstacles);
+        let pod_obstacles = self.workloads.iter().flat_map(PodWatch::obstacles);
         for obstacle in self
             .request_obstacles
             .0
             .iter()
-            .chain(of_cluster)
-            .chain(of_pods)
+            .chain(cluster_obstacles)
+            .chain(pod_obstacles)
         {
             let Some(episode) =
                 (self.ongoing.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
@@ -113,6 +116,7 @@ impl ClusterWatch {
                 });
                 continue;
             };
+            // All ongoing episodes were marked as over above. The first obstacle of a kind clears that mark.
             if std::mem::take(&mut episode.is_over) {
                 episode.to = now;
                 if episode.obstacle != *obstacle {

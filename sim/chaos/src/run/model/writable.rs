@@ -35,14 +35,14 @@ impl ModelRun<'_> {
 
 /// Whether a fault stops all name servers of a provider from responding, rather than only some.
 fn stops_all_name_servers(fault: &Fault, provider: &str) -> bool {
-    let is_whole = fault.target.as_ref().is_some_and(|target| {
+    let hits_whole_provider = fault.target.as_ref().is_some_and(|target| {
         target.provider.as_deref() == Some(provider)
             && target.region.is_none()
             && target.zone.is_none()
             && target.pick == TargetPick::All
     });
     let affects_data_plane = fault.planes.is_empty() || fault.planes.contains(&ProviderPlane::Data);
-    is_whole
+    hits_whole_provider
         && match fault.verb {
             FaultVerb::DnsOutage | FaultVerb::ProviderOutage => affects_data_plane,
             FaultVerb::ProcessPause => fault.process == Some(FaultProcess::NameServer),

@@ -1,4 +1,4 @@
-//! When faults end: at the latest with their own phase, or when a named later phase starts.
+//! When faults end: at the latest with their own phase or, with `lastsUntil`, when the named later phase starts.
 
 use super::{ScenarioTimeline, TimelineStep};
 use crate::scenario::Scenario;

@@ -55,12 +55,12 @@ impl ScenarioValidator<'_> {
         let rate = clients.fold(0_u64, |sum, clients| sum.saturating_add(clients.rate.0));
         let seconds = phases.iter().map(|phase| min_simulated_seconds(phase));
         let seconds = seconds.fold(0, u64::saturating_add);
-        // Rates are in thousandths.
+        // Rates are in thousandths of a request per second.
         let requests = rate.saturating_mul(seconds) / 1_000;
-        let (statistic, allowed) = match expected.measure {
+        let (statistic, allowed_shares) = match expected.measure {
             ScenarioMeasure::Latency => {
-                let slower = 1_000_000 - expected.percentile_or_default().0;
-                ("percentile", [Some(slower), None])
+                let slower_share = 1_000_000 - expected.percentile_or_default().0;
+                ("percentile", [Some(slower_share), None])
             }
             _ => {
                 let limit = |amount| bound(expected.measure, amount);
@@ -70,8 +70,8 @@ impl ScenarioValidator<'_> {
                 ("share", [failures, successes])
             }
         };
-        let allowed = allowed.into_iter().flatten();
-        let needed = allowed.filter_map(requests_needed).max()?;
+        let allowed_shares = allowed_shares.into_iter().flatten();
+        let needed = allowed_shares.filter_map(requests_needed).max()?;
         let message = format!("{requests} requests are too few to evaluate this {statistic}");
         (1..needed).contains(&requests).then(|| {
             Finding::warning("too-few-requests", path, message)

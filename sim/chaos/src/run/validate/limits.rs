@@ -24,7 +24,7 @@ const INTERVAL_MIN: Duration = Duration(Span::from_ms(100));
 pub(super) fn validate(scenario: &Scenario, findings: &mut Vec<Finding>) {
     let (mut check, root) = (LimitCheck(findings), Path::root());
     check.at_most((&root, "seeds"), scenario.seeds, SEEDS_MAX);
-    // `--seeds` can request more seeds than the scenario does.
+    // Leave room for the maximum number of seeds, because `--seeds` can request more seeds than the scenario does.
     let first_seed_max = u64::MAX - u64::from(SEEDS_MAX);
     check.at_most((&root, "firstSeed"), scenario.first_seed, first_seed_max);
     let interval = scenario.orchestrator.interval;
@@ -52,7 +52,7 @@ fn check_clients(check: &mut LimitCheck<'_>, clients: &Clients, path: &Path) {
     check.at_most((path, "rtt"), clients.rtt, RTT_MAX);
     check.at_most((path, "work"), clients.work, WAIT_MAX);
     check.at_most((path, "connectTimeout"), clients.connect_timeout, WAIT_MAX);
-    // A run finishes only after all attempts of its last request.
+    // All attempts share the limit, because a run finishes only after all attempts of its last request.
     let attempt_max = Duration(Span::from_secs(WAIT_MAX.0.as_secs() / attempts(clients)));
     check.at_most((path, "timeout"), clients.timeout, attempt_max);
     let backoff = clients.retries.map(|retries| retries.backoff);

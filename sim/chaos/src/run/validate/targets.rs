@@ -1,8 +1,8 @@
 //! Checks that a fault targets machines, DNS records or an API of the manifest. A run in which the fault hits nothing
 //! proves nothing, so such a fault is rejected in advance.
 //!
-//! Only the run knows which machines exist at the time of a fault. This check assumes that autoscaled pools have their
-//! maximum size, and that a pool without a zone matches any zone.
+//! Which machines exist at the time of a fault is known only during a run. This check therefore assumes that autoscaled
+//! pools have their maximum size, and that a pool without a zone matches any zone.
 
 use super::ScenarioValidator;
 use quorate_manifest::diagnostic::Path;
@@ -190,8 +190,12 @@ impl ScenarioValidator<'_> {
         let pools = self.manifest.spec.node_pools.iter();
         let mut matching =
             pools.filter(|pool| machine_numbers(pool).any(|n| may_match(&target, pool, n)));
-        let runs = |pool: &NodePool| pool.roles.iter().any(|role| process.runs_on(*role));
-        let (count, runs_process) = (self.machines(&target).len(), matching.any(runs));
+        let pool_runs_process =
+            |pool: &NodePool| pool.roles.iter().any(|role| process.runs_on(*role));
+        let (count, runs_process) = (
+            self.machines(&target).len(),
+            matching.any(pool_runs_process),
+        );
         if count == 0 {
             self.check_targets_match(fault, path);
         } else if !runs_process {
@@ -203,20 +207,20 @@ impl ScenarioValidator<'_> {
     /// Whether the first side selects every machine that the second side matches. A machine that matches both sides
     /// belongs to the first.
     fn covers_second(&self, first: &FaultTarget, second: &FaultTarget) -> bool {
-        let (firsts, seconds) = (self.machines(first), self.machines(second));
+        let (first_machines, second_machines) = (self.machines(first), self.machines(second));
         let picks_all = match first.pick {
             TargetPick::All => true,
             TargetPick::One | TargetPick::Majority | TargetPick::Leader | TargetPick::Primary => {
-                firsts.len() == 1
+                first_machines.len() == 1
             }
             TargetPick::Minority => false,
         };
-        let zones_known = first.zone.is_none() && second.zone.is_none();
+        let has_no_zones = first.zone.is_none() && second.zone.is_none();
         first.workload.is_none()
-            && zones_known
+            && has_no_zones
             && picks_all
-            && !seconds.is_empty()
-            && seconds.is_subset(&firsts)
+            && !second_machines.is_empty()
+            && second_machines.is_subset(&first_machines)
     }
 
     /// Whether the target's provider and pool exist. Unknown names have already been reported.

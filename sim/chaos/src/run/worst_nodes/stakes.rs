@@ -1,4 +1,5 @@
-//! Finds the stakes of each node (what its loss interrupts), and a few nodes that include the worst for each stake.
+//! Selects the nodes whose loss is worth simulating. A *stake* is something that the loss of a node interrupts, such as
+//! a workload. For each stake, the selection includes a node whose loss has the worst impact on it.
 
 use crate::run::forecast::{LossForecast, WorkloadImpact, machine_name};
 use quorate_manifest::manifest::{Manifest, Workload};
@@ -34,14 +35,14 @@ pub(super) fn worst_nodes(
 ) -> Vec<(String, WorkloadImpact)> {
     let workloads = &manifest.spec.workloads;
     let serves_users = |workload: &Workload| {
-        let mut entries = workloads.iter().filter(|it| it.traffic.is_some());
-        entries.any(|entry| entry.reaches(workloads, |it| it.name == workload.name))
+        let mut frontends = workloads.iter().filter(|it| it.traffic.is_some());
+        frontends.any(|frontend| frontend.reaches(workloads, |it| it.name == workload.name))
     };
-    let used: Vec<bool> = workloads.iter().map(serves_users).collect();
+    let has_users: Vec<bool> = workloads.iter().map(serves_users).collect();
     let mut impacts = BTreeMap::<Stake, BTreeMap<&str, WorkloadImpact>>::new();
     for node in candidates {
         for (at, impact) in forecast.impacts(node) {
-            if impact.outage.is_some() || used[at] {
+            if impact.outage.is_some() || has_users[at] {
                 let by_node = impacts.entry(Stake::Workload(at)).or_default();
                 by_node.insert(node, impact);
             }
@@ -92,7 +93,8 @@ fn relays(manifest: &Arc<Manifest>) -> Vec<(Stake, String)> {
     relays.collect()
 }
 
-/// A greedy set cover: for the worst remaining stake, selects the worst node that also covers most other stakes.
+/// A greedy set cover: takes the remaining stake with the worst impact and, among the nodes that cause this impact,
+/// selects the one that also covers the most other stakes.
 fn cover<'a>(
     stakes: impl Iterator<Item = BTreeMap<&'a str, WorkloadImpact>>,
 ) -> Vec<(String, WorkloadImpact)> {

@@ -4,7 +4,7 @@ use super::FaultDraws;
 use quorate_manifest::manifest::Role;
 use serde_json::{Value, json};
 
-/// Removes a pool without etcd members from the manifest file of `quorate run`.
+/// Draws a fault that removes a pool without etcd members from the manifest file of `quorate run`.
 pub(super) fn wrong_manifest(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let pools = draws.world.manifest().spec.node_pools.iter();
     let pools = pools.filter(|it| it.hosts.is_empty() && !it.roles.contains(&Role::ControlPlane));

@@ -13,14 +13,14 @@ use quorate_world::obstacle::{Obstacle, ObstacleKind, format_names, spec_path};
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A pod with the true state of its machine.
+/// A pod's status in Kubernetes, and whether its machine is lost, which Kubernetes may not have noticed yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct SeenPod {
+struct ObservedPod {
     status: PodStatus,
     is_lost: bool,
 }
 
-impl SeenPod {
+impl ObservedPod {
     fn is_serving(self) -> bool {
         self.status.progress == PodProgress::Ready && !self.is_lost
     }
@@ -50,22 +50,26 @@ const LEAVE_WORDING: [&str; 2] = ["leaves", "leave"];
 pub(super) struct PodWatch {
     id: WorkloadId,
     name: String,
+    /// The path of the workload in the manifest.
     path: Path,
     needed_pods: u32,
     needs_majority: bool,
     is_stateful: bool,
+    /// Whether this is a StatefulSet without volumes. Kubernetes does not replace its pods on a lost node.
     stays_without_data: bool,
     /// The workload's counts at the last observation, and how often they had changed.
     last_counts: (WorkloadCounts, usize),
-    pods: BTreeMap<PodId, SeenPod>,
+    pods: BTreeMap<PodId, ObservedPod>,
+    /// The number of pods that are ready on a machine that is not lost.
     serving: u32,
+    /// The highest value of `serving` so far, capped at the desired number of pods.
     peak_serving: u32,
-    /// Some pod is starting or awaits its volume, so it may change its state without a change of the counts.
+    /// Whether some pod is starting or awaits its volume, so it may change its state without a change of the counts.
     has_transient_pods: bool,
     /// The machines of the pods that stopped serving since the workload last had all its pods.
     former_machines: BTreeSet<EndpointId>,
     /// The machines of lost pods that the API still reports as ready.
-    unnoticed: BTreeSet<EndpointId>,
+    undetected_losses: BTreeSet<EndpointId>,
     /// Why the scheduler has no node for the first pending pod.
     why_pending: Option<String>,
     /// The first obstacle says why the workload is down. The second says that lost pods still get requests.
@@ -100,7 +104,7 @@ impl PodWatch {
             peak_serving: 0,
             has_transient_pods: false,
             former_machines: BTreeSet::new(),
-            unnoticed: BTreeSet::new(),
+            undetected_losses: BTreeSet::new(),
             why_pending: None,
             obstacles: [None, None],
             cached_causes: None,
@@ -125,7 +129,7 @@ impl PodWatch {
         }
         let pods = kube.pod_statuses(self.id).map(|status| {
             let is_lost = status.machine.is_some_and(|it| lost.contains(&it));
-            (status.pod, SeenPod { status, is_lost })
+            (status.pod, ObservedPod { status, is_lost })
         });
         let previous = std::mem::replace(&mut self.pods, pods.collect());
         let why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
@@ -139,9 +143,11 @@ impl PodWatch {
             let progress = pod.status.progress;
             !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
         });
-        let unnoticed =
+        let reported_ready =
             all().filter(|pod| pod.is_lost && pod.status.progress == PodProgress::Ready);
-        self.unnoticed = unnoticed.filter_map(|pod| pod.status.machine).collect();
+        self.undetected_losses = reported_ready
+            .filter_map(|pod| pod.status.machine)
+            .collect();
         let stopped = previous.iter().filter(|(id, pod)| {
             pod.is_serving() && !self.pods.get(id).is_some_and(|now| now.is_serving())
         });
@@ -157,7 +163,7 @@ impl PodWatch {
     fn describe_changes(
         &self,
         world: &SimWorld,
-        previous: &BTreeMap<PodId, SeenPod>,
+        previous: &BTreeMap<PodId, ObservedPod>,
     ) -> Vec<String> {
         let mut changes: BTreeMap<[&str; 2], Vec<Option<EndpointId>>> = BTreeMap::new();
         for (id, pod) in self
@@ -240,10 +246,10 @@ impl PodWatch {
                 ..self.outage("its primary is gone".to_owned(), "data")
             })
         };
-        let unnoticed = (!self.unnoticed.is_empty()).then(|| {
+        let lost_pods = (!self.undetected_losses.is_empty()).then(|| {
             let text = format!(
                 "its pods on {} are lost, and receive requests until Kubernetes notices the loss",
-                labels(world, &self.unnoticed)
+                labels(world, &self.undetected_losses)
             );
             Obstacle::new(
                 ObstacleKind::LostPods(self.name.clone()),
@@ -251,7 +257,7 @@ impl PodWatch {
                 spec_path("kubernetes"),
             )
         });
-        (self.obstacles, self.cached_causes) = ([down, unnoticed], Some(causes));
+        (self.obstacles, self.cached_causes) = ([down, lost_pods], Some(causes));
     }
 
     fn outage(&self, text: String, field: &str) -> Obstacle {

@@ -54,7 +54,7 @@ impl PodWatch {
             pods.any(|it| !it.is_lost && it.status.progress == progress)
         };
         let is_persistent = count(PodProgress::Unschedulable) as u32 > desired - needed;
-        let (wait, field) = if is_persistent {
+        let (waiting_reason, field) = if is_persistent {
             ("no node can take a new pod", "requests")
         } else if any_on_live_node(PodProgress::AwaitsVolume) {
             ("a pod still waits for its volume", "data")
@@ -82,8 +82,8 @@ impl PodWatch {
         };
         Obstacle {
             waiting_for: match why {
-                Some(why) => format!("{wait}: {why}"),
-                None => wait.to_owned(),
+                Some(why) => format!("{waiting_reason}: {why}"),
+                None => waiting_reason.to_owned(),
             },
             is_persistent,
             ..self.outage(text, field)
