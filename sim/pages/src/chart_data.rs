@@ -1,6 +1,6 @@
 //! A chart's data as a table. It is shown beside each chart, and replaces the chart in text output.
 //!
-//! Does not know how charts are drawn.
+//! This module does not depend on how charts are drawn.
 
 use crate::chart::clock;
 use crate::number::{amount, number};

@@ -123,7 +123,7 @@ fn navigation(page: &Page, opening: Option<&PageOpening>) -> Markup {
     }
 }
 
-/// The result of each section, on the first screen.
+/// Renders the "At a glance" list, which shows the result of each section at the top of the page.
 fn glance(page: &Page) -> Markup {
     html! {
         section.glance aria-labelledby="glance" {
@@ -140,6 +140,7 @@ fn glance(page: &Page) -> Markup {
     }
 }
 
+/// Renders the sentence that states a section's result.
 fn lead(section: &PageSection) -> Markup {
     match section.tone {
         Tone::Plain => text::linked(&section.lead),

@@ -1,7 +1,7 @@
 //! Reports as pages: sections of text, tables and charts that can be written in several formats.
 //!
 //! A caller builds a [`Page`] from its results; [`html()`], [`markdown()`], [`csv()`] and [`terminal`] write it. This
-//! crate knows neither what the figures mean nor where the output goes.
+//! crate depends neither on what the figures mean nor on where the output goes.
 
 mod chart;
 mod chart_data;

@@ -38,7 +38,8 @@ pub fn markdown_comment(headline: &str, content: &[PageBlock]) -> String {
     let mut out = format!("**{}**\n", escape(headline));
     for block in content {
         if let PageBlock::Details(name, inner) = block {
-            // The name is HTML, where only entities can escape. It must also not trigger a mention.
+            // The name is inside an HTML tag, where Markdown's backslash escapes do not work, so it is escaped as HTML.
+            // Invisible word joiners keep it from mentioning a user or referencing an issue.
             let name = maud::html! { (plain(name)) }.into_string();
             let name = name.replace('#', "#&#8288;").replace('@', "@&#8288;");
             let name = name.replace('!', "!&#8288;");

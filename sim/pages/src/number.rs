@@ -55,11 +55,11 @@ fn scientific(value: f64) -> String {
     let text = format!("{value:.3e}").replace('-', "−");
     let (mantissa, exponent) = text.split_once('e').expect("scientific notation has an e");
     let mantissa = mantissa.trim_end_matches('0').trim_end_matches('.');
-    let raised: String = exponent.chars().map(superscript).collect();
+    let superscript_exponent: String = exponent.chars().map(superscript).collect();
     match mantissa {
-        "1" => format!("10{raised}"),
-        "−1" => format!("−10{raised}"),
-        mantissa => format!("{mantissa}×10{raised}"),
+        "1" => format!("10{superscript_exponent}"),
+        "−1" => format!("−10{superscript_exponent}"),
+        mantissa => format!("{mantissa}×10{superscript_exponent}"),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The part of an HTML page before its sections: a summary, and a picture of the cluster during its failures.
 //!
-//! Other output formats have no opening. This module does not know how the opening is rendered.
+//! Other output formats have no opening. This module does not depend on how the opening is rendered.
 
 use crate::page::{ChainLink, TableCell, Tone};
 use std::ops::Range;
@@ -20,7 +20,7 @@ pub struct PageOpening {
     pub steps: Vec<FirstStep>,
     /// A sentence that is shown below the steps, or instead of them.
     pub about_steps: String,
-    /// The runs that the picture can show, starting with the first. If there are none, there is no picture.
+    /// The runs that the picture can show. It initially shows the first one. If there are none, there is no picture.
     pub runs: Vec<PictureRun>,
     /// A sentence that says where the runs come from.
     pub about_runs: String,
@@ -61,7 +61,7 @@ pub struct PictureRun {
     pub title: String,
     /// The result in a few words. Runs with the same verdict should be adjacent.
     pub verdict: TableCell,
-    /// How long users wait.
+    /// How long users wait for service to return, as text.
     pub wait: String,
     /// The result and its cause, in sentences.
     pub story: String,
@@ -108,11 +108,11 @@ pub enum PictureSlot {
     },
     /// A machine.
     Node {
-        /// Its provider.
+        /// The machine's provider.
         provider: String,
-        /// Its zone.
+        /// The machine's zone.
         zone: String,
-        /// Its name.
+        /// The machine's name.
         name: String,
     },
     /// Pods without a node.

@@ -1,6 +1,6 @@
 //! The page model: the content of a report, independent of the output format.
 //!
-//! Each output format has its own module, and this module knows none of them.
+//! Each output format has its own module, and this module depends on none of them.
 
 mod chart;
 mod table;
@@ -28,7 +28,7 @@ pub struct Page {
     pub version: String,
     /// The report's inputs: manifests with their fingerprints, the seed, and the dates of the data.
     pub inputs: Vec<(String, String)>,
-    /// Its sections, in order.
+    /// The report's sections, in order.
     pub sections: Vec<PageSection>,
 }
 
@@ -37,7 +37,7 @@ pub struct Page {
 pub struct PageSection {
     /// A short name for links and file names, such as `failures` or `price`.
     pub id: Cow<'static, str>,
-    /// Its heading.
+    /// The section's heading.
     pub title: String,
     /// The result, in one or two sentences.
     pub lead: String,
@@ -73,11 +73,11 @@ pub enum PageBlock {
 pub struct ChainLink {
     /// How the previous item depends on this one, such as `calls`; empty for the first item.
     pub relation: String,
-    /// Its name.
+    /// The item's name.
     pub name: String,
     /// The evidence for the relation, or what happens to the item; may be empty.
     pub detail: String,
-    /// Whether its failure stops the other items. Pages highlight it.
+    /// Whether this item's failure stops the other items. Pages highlight such an item.
     pub is_cause: bool,
 }
 
@@ -108,19 +108,19 @@ pub enum Tone {
     Good,
     /// Working, but degraded.
     Warn,
-    /// It does not work.
+    /// Not working.
     Bad,
     /// Not known.
     Unknown,
 }
 
 impl Page {
-    /// Its tables, in order.
+    /// The tables of all sections, in order.
     pub(crate) fn tables(&self) -> impl Iterator<Item = &PageTable> {
         self.sections.iter().flat_map(PageSection::tables)
     }
 
-    /// Its charts, in order.
+    /// The charts of all sections, in order.
     pub(crate) fn charts(&self) -> impl Iterator<Item = &PageChart> {
         let blocks = self
             .sections
@@ -147,10 +147,14 @@ impl Page {
         }
         for chart in self.charts() {
             if let ChartDrawing::Bars { parts, bars, .. } = &chart.drawing {
-                let complete = bars.iter().all(|(_, values)| values.len() == parts.len());
-                assert!(complete, "every bar of {} has all parts", chart.id);
-                let coloured = parts.len() <= PARTS_MAX;
-                assert!(coloured, "every part of {} has its own colour", chart.id);
+                let has_all_parts = bars.iter().all(|(_, values)| values.len() == parts.len());
+                assert!(has_all_parts, "every bar of {} has all parts", chart.id);
+                let has_enough_colours = parts.len() <= PARTS_MAX;
+                assert!(
+                    has_enough_colours,
+                    "every part of {} has its own colour",
+                    chart.id
+                );
             }
         }
     }
@@ -208,7 +212,7 @@ impl Tone {
 }
 
 impl PageSection {
-    /// Its tables, in order.
+    /// The section's tables, in order.
     pub fn tables(&self) -> impl Iterator<Item = &PageTable> {
         flatten_details(&self.blocks)
             .into_iter()

@@ -1,7 +1,7 @@
 //! Pages and tables as text for a terminal, for any width.
 //!
 //! Widths are measured in terminal cells, so text in any script is aligned. This module uses no colour, and does not
-//! know whether there is a terminal: the caller gives the width.
+//! check whether the output is a terminal: the caller gives the width.
 
 mod layout;
 mod screen;

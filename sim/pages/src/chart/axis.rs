@@ -17,6 +17,7 @@ const MAX_TIME_TICKS: f64 = 12.0;
 pub(super) struct ChartAxis {
     pub(super) from: f64,
     pub(super) to: f64,
+    /// The pixel positions of `from` and `to`.
     pub(super) pixels: (f64, f64),
     logarithmic: bool,
 }
@@ -82,10 +83,10 @@ impl ChartAxis {
     /// Returns the positions and labels of the ticks of a time axis in seconds, counted from its start.
     pub(super) fn time_ticks(&self) -> Vec<(f64, String)> {
         let duration = self.to - self.from;
-        let fits = TIME_STEPS
+        let listed_step = TIME_STEPS
             .into_iter()
             .find(|step| duration / step <= MAX_TIME_TICKS);
-        let step = fits.unwrap_or_else(|| libm::ceil(duration / MAX_TIME_TICKS));
+        let step = listed_step.unwrap_or_else(|| libm::ceil(duration / MAX_TIME_TICKS));
         let count = libm::floor(duration / step + 1e-9) as u32;
         let tick = |at: u32| {
             let elapsed = f64::from(at) * step;

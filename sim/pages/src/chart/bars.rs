@@ -12,7 +12,7 @@ const ROW_HEIGHT: f64 = 30.0;
 const BAR_HEIGHT: f64 = 19.0;
 
 /// The margin above the first row.
-const TOP: f64 = 8.0;
+const TOP_MARGIN: f64 = 8.0;
 
 /// Returns `None` if no value is finite.
 pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture> {
@@ -30,12 +30,12 @@ pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture
     let padding = if to > from { (to - from) * 0.12 } else { 1.0 };
     let from = if from < 0.0 { from - padding } else { 0.0 };
     let axis = ChartAxis::linear((from, to + padding), (NAMES_WIDTH, right_edge(16.0)));
-    let bottom = TOP + ROW_HEIGHT * bars.len() as f64;
+    let bottom = TOP_MARGIN + ROW_HEIGHT * bars.len() as f64;
     let names = short_names(bars.iter().map(|bar| bar.0.as_str()), NAMES_WIDTH - 16.0);
     let content = html! {
-        (horizontal(&axis, unit, (TOP, bottom), true))
+        (horizontal(&axis, unit, (TOP_MARGIN, bottom), true))
         @for (row, ((_, parts), name)) in bars.iter().zip(&names).enumerate() {
-            @let middle = TOP + ROW_HEIGHT * (row as f64 + 0.5);
+            @let middle = TOP_MARGIN + ROW_HEIGHT * (row as f64 + 0.5);
             text x=(px(NAMES_WIDTH - 10.0)) y=(px(middle + 4.0)) text-anchor="end" { (name) }
             @for (at, from, to) in segments(parts) {
                 @let (left, right) = (axis.at(from), axis.at(to));
@@ -55,9 +55,9 @@ pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture
 /// Returns the index, start and end of each part. Positive parts go to the right of zero, negative parts to the left.
 fn segments(parts: &[f64]) -> Vec<(usize, f64, f64)> {
     let (mut low, mut high) = (0.0, 0.0);
-    let drawn = parts.iter().enumerate();
-    let drawn = drawn.filter(|(_, part)| part.is_finite() && **part != 0.0);
-    drawn
+    let visible_parts = parts.iter().enumerate();
+    let visible_parts = visible_parts.filter(|(_, part)| part.is_finite() && **part != 0.0);
+    visible_parts
         .map(|(at, part)| {
             if *part < 0.0 {
                 low += part;

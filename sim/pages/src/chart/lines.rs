@@ -83,11 +83,12 @@ fn names(lines: &[NamedLine], x_axis: &ChartAxis, y_axis: &ChartAxis) -> Markup 
             Some((at, name.as_str(), x_axis.at(*x), y_axis.at(*y)))
         })
         .collect();
-    let desired: Vec<f64> = ends.iter().map(|end| end.3).collect();
-    let heights = spread(&desired, BOTTOM);
-    let short = short_names(ends.iter().map(|end| end.1), NAMES_WIDTH - 30.0);
+    let end_heights: Vec<f64> = ends.iter().map(|end| end.3).collect();
+    let heights = spread(&end_heights, BOTTOM);
+    let labels = short_names(ends.iter().map(|end| end.1), NAMES_WIDTH - 30.0);
     html! {
-        @for (((at, _, x, y), name_y), name) in ends.iter().zip(heights).zip(&short) {
+        @for (((at, _, x, y), name_y), name) in ends.iter().zip(heights).zip(&labels) {
+            // The leader line, which connects the end of a line to its name.
             @let lead = [(x + 5.0, *y), (x + 14.0, name_y), (x + 20.0, name_y)];
             @let lead = lead.map(|(x, y)| format!("{},{}", px(x), px(y)));
             polyline.lead.(shade(*at)) points=(lead.join(" ")) {}

@@ -4,7 +4,7 @@ use super::CHAR_WIDTH;
 use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
-/// Fewer letters than this could not show where names differ.
+/// The minimum length of a shortened name. Fewer letters could not show where names differ.
 const LETTERS_MIN: usize = 4;
 
 /// Shortens a name to `width` pixels. Removes the middle, because both ends distinguish the name from others.
@@ -48,25 +48,25 @@ fn tell_apart(names: &[Vec<char>], indices: &[usize], max_len: usize, short: &mu
     for at in indices {
         groups.entry(short[*at].clone()).or_default().push(*at);
     }
-    for alike in groups.values() {
-        let first = &names[alike[0]];
-        if alike.iter().all(|at| names[*at] == *first) {
+    for group in groups.values() {
+        let first = &names[group[0]];
+        if group.iter().all(|at| names[*at] == *first) {
             continue;
         }
         let prefix_len = |at: &usize| {
             let pairs = names[*at].iter().zip(first);
             pairs.take_while(|(a, b)| a == b).count()
         };
-        let common_len = alike.iter().map(prefix_len).min().unwrap_or(0);
-        let longest = alike.iter().map(|at| names[*at].len()).max().unwrap_or(0);
-        // If the rest is short, there is space for some of the letters before it.
+        let common_len = group.iter().map(prefix_len).min().unwrap_or(0);
+        let longest = group.iter().map(|at| names[*at].len()).max().unwrap_or(0);
+        // If the differing ends of the names are short, there is space for some of the common letters before them.
         let context_len = max_len
             .saturating_sub(longest - common_len + 1)
             .min(common_len);
-        for at in alike {
+        for at in group {
             short[*at] = starting_at(&names[*at], common_len - context_len, max_len);
         }
-        tell_apart(names, alike, max_len, short);
+        tell_apart(names, group, max_len, short);
     }
 }
 

@@ -12,9 +12,9 @@ const LEFT: f64 = 84.0;
 const RIGHT_MARGIN: f64 = 24.0;
 
 /// Half a label's height; the distance from a point to a label beside it, and to the middle of a label above it.
-const HALF_HEIGHT: f64 = 9.0;
-const BESIDE: f64 = 10.0;
-const ABOVE: f64 = 22.0;
+const HALF_LABEL_HEIGHT: f64 = 9.0;
+const OFFSET_BESIDE: f64 = 10.0;
+const OFFSET_ABOVE: f64 = 22.0;
 
 const MAX_NAME_WIDTH: f64 = 220.0;
 
@@ -62,7 +62,7 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
         .iter()
         .map(|point| (x_axis.at(point.1), y_axis.at(point.2)))
         .collect();
-    let mut taken: Vec<LabelBox> = positions
+    let mut occupied_boxes: Vec<LabelBox> = positions
         .iter()
         .map(|(x, y)| LabelBox {
             left: x - 7.0,
@@ -76,7 +76,7 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
         (vertical(&y_axis, y, LEFT, right_edge(RIGHT_MARGIN)))
         (horizontal(&x_axis, x, (TOP, BOTTOM), true))
         @for ((point, name), place) in points.iter().zip(&names).zip(&positions) {
-            (labelled_point(name.as_str(), point.3, *place, &mut taken))
+            (labelled_point(name.as_str(), point.3, *place, &mut occupied_boxes))
         }
     };
     Some(Picture {
@@ -89,16 +89,16 @@ fn labelled_point(
     name: &str,
     highlighted: bool,
     (x, y): (f64, f64),
-    taken: &mut Vec<LabelBox>,
+    occupied_boxes: &mut Vec<LabelBox>,
 ) -> Markup {
     let bounds = LabelBox {
         left: LEFT,
         right: right_edge(0.0),
-        top: TOP - HALF_HEIGHT,
-        bottom: BOTTOM + HALF_HEIGHT,
+        top: TOP - HALF_LABEL_HEIGHT,
+        bottom: BOTTOM + HALF_LABEL_HEIGHT,
     };
-    let found = place_label((x, y), name, taken, &bounds, highlighted);
-    taken.extend(found);
+    let found = place_label((x, y), name, occupied_boxes, &bounds, highlighted);
+    occupied_boxes.extend(found);
     html! {
         @if highlighted {
             circle.fill.shade0 cx=(px(x)) cy=(px(y)) r="6" {}
@@ -107,7 +107,7 @@ fn labelled_point(
         }
         @if let Some(place) = found {
             text.axis[!highlighted] x=(px(f64::midpoint(place.left, place.right)))
-                y=(px(place.top + HALF_HEIGHT + 4.0)) text-anchor="middle" { (name) }
+                y=(px(place.top + HALF_LABEL_HEIGHT + 4.0)) text-anchor="middle" { (name) }
         }
     }
 }
@@ -117,7 +117,7 @@ fn labelled_point(
 fn place_label(
     (x, y): (f64, f64),
     name: &str,
-    taken: &[LabelBox],
+    occupied_boxes: &[LabelBox],
     bounds: &LabelBox,
     is_required: bool,
 ) -> Option<LabelBox> {
@@ -125,18 +125,18 @@ fn place_label(
     let at = |left: f64, middle: f64| LabelBox {
         left,
         right: left + width,
-        top: middle - HALF_HEIGHT,
-        bottom: middle + HALF_HEIGHT,
+        top: middle - HALF_LABEL_HEIGHT,
+        bottom: middle + HALF_LABEL_HEIGHT,
     };
     let candidates = [
-        at(x + BESIDE, y),
-        at(x - BESIDE - width, y),
-        at(x - width / 2.0, y - ABOVE),
-        at(x - width / 2.0, y + ABOVE),
-        at(x - width, y - ABOVE),
-        at(x, y - ABOVE),
+        at(x + OFFSET_BESIDE, y),
+        at(x - OFFSET_BESIDE - width, y),
+        at(x - width / 2.0, y - OFFSET_ABOVE),
+        at(x - width / 2.0, y + OFFSET_ABOVE),
+        at(x - width, y - OFFSET_ABOVE),
+        at(x, y - OFFSET_ABOVE),
     ];
-    let is_free = |place: &LabelBox| !taken.iter().any(|other| place.overlaps(other));
+    let is_free = |place: &LabelBox| !occupied_boxes.iter().any(|other| place.overlaps(other));
     let mut inside = candidates.iter().filter(|place| place.is_inside(bounds));
     let found = inside.clone().find(|place| is_free(place));
     let mut fallback = || inside.next().or(candidates.first());

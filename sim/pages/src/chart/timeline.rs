@@ -1,7 +1,7 @@
 //! Rows over a common time axis: phases, faults, leaders, voters and clients of a run.
 //!
-//! Every colour is accompanied by a shape or a word, and every mark has a title. This module does not know what the
-//! rows represent; it only has their names.
+//! Every colour is accompanied by a shape or a word, and every mark has a title. This module does not depend on what
+//! the rows represent.
 
 use super::axis::ChartAxis;
 use super::{Picture, px, shade, short_names, text_width};
@@ -16,9 +16,9 @@ const LEFT: f64 = 236.0;
 const RIGHT: f64 = 24.0;
 
 /// Height of a row of bars, of a row with a curve, and of the space after each.
-const BAR: f64 = 20.0;
-const CURVE: f64 = 46.0;
-const GAP: f64 = 10.0;
+const BAR_HEIGHT: f64 = 20.0;
+const CURVE_HEIGHT: f64 = 46.0;
+const ROW_GAP: f64 = 10.0;
 
 /// The space above the first row, for the axis.
 const TOP: f64 = 30.0;
@@ -52,9 +52,9 @@ pub(super) fn picture(timeline: &ChartTimeline) -> Picture {
             height: row_height(&row.track),
         };
         rows.push(area.row(row, name));
-        top += area.height + GAP;
+        top += area.height + ROW_GAP;
     }
-    let bottom = top - GAP / 2.0;
+    let bottom = top - ROW_GAP / 2.0;
     let content = html! {
         @for (x, label) in axis.time_ticks() {
             line.grid x1=(px(x)) x2=(px(x)) y1="20" y2=(px(bottom)) {}
@@ -74,8 +74,8 @@ pub(super) fn picture(timeline: &ChartTimeline) -> Picture {
 
 fn row_height(track: &ChartTrack) -> f64 {
     match track {
-        ChartTrack::Bars(_) => BAR,
-        ChartTrack::Levels(_) | ChartTrack::Successes(..) => CURVE,
+        ChartTrack::Bars(_) => BAR_HEIGHT,
+        ChartTrack::Levels(_) | ChartTrack::Successes(..) => CURVE_HEIGHT,
     }
 }
 
@@ -115,9 +115,9 @@ impl RowArea<'_> {
         let label = plain(&bar.label);
         let (from, to) = (clock(bar.span.0), clock(bar.span.1));
         let text = text.filter(|_| text_width(&label) + 10.0 <= width);
-        let middle = self.top + BAR / 2.0;
+        let middle = self.top + BAR_HEIGHT / 2.0;
         html! {
-            rect class=(class) x=(px(left)) y=(px(self.top)) width=(px(width)) height=(px(BAR))
+            rect class=(class) x=(px(left)) y=(px(self.top)) width=(px(width)) height=(px(BAR_HEIGHT))
                 rx="2" { title { (label) ", from " (from) " to " (to) } }
             @if bar.color == ChartColor::Missing {
                 line.stripes x1=(px(left)) x2=(px(left + width)) y1=(px(middle)) y2=(px(middle)) {}
@@ -167,7 +167,7 @@ impl RowArea<'_> {
     /// Draws the share of requests that succeeded. Failures extend down from the top.
     fn successes(self, bucket_secs: f64, counts: &[(u32, u32)]) -> Markup {
         let per_column = counts.len().div_ceil(MAX_COLUMNS).max(1);
-        let (mut good, mut bad) = (String::new(), String::new());
+        let (mut success_path, mut failure_path) = (String::new(), String::new());
         for (column, buckets) in counts.chunks(per_column).enumerate() {
             let add = |sum: (u64, u64), next: &(u32, u32)| {
                 (sum.0 + u64::from(next.0), sum.1 + u64::from(next.1))
@@ -180,21 +180,28 @@ impl RowArea<'_> {
             let first = column * per_column;
             let (left, right) = (edge(first), edge(first + buckets.len()));
             // A minimum height keeps a single failure visible.
-            let bad_height = self.height * failed as f64 / (succeeded + failed) as f64;
-            let bad_height = if failed > 0 { bad_height.max(3.0) } else { 0.0 };
+            let failure_height = self.height * failed as f64 / (succeeded + failed) as f64;
+            let failure_height = if failed > 0 {
+                failure_height.max(3.0)
+            } else {
+                0.0
+            };
             let (x, width) = (px(left), px(right - left));
-            if bad_height < self.height {
-                let (y, height) = (px(self.top + bad_height), px(self.height - bad_height));
-                good.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
+            if failure_height < self.height {
+                let (y, height) = (
+                    px(self.top + failure_height),
+                    px(self.height - failure_height),
+                );
+                success_path.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
             }
-            if bad_height > 0.0 {
-                let (y, height) = (px(self.top), px(bad_height));
-                bad.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
+            if failure_height > 0.0 {
+                let (y, height) = (px(self.top), px(failure_height));
+                failure_path.push_str(&format!("M{x} {y}h{width}v{height}h-{width}z"));
             }
         }
         html! {
-            path.succeeded d=(good) { title { "requests that succeeded" } }
-            @if !bad.is_empty() { path.failed d=(bad) { title { "requests that failed" } } }
+            path.succeeded d=(success_path) { title { "requests that succeeded" } }
+            @if !failure_path.is_empty() { path.failed d=(failure_path) { title { "requests that failed" } } }
         }
     }
 }

@@ -12,6 +12,7 @@ type TimedItem<'a> = (&'a PictureItem, Vec<(usize, u32, u32)>);
 /// The items of all runs.
 pub(super) struct ClusterPicture<'a> {
     runs: &'a [PictureRun],
+    /// The items by the part of the picture that contains them.
     slots: BTreeMap<&'a PictureSlot, Vec<TimedItem<'a>>>,
 }
 
@@ -35,7 +36,8 @@ impl<'a> ClusterPicture<'a> {
         Self { runs, slots }
     }
 
-    /// For an element that is visible with any of `items`, returns its `data-when` and whether it is initially hidden.
+    /// For an element that is visible with any of `items`, returns its `data-when` attribute (the runs and seconds in
+    /// which the script shows it) and whether it is initially hidden.
     fn visibility<'b>(&self, items: impl IntoIterator<Item = &'b TimedItem<'a>>) -> (String, bool)
     where
         'a: 'b,

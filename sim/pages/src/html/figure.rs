@@ -15,7 +15,7 @@ pub(super) fn figure(chart: &PageChart) -> Markup {
     let id = format!("chart-{}", chart.id);
     let data = chart.short_table();
     let is_map = matches!(chart.drawing, ChartDrawing::Map(_));
-    let drawn = match &chart.drawing {
+    let drawing_markup = match &chart.drawing {
         ChartDrawing::Map(places) => html! { (map(places)) },
         _ => picture(chart, &id),
     };
@@ -23,7 +23,7 @@ pub(super) fn figure(chart: &PageChart) -> Markup {
         figure.domains[is_map] aria-labelledby=(id) {
             figcaption id=(id) { (plain(&chart.caption)) }
             (legend(&chart.drawing))
-            (drawn)
+            (drawing_markup)
             details {
                 summary { "Data" span.heard { " of: " (plain(&chart.caption)) } }
                 (table(&data, &format!("{id}-data")))
@@ -123,18 +123,21 @@ fn description(drawing: &ChartDrawing) -> String {
 fn describe_items(noun: &str, names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
     let more = names.len().saturating_sub(MAX_NAMED);
-    let rest = if more > 0 {
+    let remainder_text = if more > 0 {
         format!("; and {more} more")
     } else {
         String::new()
     };
-    let named = names
+    let listed_names = names
         .iter()
         .take(MAX_NAMED)
         .cloned()
         .collect::<Vec<_>>()
         .join("; ");
-    format!("{}: {named}{rest}.", count_text(names.len(), noun))
+    format!(
+        "{}: {listed_names}{remainder_text}.",
+        count_text(names.len(), noun)
+    )
 }
 
 #[cfg(test)]

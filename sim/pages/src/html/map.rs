@@ -14,7 +14,8 @@ const MAX_UNGROUPED: usize = 3;
 /// A map with more leaves than this is large.
 const LARGE_MAP_LEAVES: usize = 30;
 
-/// The number of colours for marks (the roles in a domain). They repeat after the last, but each mark has a label.
+/// The number of colours for marks (the roles in a domain). The colours repeat if there are more marks, but each mark
+/// has a label.
 const MARK_COLOURS: usize = 6;
 
 pub(super) fn map(domains: &[MapDomain]) -> Markup {
@@ -50,8 +51,8 @@ fn collect_marks<'a>(domains: &'a [MapDomain], names: &mut BTreeSet<&'a str>) {
 fn level(domains: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
     html! {
         ul.places.(format!("depth{}", depth.min(3))) {
-            @for alike in group_identical(domains, legend.max_ungrouped) {
-                @match alike.as_slice() {
+            @for group in group_identical(domains, legend.max_ungrouped) {
+                @match group.as_slice() {
                     [one] => (render_box(one, depth, legend)),
                     many => (collapsed(many, legend)),
                 }
@@ -63,15 +64,16 @@ fn level(domains: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
 /// Groups leaves that differ only in their names, if there are more than `max_ungrouped` of them.
 fn group_identical(domains: &[MapDomain], max_ungrouped: usize) -> Vec<Vec<&MapDomain>> {
     let mut counts = BTreeMap::new();
-    for looks in domains.iter().filter_map(appearance) {
-        *counts.entry(looks).or_insert(0) += 1;
+    for leaf_look in domains.iter().filter_map(appearance) {
+        *counts.entry(leaf_look).or_insert(0) += 1;
     }
     let mut group_of = BTreeMap::new();
     let mut groups: Vec<Vec<&MapDomain>> = Vec::new();
     for domain in domains {
-        let shared_look = appearance(domain).filter(|looks| counts[looks] > max_ungrouped);
+        let shared_look = appearance(domain).filter(|leaf_look| counts[leaf_look] > max_ungrouped);
         let next = groups.len();
-        let group = shared_look.map_or(next, |looks| *group_of.entry(looks).or_insert(next));
+        let group =
+            shared_look.map_or(next, |leaf_look| *group_of.entry(leaf_look).or_insert(next));
         if group == next {
             groups.push(Vec::new());
         }

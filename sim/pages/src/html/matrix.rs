@@ -5,7 +5,8 @@ use crate::page::{PageTable, TableCell, Tone};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// `words` are the labels for good, warning and bad. Columns without any tone appear only in the expanded rows.
+/// Renders the compact view. `words` are the labels for the tones good, warning and bad. Columns without any tone
+/// appear only in the expanded rows.
 pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {
     let has_tone = |at: &usize| table.rows.iter().any(|row| row[*at].tone != Tone::Plain);
     let toned_columns: Vec<usize> = (1..table.columns.len()).filter(has_tone).collect();
@@ -20,14 +21,14 @@ pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {
                 } }
                 tbody { @for row in &table.rows { tr {
                     th scope="row" { (row_details(table, row)) }
-                    @for at in &toned_columns { td { (brief(&row[*at], words)) } }
+                    @for at in &toned_columns { td { (short_cell(&row[*at], words)) } }
                 } } }
             }
         }
     }
 }
 
-fn brief(cell: &TableCell, [good, warn, bad]: [&str; 3]) -> Markup {
+fn short_cell(cell: &TableCell, [good, warn, bad]: [&str; 3]) -> Markup {
     match cell.tone {
         Tone::Plain => linked(&cell.text),
         Tone::Good => toned(good, cell.tone),

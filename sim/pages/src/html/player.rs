@@ -89,9 +89,9 @@ fn time_axis(at: usize, run: &PictureRun) -> Markup {
             }
             svg.marks aria-hidden="true" {
                 @for (second, name) in &run.marks {
-                    @let (x, is_late) = position(*second);
+                    @let (x, is_in_right_half) = position(*second);
                     line x1=(x) x2=(x) y1="0" y2="16" {}
-                    text.late[is_late] x=(x) dx=(if is_late { -4 } else { 4 }) y="14" {
+                    text.late[is_in_right_half] x=(x) dx=(if is_in_right_half { -4 } else { 4 }) y="14" {
                         (clock(*second)) " " (plain(name))
                     }
                 }

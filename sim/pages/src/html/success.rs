@@ -31,7 +31,8 @@ pub(super) fn share_text(share: Option<u8>) -> (String, &'static str) {
     }
 }
 
-/// Draws failures down from the top, with a minimum height to keep them visible. Seconds without requests are grey.
+/// Renders the strip chart. Failures are drawn down from the top, with a minimum height to keep them visible. Seconds
+/// without requests are grey.
 pub(super) fn strip(shares: &[Option<u8>], cursor: Option<u32>) -> Markup {
     let (mut failed, mut unknown) = (String::new(), String::new());
     for (from, length, share) in steps(shares) {

@@ -57,16 +57,17 @@ pub(super) fn table(table: &PageTable, id: &str) -> Markup {
     }
 }
 
+/// The CSS class of a column: `n` for numbers, `w` for words.
 fn class(numeric: bool) -> &'static str {
     if numeric { "n" } else { "w" }
 }
 
-/// Dates, figures and a word or two do not wrap. In a numeric column anything longer may wrap, because wide tables
-/// would otherwise be cut off.
+/// The CSS class of a cell. Dates, figures and a word or two do not wrap. In a numeric column anything longer may wrap,
+/// because wide tables would otherwise be cut off.
 fn cell_class(cell: &TableCell, numeric: bool) -> &'static str {
-    let brief = cell.text.chars().count() <= MAX_BRIEF_CHARS;
+    let is_short = cell.text.chars().count() <= MAX_BRIEF_CHARS;
     let is_prose = cell.value.is_none() && cell.text.contains(' ');
-    match (numeric, brief) {
+    match (numeric, is_short) {
         (true, true) if !is_prose => class(numeric),
         (true, _) => WRAPPED_FIGURE,
         (false, true) => "w brief",

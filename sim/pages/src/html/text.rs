@@ -18,7 +18,7 @@ pub(super) fn tone_class(tone: Tone) -> &'static str {
     }
 }
 
-/// Text with its tone: a sign, a word for screen readers, and a colour.
+/// Renders text with its tone: a sign, a word for screen readers, and a colour.
 pub(super) fn toned(text: &str, tone: Tone) -> Markup {
     let (class, word) = (tone_class(tone), tone.word());
     html! {
@@ -30,7 +30,7 @@ pub(super) fn toned(text: &str, tone: Tone) -> Markup {
     }
 }
 
-/// Text with web addresses as links, and with code between pairs of backticks.
+/// Renders text with web addresses as links, and with code between pairs of backticks.
 pub(super) fn linked(text: &str) -> Markup {
     let text = plain(text);
     if !text.matches('`').count().is_multiple_of(2) {

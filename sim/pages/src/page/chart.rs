@@ -36,7 +36,7 @@ pub enum ChartDrawing {
         y: String,
         /// The name and points of each line, in ascending order of x.
         lines: Vec<(String, Vec<(f64, f64)>)>,
-        /// The vertical axis is logarithmic.
+        /// Whether the vertical axis is logarithmic.
         log_y: bool,
     },
     /// Points with names, as on a Pareto front.
@@ -57,7 +57,7 @@ pub enum ChartDrawing {
 /// A failure domain in a map.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MapDomain {
-    /// Its name.
+    /// The domain's name.
     pub name: String,
     /// The kind of domain: `provider`, `region`, `zone` or `node`.
     pub kind: String,

@@ -10,25 +10,25 @@ pub struct PageTable {
     pub id: Cow<'static, str>,
     /// A one-line description.
     pub caption: String,
-    /// Its columns.
+    /// The columns, from left to right.
     pub columns: Vec<TableColumn>,
     /// The rows. The first cell of each row is its name.
     pub rows: Vec<Vec<TableCell>>,
     /// Labels for the tones good, warning and bad. If they are set, an HTML page shows only the label of each cell, and
     /// a row's full texts on demand.
     pub tone_words: Option<[&'static str; 3]>,
-    /// Whether a phone shows each row as a block of stacked cells.
+    /// Whether a narrow screen shows each row as a block of stacked cells.
     pub is_stacked: bool,
 }
 
 /// A column of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableColumn {
-    /// Its heading.
+    /// The column's heading.
     pub title: String,
-    /// Whether the cells are numbers, which are aligned to the right and never wrapped.
+    /// Whether the cells are numbers, which are aligned to the right. A terminal never wraps them.
     pub numeric: bool,
-    /// Its heading in CSV files, if that differs.
+    /// The heading in CSV files, if it differs from `title`.
     pub csv_title: Option<String>,
 }
 
@@ -45,7 +45,7 @@ pub struct TableCell {
     pub at_least: bool,
     /// How good the value is. Every format shows this with a sign or a word, never by colour alone.
     pub tone: Tone,
-    /// Its text in CSV files, if that differs.
+    /// The text in CSV files, if it differs from `text`.
     pub csv_text: Option<String>,
 }
 

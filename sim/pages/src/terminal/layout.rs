@@ -137,8 +137,8 @@ fn in_columns(
             let _ = writeln!(out, "{:indent$}{}", "", rules.join(&" ".repeat(GAP)));
             continue;
         }
-        let others = rows[0].iter().zip(row).skip(widths.len());
-        for line in with_headings(others, max_width.saturating_sub(BELOW_INDENT)) {
+        let remaining_cells = rows[0].iter().zip(row).skip(widths.len());
+        for line in with_headings(remaining_cells, max_width.saturating_sub(BELOW_INDENT)) {
             let _ = writeln!(out, "{:indent$}{:BELOW_INDENT$}{line}", "", "");
         }
     }

@@ -7,19 +7,19 @@ use unicode_width::UnicodeWidthStr;
 #[must_use]
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
-    let mut used = 0;
+    let mut line_width = 0;
     for word in text.split(' ').filter(|word| !word.is_empty()) {
         let line = lines.last_mut().expect("there is a line");
-        if used == 0 {
+        if line_width == 0 {
             line.push_str(word);
-            used = word.width();
-        } else if used + 1 + word.width() <= width {
+            line_width = word.width();
+        } else if line_width + 1 + word.width() <= width {
             line.push(' ');
             line.push_str(word);
-            used += 1 + word.width();
+            line_width += 1 + word.width();
         } else {
             lines.push(word.to_owned());
-            used = word.width();
+            line_width = word.width();
         }
     }
     lines
