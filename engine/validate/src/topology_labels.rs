@@ -75,8 +75,8 @@ fn zone_nodes(view: ManifestView<'_>) -> Vec<ZoneNodes<'_>> {
 fn rook_conflict<'a>(groups: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     let mut levels = BTreeMap::<&str, &str>::new();
     for nodes in groups {
-        // If another region has a zone with the same name, Quorate gives the zone a longer label. Its short name then
-        // cannot conflict.
+        // If another region has a zone with the same name, the zone gets a longer name. Its short name then cannot
+        // conflict.
         let mut same_name = groups.iter().filter(|other| other.zone == nodes.zone);
         if same_name.all(|other| other.region == nodes.region) {
             levels.entry(nodes.zone).or_insert("zone");
