@@ -2,8 +2,8 @@
 //!
 //! A state machine like the engine: calls and events come in, and responses and changes go out through [`CloudEnv`]. A
 //! request travels, is executed at one instant, and its response travels back; each of these three stages can fail.
-//! Must not know etcd, Kubernetes or packets: it tells the world which machines are up and what is installed on them,
-//! and the world does the rest.
+//! This module does not depend on etcd, Kubernetes or the network model: it tells the world which machines are up and
+//! what is installed on them, and the world does the rest.
 //!
 //! The driver enforces the deadlines of calls. A response that would arrive at its deadline or later is dropped here.
 
@@ -56,11 +56,11 @@ struct AccountState {
     account: SimAccount,
     profile: &'static ProviderProfile,
     buckets: Vec<RequestBucket>,
-    /// The bucket of a request limit that a fault imposes.
-    imposed_bucket: Option<RequestBucket>,
+    /// The token bucket of the extra request limit that a [`CloudFault::Rate`] fault adds.
+    fault_bucket: Option<RequestBucket>,
     /// Requests are refused until this time, because a limit was exceeded.
     refused_until: Time,
-    /// The number of machines in any state, as a quota counts them.
+    /// The number of machines in any state, which is what a quota counts.
     machines: u32,
 }
 
@@ -76,7 +76,7 @@ impl AccountState {
                 .copied()
                 .map(RequestBucket::new)
                 .collect(),
-            imposed_bucket: None,
+            fault_bucket: None,
             refused_until: Time::ZERO,
             machines: 0,
         }
@@ -95,7 +95,7 @@ struct CloudRequest {
     one_way: Span,
     /// The response, once it is known.
     outcome: Option<CallResult>,
-    /// The request never arrived. The caller detects that locally, so this response cannot be lost.
+    /// Whether the request never arrived. The caller detects that locally, so the error response cannot be lost.
     failed_locally: bool,
     /// Whether a fault will drop the response.
     loses_response: bool,
@@ -154,7 +154,7 @@ impl SimCloud {
     /// If the call is for the cluster's adapter, or for an unknown provider.
     pub fn call(&mut self, env: &mut dyn CloudEnv, id: CallId, call: Arc<Call>, deadline: Time) {
         assert!(deadline >= env.now(), "the deadline of {id:?} is over");
-        let (adapter, target) = (adapter_number(&call.adapter), call.target.stable_hash());
+        let (adapter, target) = (adapter_key(&call.adapter), call.target.stable_hash());
         let nth = self
             .requests_by_target
             .entry((adapter, target, call.verb))
@@ -316,7 +316,8 @@ impl SimCloud {
     }
 }
 
-fn adapter_number(adapter: &AdapterId) -> u64 {
+/// A stable number for an adapter, which is part of the key of a request's random stream.
+fn adapter_key(adapter: &AdapterId) -> u64 {
     match adapter {
         AdapterId::Provider(name) => hash_name(name),
         AdapterId::Machines => 1,

@@ -3,12 +3,12 @@
 //! A lock in the Kubernetes API determines which replica is the primary (Patroni, "DCS failsafe mode": without the lock
 //! a primary is demoted at once). If the primary loses the lock for long enough, a replica takes over, and the writes
 //! that no replica has yet are lost. The old primary still has those writes, so it cannot follow the new primary and
-//! must fetch all data again, as GitHub's did after 43 s without a connection (post-incident analysis of 2018-10-21;
-//! the repair took a day). A replica that was disconnected fetches the writes that it missed.
+//! must fetch all data again, as GitHub's primary did after 43 s without a connection (post-incident analysis of
+//! 2018-10-21; the repair took a day). A replica that was disconnected fetches the writes that it missed.
 //!
 //! A primary that is shut down gracefully, as in a drain, first sends all its writes to a replica (PostgreSQL,
-//! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know pods,
-//! machines or networks.
+//! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. This module does not
+//! depend on pods, machines or networks.
 
 use quorate_manifest::manifest::{Replication, Workload};
 use quorate_manifest::time::{Span, Time};
@@ -32,7 +32,7 @@ pub fn operator_takeover(replication: &Replication) -> Span {
 /// The settings of a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DatabaseSettings {
-    /// The replication lag.
+    /// The replication lag. Zero means synchronous replication.
     pub lag: Span,
     /// How long the primary must be lost before a replica takes over.
     pub failover: Span,
@@ -93,7 +93,7 @@ struct DatabaseReplica {
 pub struct DatabaseFailover {
     /// The new primary.
     pub to: usize,
-    /// The number of acknowledged writes that the new primary is missing, or `None` if it is unknown.
+    /// The number of acknowledged writes that the new primary is missing, or `None` if that number is unknown.
     pub lost: Option<u64>,
 }
 
@@ -116,7 +116,8 @@ pub struct SimDatabase {
     primary: Option<usize>,
     /// When the primary lost its lock.
     lost_since: Option<Time>,
-    /// The last time at which the operator could not detect or handle a lost primary. The failover timer starts then.
+    /// The last time at which the database operator could not detect or handle a lost primary. The failover timer
+    /// starts no earlier than this.
     unattended_at: Time,
     /// After a graceful shutdown of the primary: the replica that takes over, and when it will have all writes.
     switchover: Option<(usize, Time)>,
@@ -201,8 +202,9 @@ impl SimDatabase {
         }
     }
 
-    /// Shuts down the primary, which must just have been observed. The first replica to have all its writes then takes
-    /// over. If no replica has them within the grace period, the shutdown counts as a loss of the primary.
+    /// Shuts down the primary; call this right after [`Self::observe`]. The first replica to have all of the primary's
+    /// writes then takes over. If no replica has them within the grace period, the shutdown counts as a loss of the
+    /// primary.
     pub fn shut_down_primary(&mut self, now: Time) {
         let replicas = self
             .replicas
@@ -328,6 +330,7 @@ impl SimDatabase {
     }
 }
 
+/// A replica that lacks this data and has not started to fetch it.
 fn replica_missing(missing: MissingData) -> DatabaseReplica {
     DatabaseReplica {
         missing,

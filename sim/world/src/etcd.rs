@@ -1,9 +1,9 @@
 //! A model of etcd in virtual time: raft as etcd's library implements it, and the server around it.
 //!
-//! Reading order: [`member_id`], [`log`], [`message`], [`raft`] (one member, pure), [`cluster`]
-//! (processes, disks, connections, requests), [`database`] (how long requests wait for a slow disk),
-//! [`safety`] (checks raft's guarantees), [`comparison`] (our numbers beside published ones). Must not
-//! know Kubernetes, providers or scenarios.
+//! Reading order: [`member_id`], [`log`], [`message`], [`raft`] (one member, pure), [`cluster`] (processes, disks,
+//! connections, requests), [`database`] (how long requests wait for a slow disk), [`safety`] (checks raft's
+//! guarantees), [`comparison`] (our numbers beside published ones). This module does not depend on Kubernetes,
+//! providers or scenarios.
 //!
 //! # Why a model of our own, with raft-rs as its oracle
 //!

@@ -1,9 +1,9 @@
-//! The failover agents of all machines: the code of [`quorate_failover`], with simulated pings, reports and ballots (a
-//! witness's votes on what to avoid).
+//! The failover agents of all machines: the code of [`quorate_failover`], with simulated pings, reports and ballots. A
+//! ballot is a witness's vote on which machines or provider to *avoid*, that is, to keep traffic away from.
 //!
 //! All agents tick together, at multiples of [`TICK`]. They count ticks and have no clock, so they can sleep while
 //! nothing can change, until the world wakes them. Like real witnesses, simulated ones act on each other's reports
-//! without waiting for a tick. Must not know how the network carries a packet.
+//! without waiting for a tick. This module does not depend on how the network carries a packet.
 
 mod agent;
 mod env;
@@ -23,7 +23,8 @@ pub const TICK: Span = Span::from_ms(TICK_MS);
 /// The time until the witnesses agree that a machine is lost.
 pub const DETECTION: Span = Span::from_ms(DETECTION_TICKS * TICK_MS);
 
-/// While ping results vary randomly, agents stay awake for this many ticks, because they may avoid a machine late.
+/// While ping results vary randomly, agents stay awake for this many ticks, because a later result may still make them
+/// avoid a machine.
 const UNSTEADY_TICKS: u64 = 600;
 
 /// The time until the next tick. Faults do not shift the ticks, so a fault can occur at any point between two ticks.
@@ -40,6 +41,7 @@ pub struct SimFailover {
     quiet_ticks: Option<u64>,
     /// The time for which the world has scheduled a wake-up.
     alarm_at: Time,
+    /// The provider and the machines that a majority of the witnesses avoids.
     agreed: SimAvoidance,
 }
 
@@ -193,7 +195,8 @@ impl SimFailover {
         }
     }
 
-    /// Requests a ballot or a report from another agent, and returns the response with the time of its arrival.
+    /// Requests a ballot (if `is_poll`) or a status report from another agent, and returns the response with the time
+    /// of its arrival.
     fn request(
         &mut self,
         env: &mut impl FailoverEnv,

@@ -1,6 +1,6 @@
 //! The foundation of the simulated world: virtual time, fast random draws, and the hash chain of a run.
 //!
-//! Must not know what the events mean.
+//! This module does not depend on what the events mean.
 
 pub(crate) mod draws;
 mod queue;
@@ -9,7 +9,8 @@ pub use queue::SimQueue;
 
 use quorate_model::random::mix;
 
-/// The hash chain of a run: equal if and only if the same events happened in the same order.
+/// The hash chain of a run, which yields its trace hash. Two chains are equal only if the same events happened in the
+/// same order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HashChain {
     state: u64,
@@ -30,7 +31,7 @@ impl HashChain {
     #[inline]
     pub fn add(&mut self, event: u64, time: u64) {
         let word = event.wrapping_mul(0xD6E8_FEB8_6659_FD93) ^ time.rotate_left(32);
-        // A bijection, so different words give different states. `hash` mixes the bits fully.
+        // This step is a bijection, so different words give different states. `hash` mixes the bits fully.
         let product = (self.state ^ word).wrapping_mul(0x94D0_49BB_1331_11EB);
         self.state = product ^ product >> 32;
         self.event_count += 1;

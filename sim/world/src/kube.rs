@@ -1,9 +1,9 @@
 //! Kubernetes' control loops in virtual time: node leases and node lifecycle, leader election,
 //! replicas, scheduler, volumes, drain, endpoints.
 //!
-//! A [`KubeEnv`] reports which machines are running, and who can write to the API now. Must not know etcd, networks or
-//! providers; a container is either running or not, and does no work. All queries for a request take constant time;
-//! only a change of pods scans the pods.
+//! A [`KubeEnv`] reports which machines are running, and which callers can write to the API now. This module does not
+//! depend on etcd, networks or providers; a container is either running or not, and does no work. All queries for a
+//! request take constant time; only a change of pods scans the pods.
 
 mod admission;
 mod budgets;
@@ -63,7 +63,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use workload::WorkloadState;
 
-/// Work that is waiting for the controllers and the scheduler.
+/// Which control loops have work to do, and whether a `Sync` or `Publish` event is already scheduled for it.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingWork {
     replicas: bool,
@@ -90,6 +90,7 @@ pub struct SimKube {
     has_daemons: bool,
     pods: BTreeMap<PodId, PodState>,
     next_pod_id: u32,
+    /// The pods that have no node yet.
     pending: BTreeSet<PodId>,
     leases: [LeaderLease; 2],
     endpoints: Arc<EndpointTable>,
@@ -99,7 +100,7 @@ pub struct SimKube {
     caller_shares: Option<BTreeMap<String, u32>>,
     /// The avoided provider whose load balancers may still have clients.
     draining_provider: Option<String>,
-    /// Failover agents keep the pods of these machines out of the endpoints.
+    /// The machines whose pods the failover agents keep out of the endpoints because their configuration says so.
     avoided: BTreeSet<EndpointId>,
     /// Like `avoided`, for machines that the agents have found to be degraded.
     degraded: BTreeSet<EndpointId>,
@@ -182,7 +183,7 @@ impl SimKube {
             self.work.publish_queued = true;
             env.after(self.settings.proxy_lag, KubeEvent::Publish);
         }
-        self.note_counts(env.now());
+        self.record_pod_counts(env.now());
     }
 
     /// The controller manager reconciles replicas, and the scheduler places pending pods. If a component has no leader,

@@ -1,6 +1,6 @@
 //! The simulated world: virtual time, and models of clouds, network, etcd, Kubernetes, storage and clients.
 //!
-//! Must not know scenarios, their expectations or reports.
+//! This crate does not depend on scenarios, their expectations or reports.
 
 pub mod cloud;
 pub mod database;

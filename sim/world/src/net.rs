@@ -1,8 +1,8 @@
 //! The simulated network: how long a packet currently takes from one endpoint to another.
 //!
 //! Between any two endpoints there is a link in each direction, with delay, jitter, loss and faults. A packet's outcome
-//! depends on the link's state when the packet is sent. Must not know what packets carry, nor whether a process listens
-//! at the other end.
+//! depends on the link's state when the packet is sent. This module does not depend on what packets carry, or on
+//! whether a process listens at the other end.
 
 mod connections;
 mod faults;
@@ -82,6 +82,7 @@ struct EndpointLinks {
 /// A link in one direction.
 #[derive(Debug, Clone)]
 struct NetLink {
+    /// The latency in this direction; `reverse` is the latency of the opposite direction.
     path: paths::PathLength,
     rng: SeededRng,
     /// The [`SimNet::version`] in which the link was found to be *plain*: direct, open and without a fault.
@@ -323,8 +324,7 @@ impl SimNet {
     }
 
     /// Whether a TCP connection in this direction has stalled because no acknowledgement comes back. After its
-    /// retransmission timeout, it only retransmits its oldest segment (RFC 6298, 5.4; RFC 5681, 3.1: the window is then
-    /// one segment).
+    /// retransmission timeout, such a connection sends nothing but its oldest segment (RFC 6298, 5.4; RFC 5681, 3.1).
     #[must_use]
     #[inline(always)]
     pub fn is_stalled(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
@@ -384,7 +384,8 @@ impl SimNet {
         !self.is_disturbed(now) || self.is_link_open(now, usize::from(from), usize::from(to))
     }
 
-    /// Whether a fault cuts a link between two endpoints, and no relay may bypass it.
+    /// Whether a fault cuts the link between two endpoints in either direction, and no relay is in use that could
+    /// bypass the cut.
     #[must_use]
     pub fn are_cut_apart(&self, a: EndpointId, b: EndpointId) -> bool {
         let (a, b) = (usize::from(a), usize::from(b));

@@ -39,9 +39,9 @@ pub struct Obstacle {
     pub text: String,
     /// A human-readable description of what recovery is waiting for; empty if there is nothing to add.
     pub waiting_for: String,
-    /// The part of the manifest that makes the obstacle possible.
+    /// The manifest field that makes the obstacle possible.
     pub path: Path,
-    /// Whether the obstacle persists until a failed part returns or the orchestrator acts.
+    /// Whether the obstacle persists until the failed component recovers or the orchestrator acts.
     pub is_persistent: bool,
 }
 
@@ -58,7 +58,7 @@ impl Obstacle {
         }
     }
 
-    /// Marks the obstacle as persisting until a failed part returns or the orchestrator acts.
+    /// Marks the obstacle as persisting until the failed component recovers or the orchestrator acts.
     #[must_use]
     pub fn persistent(self) -> Self {
         Self {

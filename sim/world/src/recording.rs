@@ -16,7 +16,7 @@ pub const SUCCESS_WINDOW_S: usize = 5;
 pub struct RunRecording {
     /// The last second.
     pub duration_s: u32,
-    /// Every machine that has existed, by the ID that facts use.
+    /// Every machine that has existed, by the endpoint ID with which `facts` refer to it.
     pub machines: BTreeMap<EndpointId, RecordedMachine>,
     /// Each fact with the seconds in which it was true.
     pub facts: Vec<(ClusterFact, Range<u32>)>,
@@ -52,9 +52,9 @@ pub enum ClusterFact {
         /// Whether the machine considers any backend up; `None` if the machine is lost.
         has_backend: Option<bool>,
     },
-    /// The number of pods with the same properties.
+    /// The properties of a group of identical pods, and the size of the group.
     Pods(RecordedPod, u32),
-    /// The number of volume replicas with the same properties.
+    /// The properties of a group of identical volume replicas, and the size of the group.
     VolumeReplicas(RecordedReplica, u32),
     /// A DNS name at one provider.
     Name {

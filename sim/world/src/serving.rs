@@ -2,9 +2,10 @@
 //!
 //! A queued request consumes a pod's time even if nobody waits for the response any more, which makes an overload
 //! persist. The pod then calls each dependency of its workload in sequence; waiting for them does not occupy the pod.
-//! Their names always resolve, because every node has its own CoreDNS (since Kubernetes 1.35; older releases are
-//! simulated the same way). Pods have no probes: an overloaded pod is neither restarted nor avoided. `bench/load`
-//! compares the queues with real servers. Must not know clients, networks, etcd or Kubernetes: see [`ServingEnv`].
+//! The dependencies' DNS names always resolve, because every node has its own CoreDNS (since Kubernetes 1.35; older
+//! releases are simulated the same way). Pods have no probes: an overloaded pod is neither restarted nor avoided.
+//! `bench/load` compares the queues with real servers. This module does not depend on clients, networks, etcd or
+//! Kubernetes: see [`ServingEnv`].
 
 mod env;
 mod queue;
@@ -64,7 +65,7 @@ struct PodRequest {
     /// The sender's machine.
     from: EndpointId,
     return_delay: Span,
-    /// Random bits that choose the pods that this pod calls.
+    /// Random bits that choose which pod of each dependency is called.
     pick: u64,
     /// The number of dependency calls that have completed.
     needs_met: usize,

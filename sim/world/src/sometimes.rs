@@ -1,7 +1,7 @@
-//! `sometimes` assertions: states that some run of a search has to reach. If no run reaches a state, the search says
-//! little about it.
+//! `sometimes` assertions: states that some run of a search has to reach. If no run reaches a state, the search has not
+//! tested how Quorate behaves in that state.
 //!
-//! Must not know how a world detects them: `world/monitor/sometimes.rs` does that.
+//! This module only lists the states; `world/monitor/sometimes.rs` detects them.
 
 use serde::{Deserialize, Serialize};
 

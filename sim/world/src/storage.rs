@@ -1,7 +1,7 @@
 //! Volumes and their replicas on the disks of machines: Longhorn, Ceph, and local volumes.
 //!
 //! The model polls the world at short intervals ([`SimStorage::observe`]). It detects unreachable replicas, creates new
-//! ones, and reports which volumes are writable. Must not know pods, providers or the orchestrator.
+//! ones, and reports which volumes are writable. This module does not depend on pods, providers or the orchestrator.
 //!
 //! Left out: the seconds in which writes wait for a replica that has just failed, Ceph's automatic rebalancing to new
 //! disks, and the storage system's own disruption budgets. Without those budgets, a run shows what the data guard
@@ -61,13 +61,14 @@ pub struct StoragePool {
 pub struct SimStorage {
     pool: Option<StoragePool>,
     nodes: StorageNodes,
+    /// The volume claim template of each workload, by workload number.
     templates: BTreeMap<u16, VolumeTemplate>,
     volumes: BTreeMap<VolumeId, SimVolume>,
     /// The volumes of removed database replicas, each with its machine.
     retained: BTreeMap<(VolumeId, EndpointId), SimVolume>,
     /// The moves of local volumes that have started.
     pub(crate) moves: BTreeMap<VolumeId, SimMove>,
-    /// The machines that volumes were moved away from, until the volume's pod has been Ready again.
+    /// For each moved volume, the machine with its old copy. An entry is removed once the volume's pod is Ready again.
     pub(crate) previous_replicas: BTreeSet<(VolumeId, EndpointId)>,
     ceph: SimCeph,
     /// The built-in provisioner. With `None`, the user provides local volumes, which are available at any time.
@@ -143,7 +144,8 @@ impl SimStorage {
         self.provisioner.get_or_insert_default().observe(env, nodes);
     }
 
-    /// Whether the built-in provisioner was ever observed. It remains after it is removed from the manifest.
+    /// Whether the built-in provisioner was ever observed. The provisioner stays installed even if the manifest no
+    /// longer lists it.
     #[must_use]
     pub fn has_provisioner(&self) -> bool {
         self.provisioner.is_some()

@@ -59,7 +59,7 @@ pub enum TimelineTrack {
     Etcd,
     /// Kubernetes.
     Kube,
-    /// Load balancers and DNS.
+    /// The entry path of requests: load balancers and DNS.
     Entry,
     /// Clients.
     Client,

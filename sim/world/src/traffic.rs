@@ -2,8 +2,8 @@
 //!
 //! A request resolves a host name, tries one address after the other, reaches a backend and returns a response. Each
 //! part is a state machine in virtual time; network, machines and services are reached through [`TrafficEnv`]. A
-//! *population* is a group of clients of one kind, and a *journey* is a request in flight. Must not know clouds, etcd
-//! or Kubernetes.
+//! *population* is a group of clients of one kind, and a *journey* is a request in flight. This module does not depend
+//! on clouds, etcd or Kubernetes.
 //!
 //! ```text
 //! clients ── resolver ── name servers        checks: name servers ── load balancer ── backend
@@ -63,11 +63,12 @@ pub(crate) struct FrontEnd {
     dns: SimDns,
     resolvers: ResolverGroups,
     load_balancers: LoadBalancerSet,
-    /// Whether the environment may change without a call of [`SimTraffic::changed`].
+    /// Whether the model has to poll its environment, because that may change without a call of
+    /// [`SimTraffic::changed`].
     polling: bool,
     /// Counts calls of [`SimTraffic::changed`].
     version: u32,
-    /// The time of the last such call.
+    /// The time of the last call of [`SimTraffic::changed`].
     changed_at: Time,
 }
 
@@ -196,7 +197,7 @@ impl SimTraffic {
 
     /// Sets whether to poll the environment for changes. Without polling, the caller must call [`Self::changed`] at
     /// each change of a path, a process or its health. The model then skips health checks that could only confirm the
-    /// known state, and the second check of a response's path: see [`Self::count_requests`].
+    /// known state, and does not check a path again when the response returns: see [`Self::count_requests`].
     pub fn set_polling(&mut self, env: &mut impl TrafficEnv, polling: bool) {
         self.front_end.polling = polling;
         self.changed(env);

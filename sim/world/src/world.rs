@@ -7,7 +7,7 @@
 //! `shared::calendar` (dates and skipped time), `env` (what each model needs from the others), `view` (what queries
 //! read), `routes` (effects of one model on the others), `nodes` (files and static pods), `cluster` (procedures and
 //! etcd for the orchestrator), `driver` (the engine's driver), `monitor` (measurements and invariants), `faults` (what
-//! each fault does). Must not know a scenario's phases or expectations.
+//! each fault does). This module does not depend on a scenario's phases or expectations.
 
 mod api_servers;
 mod clients;
@@ -217,8 +217,8 @@ impl SimWorld {
         self.with_cluster(|cluster, env| cluster.snapshot_after_skip(env));
     }
 
-    /// Most events are etcd's. Each frequent kind has its own match arm, where the compiler knows the kind and need not
-    /// match it again for the tally, the hash and the model.
+    /// Handles one event. Most events are etcd's, so for speed each frequent kind has its own match arm. There the
+    /// compiler knows the kind, and need not match it again to count, hash and dispatch the event.
     #[inline(always)]
     fn handle_event(&mut self, event: &WorldEvent) {
         match *event {
@@ -381,8 +381,8 @@ impl SimWorld {
         }
     }
 
-    /// Tells the traffic model that paths, processes or health may have changed, and completes the reads that were
-    /// waiting for such a change.
+    /// Tells the traffic model and the failover agents that network paths, processes or health may have changed, and
+    /// completes the reads that were waiting for such a change.
     fn paths_changed(&mut self) {
         self.with_traffic(|traffic, env| traffic.changed(env));
         for request in self.reads.take_ready(&self.shared, self.etcd.as_ref()) {

@@ -1,7 +1,7 @@
 //! A provider's API: executes requests by the rules of the provider's profile.
 //!
-//! Each request is executed at one instant, so concurrent requests are ordered. Must not know what a machine does once
-//! it is running.
+//! Each request is executed at one instant, so concurrent requests are ordered. This module does not depend on what a
+//! machine does once it is running.
 
 mod changes;
 mod power;
@@ -18,7 +18,9 @@ use std::sync::Arc;
 
 /// The random numbers of one request. All are always drawn, so that adding or removing a fault changes no other draw.
 struct CallDraws {
+    /// The response is lost if this value, between 0 and 1, is below the fault's rate. `error` works the same way.
     lost: f64,
+    /// Whether the request is executed even if its response is lost.
     is_executed: bool,
     error: f64,
 }

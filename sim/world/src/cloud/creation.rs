@@ -1,6 +1,6 @@
 //! Creation of resources at a provider: refusals, repeated requests, and new resources.
 //!
-//! Must not know how requests travel.
+//! This module does not depend on how requests travel.
 
 use super::api::invalid;
 use super::faults::{CloudFault, ResourceLocation};
@@ -164,7 +164,7 @@ impl SimCloud {
         }))
     }
 
-    /// Returns why the provider cannot create this machine now.
+    /// Returns the error with which the provider refuses to create this machine now, if any.
     fn refusal(
         &mut self,
         env: &dyn CloudEnv,

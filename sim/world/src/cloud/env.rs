@@ -60,7 +60,7 @@ pub enum CloudEffect {
     MachineUp {
         /// The machine.
         machine: ResourceId,
-        /// Its public address, or the private address of a machine that has none.
+        /// The machine's public address, or its private address if it has no public one.
         address: Ipv4Addr,
     },
     /// A machine is off; its disk is kept.
@@ -107,7 +107,7 @@ pub enum CloudEffect {
     Uninstalled {
         /// The machine.
         machine: ResourceId,
-        /// Its kind.
+        /// The component's kind.
         kind: Kind,
         /// The component.
         resource: ResourceId,
@@ -138,7 +138,7 @@ pub enum CloudNote {
     },
     /// A second resource with the same id was created.
     Duplicated {
-        /// Its id.
+        /// The id that both resources have.
         id: ResourceId,
     },
     /// A fault starts or ends.
@@ -185,7 +185,7 @@ pub enum CloudEvent {
     WorkDone(u64),
     /// A response has reached the caller.
     Reply(u64),
-    /// A machine is built.
+    /// The provider has finished building a machine.
     Built(u64),
     /// A machine has booted for the nth time.
     Booted(u64, u32),
@@ -198,7 +198,7 @@ pub enum CloudEvent {
 }
 
 impl CloudEvent {
-    /// A number for the run's trace hash: equal only for equal events.
+    /// Encodes the event as a number for the run's trace hash. Different events get different numbers.
     #[must_use]
     pub fn number(self) -> u64 {
         let (tag, a, b) = match self {

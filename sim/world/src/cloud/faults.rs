@@ -1,6 +1,6 @@
 //! Faults of a provider's API: what fails, in which part of the provider, and how often each fault took effect.
 //!
-//! Must not know scenarios, which decide when a fault starts and ends.
+//! This module does not depend on scenarios, which decide when a fault starts and ends.
 
 use super::limit::{CountedRequests, RequestLimit};
 use quorate_manifest::time::Span;
@@ -33,21 +33,21 @@ impl FaultScope {
         }
     }
 
-    /// Only in this region.
+    /// Restricts the scope to this region.
     #[must_use]
     pub fn region(mut self, region: impl Into<String>) -> Self {
         self.region = Some(region.into());
         self
     }
 
-    /// Only in this zone.
+    /// Restricts the scope to this zone.
     #[must_use]
     pub fn zone(mut self, zone: impl Into<String>) -> Self {
         self.zone = Some(zone.into());
         self
     }
 
-    /// Only for this machine type.
+    /// Restricts the scope to this machine type.
     #[must_use]
     pub fn machine_type(mut self, machine_type: impl Into<String>) -> Self {
         self.machine_type = Some(machine_type.into());
@@ -136,7 +136,7 @@ pub enum CloudFault {
     DataDown,
     /// Request limits are smaller and refill more slowly.
     Throttle {
-        /// By this factor.
+        /// The factor by which the limits are divided.
         divisor: u32,
     },
     /// An extra request limit in addition to the provider's own.
@@ -172,7 +172,7 @@ pub enum CloudFault {
     LoginRefused,
     /// Machines take longer to build.
     Slow {
-        /// By this factor.
+        /// The factor by which the build time is multiplied.
         factor: f64,
     },
     /// Machines end in an error instead of running.
@@ -204,7 +204,7 @@ impl fmt::Display for CloudFault {
     }
 }
 
-/// The number of an injected fault.
+/// The ID of an injected fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CloudFaultId(pub u32);
 
@@ -213,6 +213,7 @@ struct CloudFaultState {
     scope: FaultScope,
     fault: CloudFault,
     is_active: bool,
+    /// How often the fault has affected a request or a machine.
     hits: u64,
 }
 
@@ -306,8 +307,12 @@ impl CloudFaults {
         found.unwrap_or(Span::ZERO)
     }
 
-    /// The factor by which request limits are smaller.
-    pub(super) fn divisor(&mut self, provider: &str, location: ResourceLocation<'_>) -> u32 {
+    /// The factor by which a throttling fault divides the request limits; 1 without such a fault.
+    pub(super) fn throttle_divisor(
+        &mut self,
+        provider: &str,
+        location: ResourceLocation<'_>,
+    ) -> u32 {
         let found = self.strongest(provider, location, |fault| {
             if let CloudFault::Throttle { divisor } = fault {
                 return Some(divisor);
@@ -317,8 +322,8 @@ impl CloudFaults {
         found.unwrap_or(1)
     }
 
-    /// The strictest extra request limit.
-    pub(super) fn imposed_limit(
+    /// The strictest request limit that a fault adds to the provider's own limits.
+    pub(super) fn fault_limit(
         &mut self,
         provider: &str,
         location: ResourceLocation<'_>,

@@ -1,7 +1,7 @@
 //! A provider's request limit: a token bucket in integer time.
 //!
 //! It uses the generic cell rate algorithm (ITU-T I.371, annex A), which stores one instant instead of a level and a
-//! timestamp, so that rounding errors do not accumulate. Must not know requests or callers.
+//! timestamp, so that rounding errors do not accumulate. This module does not depend on requests or callers.
 
 use quorate_manifest::time::{Span, Time};
 
@@ -60,8 +60,9 @@ impl RequestBucket {
         self.limit.counted
     }
 
-    /// Returns how long `cost` requests must wait, or zero if they are allowed now. `divisor` makes the bucket smaller
-    /// and slower. A cost above the burst counts as the burst, because it would otherwise never be allowed.
+    /// Returns how long `cost` requests must wait, or zero if they are allowed now. `divisor` simulates throttling: it
+    /// divides both the burst and the refill rate. A cost above the burst counts as the burst, because it would
+    /// otherwise never be allowed.
     #[must_use]
     pub fn wait(&self, now: Time, cost: u32, divisor: u32) -> Span {
         let divisor = divisor.max(1);

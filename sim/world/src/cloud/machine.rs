@@ -1,7 +1,7 @@
 //! The lifecycle of a machine (built, booting, up, off, gone), and how faults affect its power.
 //!
-//! Must not know what runs on a machine: the world is notified of each change, and stops or starts the machine's
-//! software. A `serial` is a resource's index in `SimResources::all`.
+//! This module does not depend on what runs on a machine: the world is notified of each change, and stops or starts the
+//! machine's software. A `serial` is a resource's index in `SimResources::all`.
 
 mod installed;
 mod power;
@@ -21,13 +21,13 @@ const STARTUP_RETRY: Span = Span::from_secs(5);
 /// The true state of a machine.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MachineFact<'a> {
-    /// Its spec, id and provider.
+    /// The machine's spec, id and provider.
     pub resource: &'a Arc<Resource>,
-    /// Its account.
+    /// The account that owns the machine.
     pub account: &'a SimAccount,
-    /// Its public address.
+    /// The machine's only address, which is public unless the machine is private.
     pub address: Ipv4Addr,
-    /// Whether its operating system runs.
+    /// The machine's power state.
     pub power: MachinePower,
 }
 

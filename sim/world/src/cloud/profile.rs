@@ -71,7 +71,7 @@ pub struct ProviderProfile {
     pub publish: LognormalTime,
     /// Whether machines need a private network, which must exist first.
     pub requires_network: bool,
-    /// The prefix of the provider's own ids.
+    /// The prefix of the ids that the provider assigns to resources.
     pub prefix: &'static str,
     /// The notice period before the provider reclaims a spot machine.
     pub notice: Span,
@@ -85,7 +85,7 @@ const fn limit(counted: CountedRequests, burst: u32, interval_ms: u64) -> Reques
     }
 }
 
-/// The default profile, for a cloud without published figures.
+/// The default profile, for a cloud that publishes no timings or limits.
 const CLOUD: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(250, 0.4),
     idempotency: Idempotency::Name,
@@ -115,9 +115,9 @@ const DNS_PROVIDER: ProviderProfile = ProviderProfile {
     ..CLOUD
 };
 
-/// Hetzner Cloud. OpenAPI document: names unique per project (409 `uniqueness_error`), 3600
-/// requests per hour and project, refilled by one per second; pages of at most 50. DNS is part of
-/// the same API. A server takes about 22 s (hetznercloud community-content #933).
+/// Hetzner Cloud. From its OpenAPI document: names unique per project (409 `uniqueness_error`), 3600 requests per hour
+/// and project, refilled by one per second; pages of at most 50. DNS is part of the same API. A server takes about 22 s
+/// (hetznercloud community-content #933).
 const HETZNER: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(150, 0.4),
     limits: &[limit(CountedRequests::Any, 3_600, 1_000)],
@@ -167,8 +167,8 @@ const GCP: ProviderProfile = ProviderProfile {
     ..CLOUD
 };
 
-/// Azure. PUT by id; "Throttling Resource Manager": reads 250 at 25/s, writes and deletes 200 each
-/// at 10/s.
+/// Azure. Resources are created by a PUT to their id. Limits from "Throttling Resource Manager": reads 250 at 25/s,
+/// writes and deletes 200 each at 10/s.
 const AZURE: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(350, 0.4),
     idempotency: Idempotency::Put,

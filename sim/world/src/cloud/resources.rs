@@ -1,6 +1,6 @@
-//! The true state of all resources at the providers. The simulated world reads it only through requests.
+//! The true state of all resources at the providers. The engine sees this state only through requests.
 //!
-//! Must not know requests or the rules of a provider.
+//! This module does not depend on requests or the rules of a provider.
 
 use quorate_manifest::time::Time;
 use quorate_model::call::{Call, IdempotencyKey, MachineState, ProviderResource};
@@ -41,6 +41,7 @@ pub enum MachinePower {
 pub(super) struct InstalledResource {
     pub(super) resource: Arc<Resource>,
     pub(super) fingerprint: u64,
+    /// The addresses of other machines that were passed to the component.
     pub(super) addresses: Vec<(ResourceId, Ipv4Addr)>,
     /// The public key of a mesh peer.
     pub(super) mesh_key: Option<MeshKey>,
@@ -95,7 +96,7 @@ pub(super) struct MachineRuntime {
     pub(super) installed: BTreeMap<ResourceId, InstalledResource>,
     /// Components that a request is installing or removing, with the number of the request.
     pub(super) locks: BTreeMap<ResourceId, u64>,
-    /// The run and plan of the Quorate state that last changed the machine.
+    /// Identifies the run and the plan that last changed the machine. Unrelated to a resource's serial number.
     pub(super) serial: Option<quorate_model::call::StateSerial>,
 }
 
@@ -122,7 +123,7 @@ pub(super) struct SimResource {
     pub(super) revision: u32,
     pub(super) published: u32,
     pub(super) addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// Only for machines.
+    /// The power state and the installed components; `None` unless the resource is a machine.
     pub(super) runtime: Option<MachineRuntime>,
 }
 

@@ -1,7 +1,7 @@
 //! Calls to machines over ssh: log in, read or change the machine, and return the response.
 //!
-//! Work continues if the connection breaks, and stops if the machine goes down. Must not know what the installed
-//! components do; the cluster's adapter installs the components that kubeadm sets up.
+//! Work continues if the connection breaks, and stops if the machine goes down. This module does not depend on what the
+//! installed components do; the cluster's adapter installs the components that kubeadm sets up.
 
 use super::profile::LognormalTime;
 use super::resources::{InstalledResource, MachinePower, MachineRuntime};
@@ -11,8 +11,8 @@ use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MachineReport,
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
-/// One-way trips before a command runs: TCP, key exchange, authentication and channel take five
-/// round trips (RFC 4252 to 4254).
+/// The number of one-way trips before a command runs: the TCP handshake, key exchange, authentication and opening a
+/// channel take five round trips (RFC 4252 to 4254).
 const LOGIN_TRIPS: u64 = 10;
 
 /// Time to read the state of a machine, or to find that nothing has to be done.
@@ -30,9 +30,9 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
         Kind::Host => Some(lognormal(55_000, 0.3)),
         // Five peers with their links were configured in 1.9 to 2.3 s on a local network.
         Kind::Peer | Kind::FailoverAgent => Some(lognormal(2_000, 0.2)),
-        // One file and one command.
+        // The installation writes one file and runs one command.
         Kind::Links | Kind::ApiProxy => Some(lognormal(600, 0.2)),
-        // 5 to 10 s.
+        // The installation takes 5 to 10 s.
         Kind::LoadBalancer | Kind::Standby => Some(lognormal(7_000, 0.15)),
         Kind::Worker
         | Kind::EtcdMember
@@ -332,8 +332,8 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
     }
 }
 
-/// Removes a component from a machine. Nothing else works without the host's packages, so removing the host removes all
-/// components, in reverse order.
+/// Removes a component from a machine. All other components need the packages of the `Host` component, so removing it
+/// removes all components, in reverse order.
 fn remove_installed(runtime: &mut MachineRuntime, call: &Call) -> Vec<InstalledResource> {
     if call.kind != Kind::Host {
         return runtime.installed.remove(&call.target).into_iter().collect();

@@ -1,6 +1,6 @@
 //! The true state of the clouds, for invariants and tests.
 //!
-//! The engine must not see any of it.
+//! The engine has no access to this state.
 
 use super::SimCloud;
 use super::resources::SimResource;

@@ -1,8 +1,8 @@
 //! A whole etcd cluster in virtual time: member processes with clocks, disks and connections.
 //!
-//! It reacts to [`EtcdEvent`]s and asks an [`EtcdEnv`] for the time and for the delays of messages
-//! and disks. Must not know regions, faults or scenarios, nor the rules by which etcd checks a
-//! change of membership ([`MembershipRules`]).
+//! It reacts to [`EtcdEvent`]s and asks an [`EtcdEnv`] for the time and for the delays of messages and disks. This
+//! module does not depend on regions, faults or scenarios. The caller supplies the rules by which etcd checks a change
+//! of membership ([`MembershipRules`]).
 
 mod disk;
 mod env;
@@ -64,6 +64,7 @@ pub struct SimEtcd {
     /// Members that have run and known a leader at some time: etcd's "started" members.
     started: MemberSet,
     config: MemberConfig,
+    /// The log index at which `config`, the latest configuration that any member has applied, took effect.
     config_index: LogIndex,
 }
 
@@ -250,6 +251,7 @@ impl SimEtcd {
         }
     }
 
+    /// Whether a timer or message belongs to the member's current process, and not to one from before a restart.
     #[inline(always)]
     fn is_current_life(&self, life: MemberLife) -> bool {
         let process = &self.processes[life.member.index()];

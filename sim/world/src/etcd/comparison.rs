@@ -1,8 +1,7 @@
 //! The etcd model compared with the Raft paper, computed tables, and a real etcd.
 //!
-//! Our numbers come from the same [`super::raft::RaftMember`] and [`super::cluster::SimEtcd`] that
-//! run in the simulated world, in a simpler environment. `known_results` has the numbers to compare
-//! with.
+//! The model's numbers come from the same [`super::raft::RaftMember`] and [`super::cluster::SimEtcd`] that run in the
+//! simulated world, in a simpler environment. `known_results` has the numbers to compare with.
 
 pub mod election;
 pub mod fig16;

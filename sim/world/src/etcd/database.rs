@@ -3,8 +3,8 @@
 //!
 //! On a normal disk that takes a millisecond or two, so only slow disks need this model. Source: etcd 3.4 to 3.6,
 //! `mvcc/backend` (`defaultBatchInterval`; `batchTxBuffered.commit` locks out reads and writes), and a system-call
-//! trace of etcd 3.4.23: two `fdatasync` calls for each commit, in addition to one for each write to the log. Must not
-//! know why a disk is slow.
+//! trace of etcd 3.4.23: two `fdatasync` calls for each commit, in addition to one for each write to the log. This
+//! module does not depend on why a disk is slow.
 
 use quorate_manifest::time::{Span, Time};
 

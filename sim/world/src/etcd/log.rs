@@ -1,8 +1,8 @@
 //! Log entries and the logs of members.
 //!
 //! All entries of a run are in one tree. Each entry refers to its predecessor, so the last entry identifies the whole
-//! log, and a message with entries carries only one ID. A member's log is a path in that tree. Must not know elections
-//! or messages.
+//! log, and a message with entries carries only one ID. A member's log is a path in that tree. This module does not
+//! depend on elections or messages.
 
 mod entries;
 #[cfg(test)]
@@ -25,6 +25,7 @@ pub struct RaftLog {
     base: LogIndex,
     /// The index of the last entry in `path`, cached because nearly every step needs it.
     last: LogIndex,
+    /// The ID and the term of each entry, from `base` to `last`.
     path: Vec<(EntryId, Term)>,
 }
 

@@ -1,6 +1,6 @@
 //! Ids of members, sets of members, and the configuration of a cluster: its voters and learners.
 //!
-//! Must not know raft's state. A member is a small number that a run uses only once, so a set of
+//! This module does not depend on raft's state. A member is a small number that a run uses only once, so a set of
 //! members fits in 128 bits.
 
 use std::fmt;

@@ -1,6 +1,6 @@
 //! A leader's view of one follower's log, modelled on etcd's `tracker.Progress`.
 //!
-//! Must only know log indices; the member sends the messages.
+//! This module only tracks log indices; the raft member sends the messages.
 
 use super::log::LogIndex;
 

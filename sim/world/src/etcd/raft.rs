@@ -1,8 +1,8 @@
 //! One member of a raft group, with the semantics of etcd's library.
 //!
-//! Pure: ticks and messages go in, messages come out in a vector that the caller reuses. Must not
-//! know a clock, a network, a disk or another member's state. The caller is responsible for
-//! durability: it holds messages back while [`RaftMember::needs_sync`] is true, and calls
+//! The member is a pure state machine: ticks and messages go in, and messages come out in a vector that the caller
+//! reuses. This module does not depend on a clock, a network, a disk or another member's state. The caller is
+//! responsible for durability: it holds messages back while [`RaftMember::needs_sync`] is true, and calls
 //! [`RaftMember::mark_persisted`] when the write is complete.
 //!
 //! The model follows etcd's `raft/raft.go` v3.4 to v3.6. It leaves out flow-control windows, read
@@ -55,8 +55,8 @@ pub struct RaftSettings {
     pub always_reset_timer: bool,
 }
 
-/// Committed entries that the member had acknowledged are gone, so it must stop. etcd panics here
-/// ("tocommit is out of range. Was the raft log corrupted, truncated, or lost?").
+/// The error of a member whose log lacks committed entries that it had acknowledged. The member must stop. etcd panics
+/// here ("tocommit is out of range. Was the raft log corrupted, truncated, or lost?").
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CorruptLog {
     /// The index that the member should have committed.
@@ -76,17 +76,21 @@ pub struct RaftMember {
     leader: Option<MemberId>,
     election_elapsed: u32,
     heartbeat_elapsed: u32,
+    /// The current randomized election timeout, in ticks.
     timeout: u32,
     log: RaftLog,
     committed: LogIndex,
     applied: LogIndex,
+    /// The index of the last entry that is on disk.
     persisted: LogIndex,
     persisted_vote: (Term, Option<MemberId>),
     config: MemberConfig,
     initial_config: MemberConfig,
+    /// The members that have granted their vote in the current campaign; `refused` has those that refused it.
     granted: MemberSet,
     refused: MemberSet,
     peers: Vec<FollowerProgress>,
+    /// The target of the leadership transfer in progress.
     transferee: Option<MemberId>,
     /// The leader accepts no further configuration change until this index is applied.
     pending_change: LogIndex,

@@ -1,7 +1,7 @@
 //! Checks raft's guarantees in every run: one leader in each term, equal committed prefixes, and no
 //! acknowledged write lost.
 //!
-//! Must not influence the members. A violation is a value, so that a run ends with a verdict
+//! The checks never influence the members. A violation is recorded as a value, so that a run ends with a verdict
 //! instead of a panic.
 
 use super::log::{EntryTree, LogIndex, Term};
@@ -26,6 +26,7 @@ pub struct SafetyObserver {
     leaders: BTreeMap<Term, (MemberId, LogIndex)>,
     /// Prefix hashes of committed entries, starting at index `base + 1`.
     committed_hashes: VecDeque<u64>,
+    /// The index up to which the hashes were freed, because every log has compacted those entries.
     base: LogIndex,
     last_acked: LogIndex,
     /// The indices of acknowledged writes that some log still has. `earlier_writes` counts the others.

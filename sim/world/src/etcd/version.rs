@@ -1,7 +1,7 @@
 //! Differences between etcd versions, and the settings of a cluster, as far as the model uses them.
 //!
-//! Sources: etcd CHANGELOG-3.4, -3.5 and -3.6; `embed/config.go`. Must not know the membership
-//! rules of a version ([`super::MembershipRules`]).
+//! Sources: etcd CHANGELOG-3.4, -3.5 and -3.6; `embed/config.go`. This module does not depend on the membership rules
+//! of a version ([`super::MembershipRules`]).
 
 use quorate_manifest::time::Span;
 
@@ -113,7 +113,7 @@ impl EtcdOptions {
 pub struct RaftTimers {
     /// Ticks between two heartbeats of a leader.
     pub heartbeat: u32,
-    /// The lease of a leader, and the period of its CheckQuorum.
+    /// The duration of a leader's lease, and the interval of its CheckQuorum.
     pub election: u32,
     /// The shortest election timeout.
     pub shortest: u32,

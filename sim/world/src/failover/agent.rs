@@ -32,8 +32,9 @@ pub(super) struct SimAgent {
     pub(super) busy_until: Time,
     /// The date of the last tick, if the machine was running then.
     last_tick: Option<Time>,
-    /// This field and the next two are the agent's decisions as last reported. A relay is a (peer, relay node) pair.
+    /// The (peer, relay node) pairs that the agent uses, as last reported.
     relays: Vec<(EndpointId, EndpointId)>,
+    /// The peers that the agent considers lost, as last reported.
     pub(super) lost: Vec<(EndpointId, PeerHealth)>,
     pub(super) avoidance: SimAvoidance,
 }

@@ -1,9 +1,10 @@
 //! Virtual time: a queue of events, ordered by time and then by insertion order.
 //!
-//! Must not know what the events mean. Neither floats nor hashes influence the order.
+//! This module does not depend on what the events mean. Neither floats nor hashes influence the order.
 //!
 //! In a small world, few events are due soon, but they cause nearly all the work. They are kept in a sorted list
-//! (`soon`), all others in a timing wheel (`later`). At equal times, an event in the wheel was inserted first.
+//! (`soon`), all others in a timing wheel (`later`). If both have an event for the same time, the one in the wheel was
+//! inserted first, so it comes first.
 
 mod wheel;
 
@@ -85,7 +86,7 @@ impl<E: Copy> SimQueue<E> {
         self.schedule(at, event);
     }
 
-    /// Inlined, so that the event is built in place and never copied.
+    /// This function is inlined, so that the event is built in place and never copied.
     #[inline(always)]
     fn schedule(&mut self, at: Time, event: E) {
         *self.reserve(at) = Some(event);

@@ -47,7 +47,8 @@ impl SimKube {
         false
     }
 
-    /// Whether a backend of the webhook is up. If a shrunk manifest has none of its backends, it counts as removed.
+    /// Whether a backend of the webhook is up. If the manifest contains none of the webhook's backends, the webhook
+    /// counts as removed, and blocks nothing.
     fn responds<G: KubeEnv>(&self, env: &mut G, webhook: &WorkloadWebhook) -> bool {
         let mut machines = self.backends(webhook).flat_map(|id| self.ready_nodes(id));
         machines.any(|machine| self.kubelet_sees_api(env, machine))

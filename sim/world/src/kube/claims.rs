@@ -1,6 +1,6 @@
 //! Volume claims of StatefulSets: which pod uses each volume, and what happens to a pod whose volume is not writable.
 //!
-//! Must not know why a volume is not writable.
+//! This module does not depend on why a volume is not writable.
 
 use super::ids::{PodId, WorkloadId};
 use super::pod::PodPhase;
@@ -105,7 +105,7 @@ impl SimKube {
     }
 
     /// Handles the provisioner's failure to create a local volume on the node that the scheduler chose. Once the pod
-    /// has left that node, the scheduler chooses again.
+    /// has left that node, the claim is unbound, so the scheduler can choose another node.
     pub fn reschedule_claim<G: KubeEnv>(&mut self, env: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         if volume.node.is_some()
@@ -216,13 +216,14 @@ impl SimKube {
         }
     }
 
-    /// Whether a deleted pod keeps its volume and still counts as a replica until it is gone from the API.
-    pub(super) fn outlasts_deletion(&self, workload: WorkloadId) -> bool {
+    /// Whether a deleted pod of this workload keeps its volume and still counts as a replica until it is gone from the
+    /// API.
+    pub(super) fn counts_terminating_pods(&self, workload: WorkloadId) -> bool {
         let spec = &self.workloads[usize::from(workload.0)].spec;
         spec.is_stateful || (spec.has_volume && spec.volumes != VolumeClass::Released)
     }
 
-    /// Gives a pending pod a template with the node affinity of its volume, if the volume has one.
+    /// Adds the node affinity of a pending pod's volume, if it has one, to the pod's template.
     pub(super) fn update_template(&mut self, id: PodId) {
         let required = self.node_requirements(id);
         let state = &mut self.workloads[usize::from(self.pods[&id].workload.0)];
@@ -245,7 +246,7 @@ impl SimKube {
         self.pod_mut(id).template = template;
     }
 
-    /// The node name requirements of a pod's local volume. A cluster operator does not restore a volume on a node to
+    /// The node name requirements of a pod's local volume. An administrator does not restore a volume on a node to
     /// which another pod of the workload must return, because pod anti-affinity would lock that pod out forever.
     fn node_requirements(&self, id: PodId) -> Vec<Requirement> {
         let Some((workload, slot)) = self.pods[&id].volume() else {

@@ -15,7 +15,7 @@ pub struct RunningContainer {
     pub machine: EndpointId,
     /// How many times the pod has started.
     pub start_count: u32,
-    /// The index of the pod's volume, if the workload has data. A new pod takes over the volume of a deleted one.
+    /// The index of the pod's volume, if the workload has volumes. A new pod takes over the volume of a deleted pod.
     pub volume: Option<u32>,
     /// Whether the kubelet has told the container to stop.
     pub stopping: bool,
@@ -76,7 +76,7 @@ impl SimKube {
         let stream_key = u64::from(id.0) << 32 | u64::from(start);
         let mut stream = self.seed.stream_of(stream_key, "pod start");
         let startup = stream.lognormal(median, self.settings.start_sigma);
-        let startup = startup + env.extra_work(machine, startup);
+        let startup = startup + env.slow_cpu_delay(machine, startup);
         env.after(
             attach_time + startup + ready_delay,
             KubeEvent::Started { pod: id, start },

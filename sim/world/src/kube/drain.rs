@@ -1,8 +1,8 @@
 //! Drain: cordons a node, evicts its pods within their budgets, and waits until they are gone.
 //!
 //! As in `kubectl drain`, a refused eviction is retried every 5 s. A pod on an unreachable node counts as gone once it
-//! is evicted, as in Cluster API. The budget of a workload allows one missing pod by default. Must not know what
-//! happens to the machine.
+//! is evicted, as in Cluster API. The budget of a workload allows one missing pod by default. This module does not
+//! depend on what happens to the machine.
 
 use super::env::{DrainOutcome, ElectedComponent};
 use super::ids::PodId;
@@ -13,6 +13,7 @@ use quorate_placement::Taint;
 
 #[derive(Debug, Clone)]
 pub(super) struct RunningDrain {
+    /// The drain's sequence number, so that timers of earlier drains are ignored.
     epoch: u32,
     deadline: Time,
     /// If the drain prepares the node for these taints, the pods that tolerate them stay.

@@ -1,8 +1,8 @@
 //! Leader election of kube-controller-manager and kube-scheduler, and kubelet's back-off for them.
 //!
-//! A leader that cannot renew its lease in the API for 10 s exits. It needs the API to start again, so during a long
-//! outage it keeps exiting and its back-off grows: the API recovers long before the control loops do. Must not know
-//! etcd's own election.
+//! A leader that cannot renew its lease in the API for 10 s exits. A restarted process also exits if it cannot reach
+//! the API, so its back-off grows during a long outage, and the control loops recover long after the API does. This
+//! module does not depend on etcd's own election.
 
 use super::env::ElectedComponent;
 use super::lifecycle::EvictionTaint;

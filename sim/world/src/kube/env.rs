@@ -11,7 +11,7 @@ pub enum ApiCaller {
     Node(EndpointId),
     /// kube-controller-manager and kube-scheduler of this control plane.
     ControlPlane(EndpointId),
-    /// The orchestrator, which drains nodes from outside.
+    /// The orchestrator, which drains nodes from outside the cluster.
     Operator,
 }
 
@@ -27,7 +27,7 @@ pub trait KubeEnv {
     /// Whether the machine is running: it is not off, paused or booting.
     fn machine_runs(&self, machine: EndpointId) -> bool;
     /// The time that a slow CPU on the machine adds to this work.
-    fn extra_work(&self, _machine: EndpointId, _work: Span) -> Span {
+    fn slow_cpu_delay(&self, _machine: EndpointId, _work: Span) -> Span {
         Span::ZERO
     }
     /// Reports an event to the other models.
@@ -104,7 +104,7 @@ pub enum KubeEvent {
         /// The drain's sequence number.
         epoch: u32,
     },
-    /// Pod garbage collection checks a node.
+    /// Pod garbage collection checks whether to delete the pods of a node.
     Collect {
         /// The node.
         machine: EndpointId,
@@ -213,10 +213,11 @@ pub enum ElectedComponent {
 pub enum ZoneState {
     /// Not checked yet.
     Initial,
-    /// Most nodes are ready: evicts at the normal rate.
+    /// Most nodes are ready. Pods are evicted at the normal rate.
     Normal,
-    /// At least three nodes and at least 55 % are not ready: evicts slowly, or not at all if the zone is small.
+    /// At least three nodes, and at least 55 % of the nodes, are not ready. Pods are evicted slowly, or not at all if
+    /// the zone is small.
     Partial,
-    /// No node is ready: evicts at the normal rate, unless all zones are in this state.
+    /// No node is ready. Pods are evicted at the normal rate, unless all zones are in this state.
     Full,
 }

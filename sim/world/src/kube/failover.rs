@@ -11,8 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl SimKube {
-    /// The agent on `witness` marks the pods of lost nodes as not ready, and removes them from the endpoints. It spares
-    /// `sole_endpoints`, each of which is the only endpoint of a Service of its own. Returns the number of marked pods.
+    /// The agent on `witness` marks the pods of lost nodes as not ready, and removes them from the endpoints. It skips
+    /// `sole_endpoints`: pods, such as database primaries, that are the only endpoint of a separate Service. Returns
+    /// the number of marked pods.
     pub fn remove_endpoints<G: KubeEnv>(
         &mut self,
         env: &mut G,
@@ -111,8 +112,9 @@ impl SimKube {
         self.node_machines().into_iter().filter_map(count).collect()
     }
 
-    /// The agent on `witness` deletes the stateless pods of nodes that are gone: pods in `leaders`, whose Leases have
-    /// expired, at once, and the others once their node is not ready. Returns each pod's workload and machine.
+    /// The agent on `witness` deletes the stateless pods of nodes that are gone. The pods in `leaders` hold an expired
+    /// leader Lease, and are deleted at once; the others are deleted once their node is not ready. Returns each pod's
+    /// workload and machine.
     pub fn evict_early<G: KubeEnv>(
         &mut self,
         env: &mut G,

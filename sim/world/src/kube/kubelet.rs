@@ -55,7 +55,7 @@ impl SimKube {
         let Some(node) = self.node_status_mut(machine).filter(current) else {
             return;
         };
-        let cpu_delay = env.extra_work(machine, RENEWAL_WORK);
+        let cpu_delay = env.slow_cpu_delay(machine, RENEWAL_WORK);
         let delay = interval + node.jitter.between(Span::ZERO, max_jitter) + cpu_delay;
         env.after(delay, KubeEvent::Lease { machine, epoch });
         if !env.machine_runs(machine)

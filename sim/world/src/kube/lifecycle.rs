@@ -2,8 +2,9 @@
 //! on the state of their zone. Pods are evicted when their toleration expires.
 //!
 //! Follows `pkg/controller/nodelifecycle` and `pkg/controller/tainteviction` of Kubernetes, even where the result is
-//! surprising: a zone that has lost 55 % of its nodes (and at least three) evicts no pods, a completely lost zone does,
-//! and if all zones are lost no pod is evicted. Must not know why a kubelet is unreachable.
+//! surprising: no pods are evicted in a small zone that has lost 55 % of its nodes (and at least three), pods are
+//! evicted in a completely lost zone, and if all zones are lost no pod is evicted. This module does not depend on why a
+//! kubelet is unreachable.
 
 use super::env::{ElectedComponent, ZoneState};
 use super::ids::{PodId, WorkloadId};
@@ -18,7 +19,7 @@ use std::collections::VecDeque;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum EvictionTaint {
     None,
-    /// The node waits for the zone's limiter.
+    /// The node gets the taint when the zone's rate limiter allows it.
     Queued,
     On,
 }
@@ -110,7 +111,8 @@ impl SimKube {
         if node.renewed_at > node.seen_renewal {
             (node.seen_renewal, node.observed_at) = (node.renewed_at, now);
         }
-        // Real checks are a little more than 5 s apart, so eight of them take longer than 40 s: hence `>=`.
+        // Real checks are a little more than 5 s apart, so the eighth check already exceeds a grace period of 40 s. The
+        // model's checks are exactly 5 s apart, so it compares with `>=`.
         if node.ready && now.since(node.observed_at) >= grace {
             self.set_not_ready(env, machine);
         }

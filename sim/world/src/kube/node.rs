@@ -1,11 +1,11 @@
 //! Nodes: their state, and whether pods may run on them.
 //!
-//! Must not know the controller that checks the leases; see `lifecycle`.
+//! This module does not depend on the controller that checks the leases; see `lifecycle`.
 
 use super::election::ComponentInstance;
 use super::endpoints::EndpointTable;
 use super::ids::PodId;
-use super::lifecycle::EvictionTaint as Evicting;
+use super::lifecycle::EvictionTaint;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
@@ -41,6 +41,7 @@ pub(super) struct KubeNodeState {
     pub(super) location: usize,
     /// Counts boots and registrations, so that timers from earlier ones are ignored.
     pub(super) epoch: u32,
+    /// Whether the Node object is deleted. This state remains until garbage collection has deleted the node's pods.
     pub(super) removed: bool,
     pub(super) ready: bool,
     pub(super) cordoned: bool,
@@ -52,7 +53,7 @@ pub(super) struct KubeNodeState {
     /// The last renewal that the lifecycle controller has seen. It saw that renewal at `observed_at`.
     pub(super) seen_renewal: Time,
     pub(super) observed_at: Time,
-    pub(super) taint: Evicting,
+    pub(super) taint: EvictionTaint,
     /// Counts NoExecute taints and new leaders of the controller, so that timers from earlier ones are ignored.
     pub(super) taint_epoch: u32,
     pub(super) pods: BTreeSet<PodId>,
@@ -64,7 +65,7 @@ pub(super) struct KubeNodeState {
     pub(super) endpoints: Arc<EndpointTable>,
     /// Whether kube-proxy has read the Services since the last boot, so that node ports are open.
     pub(super) proxy_runs: bool,
-    /// Controller manager and scheduler, on control planes.
+    /// The instances of kube-controller-manager and kube-scheduler. Only control plane nodes use them.
     pub(super) instances: [ComponentInstance; 2],
     pub(super) jitter: SeededRng,
 }
@@ -157,8 +158,8 @@ impl KubeNodeState {
     /// Whether the node is free of the lifecycle controller's taint.
     pub(super) fn untainted(&self) -> bool {
         match self.taint {
-            Evicting::None | Evicting::Queued => true,
-            Evicting::On => false,
+            EvictionTaint::None | EvictionTaint::Queued => true,
+            EvictionTaint::On => false,
         }
     }
 }

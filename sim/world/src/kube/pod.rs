@@ -1,6 +1,6 @@
 //! The lifecycle of a pod: bound, ready, terminating, removed.
 //!
-//! Must not know which controller creates, moves or deletes a pod.
+//! This module does not depend on which controller creates, moves or deletes a pod.
 
 use super::ids::{PodId, WorkloadId};
 use super::{KubeEnv, SimKube};
@@ -132,7 +132,7 @@ impl SimKube {
             return;
         };
         self.mark_terminating(id);
-        let is_released = !self.outlasts_deletion(self.pods[&id].workload);
+        let is_released = !self.counts_terminating_pods(self.pods[&id].workload);
         if is_released {
             self.release_claim(id);
         }

@@ -42,7 +42,7 @@ impl SimKube {
             nodes: nodes.collect(),
             templates,
             pending,
-            // The nodes have already reserved the resources of DaemonSets.
+            // No DaemonSets are listed, because the nodes already account for their resources.
             daemons: Vec::new(),
         }
     }

@@ -1,7 +1,7 @@
 //! Node registration: a machine joins or rejoins, or its Node object is deleted.
 
 use super::election::ComponentInstance;
-use super::lifecycle::EvictionTaint as Evicting;
+use super::lifecycle::EvictionTaint;
 use super::node::KubeNodeState;
 use super::node_spec::KubeNodeSpec;
 use super::routing::NodeLocation;
@@ -25,8 +25,8 @@ impl SimKube {
         let zone = self.zone_index(spec, env.now());
         match self.nodes[index].take() {
             Some(mut old) => {
-                if old.taint == Evicting::Queued {
-                    old.taint = Evicting::None;
+                if old.taint == EvictionTaint::Queued {
+                    old.taint = EvictionTaint::None;
                     self.leave_queue(old.zone, machine);
                 }
                 self.abort_drain(env, machine);
@@ -89,7 +89,7 @@ impl SimKube {
             tainted_as_lost: None,
             seen_renewal: now,
             observed_at: now,
-            taint: Evicting::None,
+            taint: EvictionTaint::None,
             taint_epoch: 0,
             pods: BTreeSet::new(),
             running: vec![0; self.workloads.len()],
@@ -111,7 +111,7 @@ impl SimKube {
         node.ready = false;
         node.epoch += 1;
         let (id, epoch, zone) = (node.id, node.epoch, node.zone);
-        node.taint = Evicting::None;
+        node.taint = EvictionTaint::None;
         node.taint_epoch += 1;
         self.scheduler.set_state(id, NodeState::Deleted);
         self.close_host_ports(machine);

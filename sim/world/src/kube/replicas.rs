@@ -1,6 +1,6 @@
 //! The ReplicaSet controller, and garbage collection of pods whose node is gone.
 //!
-//! Must not know which nodes new pods get.
+//! This module does not depend on which nodes new pods get.
 
 use super::env::ElectedComponent;
 use super::ids::{PodId, WorkloadId};
@@ -23,7 +23,7 @@ impl SimKube {
             let state = &self.workloads[index];
             let active: Vec<PodId> = state.pods.iter().filter(is_active).copied().collect();
             let desired = state.spec.replicas as usize;
-            let current = if self.outlasts_deletion(workload) {
+            let current = if self.counts_terminating_pods(workload) {
                 state.pods.len()
             } else {
                 active.len()

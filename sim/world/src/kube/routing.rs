@@ -26,9 +26,10 @@ pub struct ServiceSpec {
 }
 
 impl ServiceSpec {
-    /// The Service of a workload. Without callers it keeps the default routing, which needs no topology hints.
+    /// The Service of a workload. A Service without callers keeps the default routing, which needs no topology hints.
     pub(super) fn of(spec: &Cluster, workload: &Workload) -> Self {
-        // A workload without a Kubernetes object may have any Service, so assuming its own routing could hide failures.
+        // Without a Kubernetes object, the real Service of the workload is unknown. The cluster's default applies then,
+        // because assuming the workload's own routing could hide failures.
         let effective = |routing| match (&workload.object, spec.prefers_same_provider()) {
             (Some(_), _) => routing,
             (None, true) => ServiceRouting::PreferSameProvider,

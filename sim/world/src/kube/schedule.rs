@@ -94,7 +94,8 @@ impl SimKube {
     }
 
     /// Moves one pod of each new workload to a random node that is equally good by its scheduling rules. In a
-    /// long-running cluster the pod could be on any such node, so no verdict may depend on which node is emptiest now.
+    /// long-running cluster the pod could be on any such node, so a verdict must not depend on which node is emptiest
+    /// now.
     fn vary_new_workloads(&mut self, chosen: &mut [(PodId, NodeId)]) {
         let mut by_workload = BTreeMap::<_, Vec<usize>>::new();
         for (index, (id, _)) in chosen.iter().enumerate() {
@@ -152,7 +153,8 @@ impl SimKube {
         self.scheduler.template(self.pods[&id].template).priority
     }
 
-    /// Whether a pending pod has a strict spread constraint, so that it may fit once a failure domain no longer counts.
+    /// Whether a pending pod has a strict spread constraint, so that it may become schedulable when the nodes of a
+    /// failure domain become NotReady.
     pub(super) fn waits_for_spread(&self) -> bool {
         let templates = self.pending.iter().map(|id| self.pods[id].template);
         let mut spreads = templates.flat_map(|it| &self.scheduler.template(it).spread);

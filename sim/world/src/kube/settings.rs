@@ -1,6 +1,6 @@
 //! The settings of Kubernetes' control loops, each with its source.
 //!
-//! Must not know how the loops use them.
+//! This module does not depend on how the loops use the settings.
 
 use quorate_manifest::manifest::{Manifest, NodeTimers};
 use quorate_manifest::time::Span;
@@ -36,14 +36,16 @@ pub struct KubeSettings {
     pub pod_restart: Span,
     /// The sigma of both start times: 90 % are between 0.56 and 1.78 times the median, so 5 to 15 s for 8.5 s.
     pub start_sigma: f64,
-    /// The time from SIGTERM to the container's exit. It exceeds `proxy_lag` because of a preStop pause.
+    /// The time from SIGTERM to the container's exit. It exceeds `proxy_lag`, because pods are assumed to have a
+    /// preStop hook that sleeps.
     pub pod_stop: Span,
     /// The time to attach and mount a free volume.
     pub attach: Span,
     /// The time until a change of a pod's readiness reaches kube-proxy's rules on the nodes.
     pub proxy_lag: Span,
     /// Like `proxy_lag`, after failover agents have changed the EndpointSlices in one write. kube-proxy applies the
-    /// first change at once, and only later ones wait for its `minSyncPeriod`. Fitted to drills in the lab.
+    /// first change at once, and only later ones wait for its `minSyncPeriod`. The value was chosen to match drills on
+    /// real machines.
     pub endpoint_removal_lag: Span,
     /// The time until the controllers and the scheduler react to a change.
     pub sync_lag: Span,

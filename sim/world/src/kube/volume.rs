@@ -1,7 +1,7 @@
 //! ReadWriteOnce volumes: attached to one node at a time, and detached from a dead node only after
 //! a timeout.
 //!
-//! Must not know their data or replicas.
+//! This module does not depend on the data or the replicas of a volume.
 
 use super::env::ElectedComponent;
 use super::ids::{PodId, WorkloadId};
@@ -25,7 +25,7 @@ pub(super) struct ClaimedVolume {
     pub(super) is_fenced: bool,
     /// Counts attachments and new leaders of the controller, so that timers from earlier ones are ignored.
     epoch: u32,
-    /// Whether the volume's node is unreachable while another pod waits for the volume.
+    /// Whether the force-detach timeout is running, because the volume's pod was deleted on an unreachable node.
     detaching: bool,
 }
 

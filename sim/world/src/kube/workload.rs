@@ -117,12 +117,14 @@ pub(super) struct WorkloadState {
     /// Whether none of the workload's pods has had a node yet.
     pub(super) is_new: bool,
     pub(super) counts: WorkloadCounts,
+    /// The newest entry of `series`, which is the history of `counts`.
     pub(super) last_counts: WorkloadCounts,
     pub(super) series: Vec<(Time, WorkloadCounts)>,
     pub(super) pods: BTreeSet<PodId>,
     pub(super) volumes: Vec<ClaimedVolume>,
     /// The budgets of the workload's object, or else the generated budget, which follows the replica count.
     pub(super) budgets: Vec<WorkloadBudget>,
+    /// Set while a webhook refuses the workload's new pods.
     pub(super) refused: Option<RefusedAttempt>,
 }
 
@@ -233,7 +235,7 @@ impl SimKube {
     }
 
     /// Records pod counts that have changed.
-    pub(super) fn note_counts(&mut self, now: Time) {
+    pub(super) fn record_pod_counts(&mut self, now: Time) {
         for state in &mut self.workloads {
             if state.last_counts != state.counts {
                 state.last_counts = state.counts;

@@ -250,7 +250,7 @@ impl NetFaults {
         active.any(|fault| self.all[*fault].effect != LinkEffect::Cut)
     }
 
-    /// All cuts of a link so far. Several faults may cut it at the same time.
+    /// The history of a link's cuts. Overlapping cuts count as one.
     pub(super) fn history(&self, from: usize, to: usize) -> CutHistory {
         let mut history = CutHistory::default();
         let mut active_cuts = 0u32;

@@ -1,7 +1,7 @@
 //! The throughput of one TCP flow through the mesh.
 //!
 //! It is the smaller of a mesh agent's single-flow throughput and one TCP window per round trip (RFC 7323, 1.1). Packet
-//! loss reduces it. Must not know who sends what.
+//! loss reduces it. This module does not depend on who sends what.
 
 use quorate_manifest::time::Span;
 

@@ -14,8 +14,8 @@ pub(super) const REJECT_AFTER: Span = Span::from_secs(180);
 /// The longest time between two handshake attempts: `REKEY_TIMEOUT` plus its jitter.
 const REKEY_TIMEOUT: Span = Span::from_ms(5_333);
 
-/// The time until the first handshake after the `reopening`th cut of a path; the same for both
-/// directions of a pair of endpoints.
+/// The time until the first handshake after a path has reopened for the `reopening`th time. It is the same in both
+/// directions.
 pub(super) fn first_handshake(
     seed: Seed,
     (from, to): (usize, usize),

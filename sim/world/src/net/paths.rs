@@ -1,7 +1,7 @@
 //! The latency of paths between locations, without faults.
 //!
-//! Thousands of endpoints share a few locations, so the latency is looked up once for each pair of locations. Must not
-//! know faults, nor what is sent.
+//! Thousands of endpoints share a few locations, so the latency is looked up once for each pair of locations. This
+//! module does not depend on faults, or on what is sent.
 
 use super::{EndpointLocation, NetEndpoint};
 use quorate_manifest::time::Span;

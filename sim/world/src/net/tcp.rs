@@ -1,7 +1,7 @@
 //! How long TCP takes for a call: slow start, and the retransmission of lost segments.
 //!
-//! A sender transmits in flights, one per round trip. The constants are Linux's defaults. Must not know endpoints or
-//! routes.
+//! A sender transmits one *flight* (a window of segments) per round trip. The constants are Linux's defaults. This
+//! module does not depend on endpoints or routes.
 
 use super::flow::FlowLimits;
 use quorate_manifest::time::Span;
@@ -113,7 +113,7 @@ impl LossyPath {
             return Some(Span::ZERO);
         }
         let without_loss = self.round_trip.times(further_flights(bytes));
-        // The first estimate of the variation is half a round trip, and it counts four times (RFC 6298).
+        // The timeout is the round trip plus four times its variation, which is initially half a round trip (RFC 6298).
         let normal_timeout = self.round_trip + RTO_MIN.max(self.round_trip.times(2));
         let (mut missing, mut window) = (bytes.div_ceil(SEGMENT).max(1), INITIAL_WINDOW);
         let (mut elapsed, mut timeout) = (Span::ZERO, normal_timeout.max(INITIAL_TIMEOUT));

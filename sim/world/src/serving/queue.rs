@@ -14,6 +14,7 @@ const BACKLOG: u64 = 4_096;
 pub(super) struct PodQueue {
     /// The pod's start count when this queue was created. A restarted container gets an empty queue.
     start: u32,
+    /// When the pod will have processed all queued requests.
     free_at: Time,
 }
 

@@ -17,10 +17,11 @@ use quorate_model::resource::ResourceId;
 /// The name of the pool.
 pub(super) const POOL: &str = "replicated";
 
-/// How long writes wait for an OSD (`osd_heartbeat_grace`).
+/// How long writes wait for an unresponsive OSD (`osd_heartbeat_grace`).
 pub(super) const GRACE: Span = Span::from_secs(20);
 
-/// The autoscaler's number of placement groups for one pool on a few OSDs, given its target of 100 per OSD.
+/// The number of placement groups that Ceph's PG autoscaler chooses for one pool on a few OSDs, given its target of 100
+/// per OSD.
 const GROUPS: u64 = 128;
 
 #[derive(Debug, Clone, Default)]
@@ -141,14 +142,14 @@ impl SimStorage {
             return StorageDetails::default();
         }
         let name = |at: usize| self.nodes[at].spec.id.clone();
-        let overlooked = self.ceph.operator.overlooked(&self.nodes);
+        let nodes_without_osd = self.ceph.operator.nodes_without_osd(&self.nodes);
         StorageDetails {
             monitor_to_move: self
                 .ceph
                 .monitors
                 .node_to_vacate(&self.nodes, now)
                 .map(name),
-            without_osd: overlooked.map(name).collect(),
+            without_osd: nodes_without_osd.map(name).collect(),
             ..StorageDetails::default()
         }
     }

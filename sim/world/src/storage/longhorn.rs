@@ -6,7 +6,7 @@ use super::{StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Span;
 
-/// How long writes wait for a replica (`engine-replica-timeout`).
+/// How long writes wait for an unresponsive replica (`engine-replica-timeout`).
 pub(super) const TIMEOUT: Span = Span::from_secs(8);
 
 /// Detects failed replicas and rebuilds them. Longhorn records both in the Kubernetes API, so neither happens without
@@ -26,16 +26,16 @@ pub(super) fn repair(
         node.works() && node.condition.is_ready && has_path
     };
     // A Longhorn engine that is cut off from the API cannot record which replicas it reaches.
-    let recorder = writer.filter(|writer| env.reaches_api(*writer));
-    set.update_reachability(now, |at| is_reached(at, recorder));
+    let engine_machine = writer.filter(|writer| env.reaches_api(*writer));
+    set.update_reachability(now, |at| is_reached(at, engine_machine));
     let is_source = |good: &VolumeReplica| env.reaches_api(nodes[good.node].spec.machine);
     if set.is_settled(nodes) || !set.good().any(is_source) {
         return None;
     }
-    if recorder.is_some() {
+    if engine_machine.is_some() {
         set.write(now, nodes, TIMEOUT, written);
     }
-    set.add_missing(now, nodes, recorder);
+    set.add_missing(now, nodes, engine_machine);
     let filled = set.fill(nodes, env);
     set.drop_surplus(nodes);
     filled.map(|node| StorageNote::Rebuilt(usage.id, nodes[node].spec.machine))

@@ -76,8 +76,8 @@ impl Monitors {
             notes.push(StorageNote::MonitorQuorum(!had_quorum));
         }
         let replaced = (0..self.members.len()).find(|at| self.must_fail_over(*at, nodes, now));
-        let is_noticed = self.removed_at.is_none_or(|at| now.since(at) >= MOVE_TIME);
-        let is_due = replaced.is_some() || (self.members.len() < MONITORS && is_noticed);
+        let has_noticed_removal = self.removed_at.is_none_or(|at| now.since(at) >= MOVE_TIME);
+        let is_due = replaced.is_some() || (self.members.len() < MONITORS && has_noticed_removal);
         if is_due
             && self
                 .in_quorum()
@@ -136,7 +136,7 @@ impl Monitors {
         }
     }
 
-    /// The node of a monitor that could now move to a failure domain that has none.
+    /// The node of a monitor that could now move to a failure domain without a monitor.
     pub(super) fn node_to_vacate(&self, nodes: &StorageNodes, now: Time) -> Option<usize> {
         let is_at_rest = self.in_quorum().count() == MONITORS
             && now.since(self.newest_at) >= MONITOR_COOLDOWN

@@ -24,6 +24,7 @@ pub(crate) struct SimMove {
     pub(crate) binding: VolumeBinding,
     /// The earlier move that this move reverses.
     pub(crate) undoes: Option<Box<SimMove>>,
+    /// The latest run of rsync.
     copy: Option<CopyPass>,
 }
 

@@ -41,12 +41,13 @@ pub(super) struct StorageNode {
     pub(super) is_enrolled: bool,
     /// Whether the node has joined a running Ceph cluster with an empty disk that Rook has not examined yet.
     pub(super) awaits_osd: bool,
+    /// When the orchestrator started to move all replicas off the node.
     pub(super) evacuated_since: Option<Time>,
     pub(super) condition: NodeCondition,
     /// The total size of the replicas on the node, in bytes.
-    pub(super) used: u64,
+    pub(super) used_bytes: u64,
     /// The bytes that volumes use of the node's `local_capacity`.
-    used_locally: u64,
+    local_used_bytes: u64,
     /// The bytes that may still be copied to the node in this interval.
     pub(super) bandwidth: u64,
 }
@@ -66,22 +67,26 @@ impl StorageNode {
 
     pub(super) fn has_space(&self, bytes: u64) -> bool {
         let capacity = self.spec.capacity;
-        capacity.is_none_or(|capacity| capacity > 0 && self.used.saturating_add(bytes) <= capacity)
+        capacity.is_none_or(|capacity| {
+            capacity > 0 && self.used_bytes.saturating_add(bytes) <= capacity
+        })
     }
 
     pub(super) fn has_local_space(&self, bytes: u64) -> bool {
         let Some(capacity) = self.spec.local_capacity else {
             return self.has_space(bytes);
         };
-        let used = self.used_locally.saturating_add(bytes);
-        capacity.bytes().is_none_or(|capacity| used <= capacity)
+        let used_bytes = self.local_used_bytes.saturating_add(bytes);
+        capacity
+            .bytes()
+            .is_none_or(|capacity| used_bytes <= capacity)
     }
 
     pub(super) fn store(&mut self, bytes: u64, is_local: bool) {
         if is_local && self.spec.local_capacity.is_some() {
-            self.used_locally += bytes;
+            self.local_used_bytes += bytes;
         } else {
-            self.used += bytes;
+            self.used_bytes += bytes;
         }
     }
 }
@@ -163,7 +168,7 @@ impl StorageNodes {
     pub(super) fn observe(&mut self, env: &impl StorageEnv) {
         for node in &mut self.all {
             node.condition = env.node(node.spec.machine);
-            (node.used, node.used_locally) = (0, 0);
+            (node.used_bytes, node.local_used_bytes) = (0, 0);
             node.bandwidth = COPY_RATE * INTERVAL.as_secs();
         }
     }
@@ -181,8 +186,12 @@ impl StorageNodes {
             |node: &StorageNode| node.is_schedulable() && !node.awaits_osd && node.has_space(bytes);
         let usable = all.filter(|(at, node)| accepts(node) && fits(*at));
         let rank = |(_, node): &(usize, &StorageNode)| {
-            let is_far = Some(node.spec.machine) != preferred;
-            (is_far, node.used, mix(salt ^ node.spec.id.stable_hash()))
+            let is_not_preferred = Some(node.spec.machine) != preferred;
+            (
+                is_not_preferred,
+                node.used_bytes,
+                mix(salt ^ node.spec.id.stable_hash()),
+            )
         };
         usable.min_by_key(rank).map(|(at, _)| at)
     }
@@ -202,8 +211,8 @@ impl SimStorage {
                 awaits_osd,
                 evacuated_since: None,
                 condition: NodeCondition::default(),
-                used: 0,
-                used_locally: 0,
+                used_bytes: 0,
+                local_used_bytes: 0,
                 bandwidth: 0,
             });
             nodes.all.len() - 1
@@ -217,7 +226,8 @@ impl SimStorage {
         nodes.enroll(at);
     }
 
-    /// A worker that stores nothing, because Longhorn still associates its name with a lost disk.
+    /// A replacement worker that stores nothing, because Longhorn still associates its name with the lost disk of its
+    /// predecessor.
     #[must_use]
     pub fn blocked_successor(&self) -> Option<&ResourceId> {
         let nodes = self.nodes.iter().map(|(_, node)| node);

@@ -1,5 +1,5 @@
 //! The replicas of one piece of data: a volume, or a Ceph placement group. Replicas fall behind, catch up, and are
-//! rebuilt on other disks. Must not know which storage system manages them.
+//! rebuilt on other disks. This module does not depend on which storage system manages them.
 
 use super::nodes::StorageNodes;
 use super::{INTERVAL, StorageEnv};
@@ -156,7 +156,7 @@ impl ReplicaSet {
             let Some(node) = nodes.best(self.bytes, fits, preferred, self.salt) else {
                 return;
             };
-            nodes[node].used += self.bytes;
+            nodes[node].used_bytes += self.bytes;
             self.replicas.push(VolumeReplica {
                 node,
                 missing_bytes: self.bytes.max(1),
@@ -171,7 +171,8 @@ impl ReplicaSet {
         self.replicas.len() == self.desired as usize && self.replicas.iter().all(stays)
     }
 
-    /// Copies one interval's data, limited by the disk and one TCP flow. Returns a node whose replica is complete.
+    /// Copies one interval's data, limited by the disk and one TCP flow. Returns a node whose replica has just become
+    /// complete, if any.
     pub(super) fn fill(
         &mut self,
         nodes: &mut StorageNodes,

@@ -109,7 +109,8 @@ impl SimStorage {
             .filter(|machine| env.node(*machine).is_running);
         let (is_served, timeout) = match &mut volume.backing {
             Backing::Local(set) => {
-                // The volumes of the built-in provisioner do not mount without their directory.
+                // A volume of the built-in provisioner cannot be mounted if its directory is missing, so it is not
+                // recreated empty.
                 if self.provisioner.is_none() {
                     notes.extend(local::refill(set, nodes, usage, client));
                 }

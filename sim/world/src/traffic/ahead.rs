@@ -1,5 +1,6 @@
-//! Requests that are computed ahead of the clock. On the *fast path*, where no fault affects them, one event computes
-//! many, and each is counted at its time. The first that may meet a fault or needs a name server gets an event.
+//! Requests that are computed ahead of the clock. Requests that no fault can affect take the *fast path*: one event
+//! computes many of them, and each is counted when the clock reaches it. The first request that may meet a fault or
+//! needs a DNS query gets its own event.
 //!
 //! Any change of a path rolls back the requests that have not started yet. They are computed again, with the same times
 //! and the same draws. Only the load balancers' round robin continues from its current position.
@@ -14,7 +15,8 @@ use quorate_manifest::time::{Span, Time};
 /// The maximum number of a population's requests ahead of the clock, which limits the work that a change wastes.
 const MAX_AHEAD: usize = 64;
 
-/// How far ahead requests may be. It is so short that no such request can end an outage that starts meanwhile.
+/// How far ahead of the clock requests may be computed. It is less than [`RECOVERY_PERIOD`], so a precomputed request
+/// can never be the success that ends an outage that starts meanwhile.
 const HORIZON: Span = Span(RECOVERY_PERIOD.0 / 2);
 
 /// After a backend problem, this many requests are simulated stage by stage before the fast path is tried again.
@@ -39,7 +41,7 @@ pub(crate) struct RequestsAhead {
     /// The number of leading requests whose responses are counted.
     counted: usize,
     /// The number of requests for which the fast path is still paused.
-    pause: u16,
+    paused_requests: u16,
 }
 
 impl RequestsAhead {
@@ -87,13 +89,15 @@ impl RequestsAhead {
 }
 
 impl SimTraffic {
-    /// Precomputes a population's requests from time `at` on. Returns the start of the first request left over.
+    /// Precomputes a population's requests from time `at` on. Returns the start time of the first request that was not
+    /// precomputed.
     #[inline(always)]
     pub(super) fn run_ahead<G: TrafficEnv>(&mut self, env: &G, population: u16, at: Time) -> Time {
         let clients = &mut self.populations[usize::from(population)];
-        clients.ahead.pause = clients.ahead.pause.saturating_sub(1);
-        let is_steady =
-            clients.ahead.pause == 0 && !self.front_end.polling && !clients.stats.awaits_success();
+        clients.ahead.paused_requests = clients.ahead.paused_requests.saturating_sub(1);
+        let is_steady = clients.ahead.paused_requests == 0
+            && !self.front_end.polling
+            && !clients.stats.awaits_success();
         if is_steady && clients.settings.allows_fast_path() {
             self.precompute(env, population, at)
         } else {
@@ -143,7 +147,7 @@ impl SimTraffic {
     #[cold]
     fn undo_ahead(&mut self, population: u16, keep: usize) -> Option<Time> {
         let clients = &mut self.populations[usize::from(population)];
-        clients.ahead.pause = PAUSE_REQUESTS;
+        clients.ahead.paused_requests = PAUSE_REQUESTS;
         let mut first_start = None;
         for request in clients.ahead.all.drain(keep..).rev() {
             request

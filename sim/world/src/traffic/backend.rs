@@ -1,6 +1,6 @@
 //! The backends of a load balancer, and how HAProxy tracks their health.
 //!
-//! Must not know timers or the network: check results come in, and intervals go out.
+//! This module does not depend on timers or the network: check results come in, and intervals go out.
 
 use crate::ids::EndpointId;
 use crate::traffic::env::BackendRef;
@@ -12,12 +12,13 @@ use quorate_manifest::time::{Span, Time};
 #[derive(Debug, Clone)]
 pub(crate) struct BackendState {
     pub(crate) machine: EndpointId,
+    /// Distinguishes this backend from earlier ones with the same index.
     pub(crate) serial: u16,
     /// HAProxy's counter: `rise + fall - 1` is fully up, below `rise` is down.
     pub(crate) health: u8,
-    /// When the last check started. Paused checks resume in the same phase.
+    /// When the last check started. Paused checks resume on the schedule that follows from this time.
     pub(crate) checked_at: Time,
-    /// While checks are paused, the result that each of them would have.
+    /// Set while the health checks are paused because their result is known in advance; the value is that result.
     pub(crate) paused: Option<KnownCheck>,
 }
 
@@ -191,7 +192,7 @@ impl BackendList {
                 return Some(machine);
             }
         }
-        // The only local backend has failed, so the retry goes to another provider.
+        // The only backend at the load balancer's own provider has failed, so the retry goes to another provider.
         let mut others = self.steering.usable(&self.up);
         others.retain(|it| Some(*it) != avoid);
         self.retries += 1;

@@ -150,8 +150,8 @@ impl LoadBalancerSet {
         }
         self.has_changed |= transition != BackendTransition::Stays;
         if id.with_etcd {
-            // The preference for backends with etcd changes at each election, and closes no
-            // connections.
+            // This list only marks the backends with a working etcd as preferred. It changes at each election, so its
+            // transitions are not reported and close no connections.
             return None;
         }
         let (load_balancer, listener) = (id.load_balancer, id.listener);
@@ -182,7 +182,7 @@ impl LoadBalancerSet {
         }
     }
 
-    /// Resumes the paused checks of the backends that `filter` selects, each at the next time in its own phase.
+    /// Resumes the paused checks of the backends that `filter` selects, each on its original schedule.
     pub(crate) fn wake_checks(
         &mut self,
         env: &mut impl TrafficEnv,

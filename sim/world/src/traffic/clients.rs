@@ -1,8 +1,8 @@
 //! The settings of a population of clients: when its requests start, and their timeouts.
 //!
-//! Arrivals are open-loop: a slow cluster does not get fewer requests. Must not know what happens to a request in
-//! flight (`journey`). All random draws of a request are made when it starts, so that a fault does not change the draws
-//! of other requests.
+//! Arrivals are open-loop: a slow cluster does not get fewer requests. This module does not depend on what happens to a
+//! request in flight (`journey`). All random draws of a request are made when it starts, so that a fault does not
+//! change the draws of other requests.
 
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::net::CallBytes;
@@ -102,9 +102,10 @@ impl PopulationSettings {
         self.kind == RequestKind::Ingress && !self.queued
     }
 
-    /// No client times out if each round trip, and the service time, take less than this.
+    /// A time limit for each round trip and for the service time. If each of them stays below it, no client times out.
     pub(crate) fn shortest_timeout(&self) -> Span {
-        // A request has at most three round trips to its load balancer, three to its pod, its service, and slow start.
+        // A request takes at most three round trips to its load balancer and three to its pod, plus the service time
+        // and the round trips of slow start.
         let parts = 7 + self.bytes.slow_start_round_trips();
         let per_part = Span((self.request_timeout - self.work).0 / parts);
         let os_timeouts = self.os_mix.iter().map(|(os, _)| os.gives_up_after());

@@ -1,8 +1,8 @@
 //! How operating systems open TCP connections: when they send SYNs and when they give up.
 //!
-//! Tables and arithmetic only; must not know addresses or the network. Sources: Linux kernel documentation
-//! `ip-sysctl.rst` (`tcp_syn_retries` 6, `tcp_syn_linear_timeouts` 4 since 6.5). The other rows come from packet
-//! captures of single devices, and are accurate to about a second.
+//! This module has only tables and arithmetic, and does not depend on addresses or the network. Sources: Linux kernel
+//! documentation `ip-sysctl.rst` (`tcp_syn_retries` 6, `tcp_syn_linear_timeouts` 4 since 6.5). The other rows come from
+//! packet captures of single devices, and are accurate to about a second.
 
 use quorate_manifest::time::Span;
 

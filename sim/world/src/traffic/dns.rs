@@ -1,8 +1,8 @@
 //! Authoritative DNS: record sets, their health checks, and their providers.
 //!
-//! An address stands for a load balancer. Must not know resolvers and their caches: it provides the published answer,
-//! and whether name servers respond. A provider's control plane (record changes) and its data plane (queries) fail
-//! separately.
+//! An address stands for a load balancer. This module does not depend on resolvers and their caches: it provides the
+//! published answer, and whether name servers respond. A provider's control plane (record changes) and its data plane
+//! (queries) fail separately.
 
 mod addresses;
 mod health;
@@ -45,8 +45,8 @@ pub struct RecordSettings {
     pub check: Option<DnsCheck>,
     /// What the health check tests.
     pub probe: DnsProbe,
-    /// Whether only the healthy addresses with the lowest rank are published. A load balancer raises its rank when it
-    /// is avoided or has no backends.
+    /// Whether health checks also read each load balancer's *rank*, a penalty that rises when the load balancer is
+    /// avoided or has no backends. Only the healthy addresses with the lowest rank are then published.
     pub reads_rank: bool,
     /// The time from a change until all name servers return it.
     pub publish_delay: Span,
@@ -56,13 +56,15 @@ pub struct RecordSettings {
 
 #[derive(Debug, Clone, Copy)]
 struct CheckedAddress {
+    /// The load balancer that has the address.
     machine: EndpointId,
     serial: u16,
     healthy: bool,
-    /// Consecutive results that contradict `healthy`.
+    /// The number of consecutive check results that contradict `healthy`.
     streak: u8,
+    /// The load balancer's rank (see [`RecordSettings::reads_rank`]); `None` if it is unknown.
     rank: Option<u8>,
-    /// Consecutive readings of a lower rank.
+    /// The number of consecutive checks that have reported a rank below `rank`.
     lower_streak: u8,
 }
 

@@ -83,8 +83,8 @@ impl SimTraffic {
         self.front_end.dns.set_frozen(provider, is_frozen);
     }
 
-    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. They are back after the next call of
-    /// [`Self::set_name_servers_frozen`].
+    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. The next call of
+    /// [`Self::set_name_servers_frozen`] starts them again.
     pub fn set_name_servers_down(&mut self, provider: u16, counts: (u16, u16)) {
         self.front_end.dns.set_servers_down(provider, counts);
     }

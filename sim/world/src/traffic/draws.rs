@@ -14,6 +14,7 @@ pub(crate) struct RequestDraw {
     pub(crate) seed: u64,
     pub(crate) os: ClientOs,
     pub(crate) resolver: u16,
+    /// The index of the keep-alive connection that the request uses, if any.
     pub(crate) connection: Option<u16>,
 }
 
@@ -28,7 +29,8 @@ pub(crate) fn draw(seed: u64, n: u64, limit: u64) -> u64 {
     below(bits(seed, n), limit)
 }
 
-/// The index of the draw that chooses a request's pod. Its OS and its resolver come from the halves of its seed.
+/// The index of the draw that chooses a request's pod. The request's operating system and resolver need no draw: they
+/// come from the two halves of its seed.
 pub(crate) const POD: u64 = 0;
 
 /// This draw and the next one determine a request's times on the fast path.

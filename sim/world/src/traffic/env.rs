@@ -1,7 +1,7 @@
 //! The interface between the traffic model and the other models: its env, its events, and the notes that it reports.
 //!
-//! Must not know the other models. The environment determines network paths, processes and service times; the traffic
-//! model determines how clients react.
+//! This module does not depend on the other models. The environment determines network paths, processes and service
+//! times; the traffic model determines how clients react.
 
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::net::CallBytes;
@@ -362,7 +362,7 @@ pub trait TrafficEnv {
     }
 
     /// Whether clients that connect now accept the server's certificate.
-    fn is_certified(&self, _request: ServedRequest, _machine: EndpointId) -> bool {
+    fn has_valid_certificate(&self, _request: ServedRequest, _machine: EndpointId) -> bool {
         true
     }
 

@@ -1,6 +1,7 @@
 //! The lifecycle of requests: they start, advance, time out and finish.
 //!
-//! Must not know what happens to a request in flight (`journey`), nor when a client retries (`retry`).
+//! This module does not depend on what happens to a request in flight (`journey`), or on when a client retries
+//! (`retry`).
 
 use super::SimTraffic;
 use crate::ids::{EndpointId, ListenerId};
@@ -63,7 +64,8 @@ impl SimTraffic {
     }
 
     /// Makes one pass through a request's stages. If it needs another pass, returns how far it is ahead of the clock.
-    /// Most requests need one pass, so the caller loops: with a loop here, the compiler would load all settings first.
+    /// The loop is in the caller for speed: most requests need one pass, and with a loop here the compiler would load
+    /// all settings up front.
     #[inline(never)]
     fn pass<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, ahead: Span) -> Option<Span> {
         let journey = &mut self.journeys[slot as usize];

@@ -1,6 +1,6 @@
 //! The settings of a listener that a load balancer forwards, as HAProxy does in TCP mode.
 //!
-//! Must not know timers or the network: `checks` runs the checks, `journey` the connections.
+//! This module does not depend on timers or the network: `checks` runs the checks, `journey` the connections.
 
 use crate::traffic::env::{HealthProbe, MachineService};
 use quorate_manifest::manifest::{BackendCheck, LbKind};

@@ -1,7 +1,8 @@
 //! A request in flight: DNS lookup, connection, load balancer, backend, response.
 //!
 //! The request is a state machine. Without faults it runs ahead of the clock and needs one timer. At a fault it stops,
-//! and continues when a packet would be retransmitted. Must not know statistics: `flow` records the result.
+//! and continues when a packet would be retransmitted. This module does not depend on statistics: `flow` records the
+//! result.
 
 mod connecting;
 mod exchange;
@@ -57,7 +58,7 @@ pub(crate) enum JourneyStep {
 }
 
 /// The interval between checks of whether a frozen process is running again.
-const PATH_POLL: Span = Span::from_ms(20);
+const FROZEN_POLL_INTERVAL: Span = Span::from_ms(20);
 
 const NO_MACHINE: EndpointId = EndpointId(u16::MAX);
 
@@ -76,6 +77,7 @@ pub(crate) struct RequestJourney {
     pub(crate) os: ClientOs,
     pub(crate) started: Time,
     pub(crate) deadline: Time,
+    /// The index of the population's keep-alive connection that the request uses, if any.
     pub(crate) kept_connection: Option<u16>,
     /// The number of failed attempts that the client has retried.
     pub(crate) retries: u8,
@@ -84,17 +86,20 @@ pub(crate) struct RequestJourney {
     stage: JourneyStage,
     answer: AnswerId,
     dual_stack: bool,
+    /// The number of addresses that the client has already tried.
     attempt: u8,
     attempt_started: Time,
     load_balancer: EndpointId,
     backend: EndpointId,
     failed_dials: u8,
     dial_started: Time,
+    /// The round trip from the client to the load balancer. The next two fields continue to the backend and to the pod.
     client_trip: Span,
     backend_trip: Span,
     pod_trip: Span,
     /// The version of the environment in which the request's path was last open.
     env_version: u32,
+    /// Whether a machine on the connection's path has lost its state, so that no response arrives.
     is_lost: bool,
     reuses_connection: bool,
 }

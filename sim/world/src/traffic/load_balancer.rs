@@ -1,6 +1,6 @@
 //! Load balancers and the listeners that they forward.
 //!
-//! Must not know timers or the network; `port_forward` has the behavior of one listener.
+//! This module does not depend on timers or the network; `port_forward` has the behavior of one listener.
 
 use super::port_forward::PortForward;
 use crate::ids::{EndpointId, ListenerId};
@@ -51,7 +51,8 @@ impl LoadBalancerSet {
         forward.is_some_and(|it| it.lists().all(|(_, backends)| !backends.is_empty()))
     }
 
-    /// The rank that a load balancer publishes for DNS health checks.
+    /// The rank that a load balancer reports to DNS health checks: a penalty for being avoided, and for each listener
+    /// without backends. DNS publishes only the addresses with the lowest rank.
     pub(crate) fn rank(&self, machine: EndpointId) -> u8 {
         let listeners = || {
             self.machines

@@ -1,8 +1,8 @@
 //! Recursive resolvers and their caches.
 //!
 //! Clients of a site share a group of resolvers; each resolver has its own cache, so expiry is spread over the TTL.
-//! Must not know what clients do with an answer. An application with its own cache (a JVM keeps answers for 30 s, or
-//! forever) is modelled as a group with a minimum TTL.
+//! This module does not depend on what clients do with an answer. An application with its own cache (a JVM keeps
+//! answers for 30 s, or forever) is modelled as a group with a minimum TTL.
 
 use crate::ids::{EndpointId, RecordId};
 use crate::traffic::dns::{AddressList, SimDns};
@@ -110,8 +110,9 @@ struct CachedAnswer {
 #[derive(Debug, Clone)]
 struct ResolverGroup {
     settings: ResolverSettings,
+    /// For each resolver, whether it keeps answers longer than their TTL.
     extends_ttl: Vec<bool>,
-    /// By record, then by resolver.
+    /// The cache entries, ordered by record set and then by resolver.
     entries: Vec<CachedAnswer>,
 }
 

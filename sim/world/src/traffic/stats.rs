@@ -1,7 +1,7 @@
 //! Results of requests: counts, latencies, failures with their times, outages.
 //!
-//! Must only know requests that have finished. Each failure is stored, so that the duration of an outage is exact for
-//! any fault and any operating system.
+//! This module sees only requests that have finished. Each failure is stored, so that the duration of an outage is
+//! exact for any fault and any operating system.
 
 mod latency;
 #[cfg(test)]
@@ -124,7 +124,9 @@ pub struct RequestStats {
     /// The failures, ordered by end time.
     pub failures: Vec<FailedRequest>,
     marks: Vec<RecoveryMark>,
+    /// The number of `marks` after which no request has succeeded yet.
     waiting_marks: usize,
+    /// Whether a request has failed, and the population has not recovered since: see [`RECOVERY_PERIOD`].
     failing: bool,
 }
 

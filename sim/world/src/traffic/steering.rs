@@ -1,6 +1,7 @@
 //! How a load balancer spreads new connections over the healthy backends of a listener.
 //!
-//! The rules are those of the real load balancers. Must not know health checks or why a machine is avoided.
+//! The rules are those of the real load balancers. This module does not depend on health checks or why a machine is
+//! avoided.
 
 use crate::ids::EndpointId;
 use quorate_model::resource::LocalBackends;
@@ -13,7 +14,8 @@ pub struct BackendSteering {
     pub local: Option<(LocalBackends, BTreeSet<EndpointId>)>,
     /// The backends that are used only if no other one is healthy.
     pub bypassed: BTreeSet<EndpointId>,
-    /// Whether the load balancer itself is avoided. This raises its rank, and DNS publishes only the lowest rank.
+    /// Whether the failover agents keep traffic off the load balancer itself. This raises its rank, a penalty: DNS
+    /// publishes only the load balancers with the lowest rank.
     pub is_avoided: bool,
     /// Whether that rank also rises while this listener has no healthy backend.
     pub counts_for_rank: bool,

@@ -1,6 +1,6 @@
 //! Which machines have an API server, and which callers it currently serves.
 //!
-//! Reads the world's state, and changes only the time at which an API server starts and which kubelets hang on it.
+//! Reads the world's state, and changes only the time at which an API server starts and which kubelets are stuck on it.
 
 use super::shared::{ORCHESTRATOR, ProcessState, SharedState, SimMachine};
 use crate::etcd::SimEtcd;
@@ -17,7 +17,7 @@ impl SharedState {
     }
 
     /// Sets when the machine's API server starts to serve. `None` means that it no longer has one.
-    pub(crate) fn set_api_from(&mut self, endpoint: EndpointId, at: Option<Time>) {
+    pub(crate) fn set_api_serves_at(&mut self, endpoint: EndpointId, at: Option<Time>) {
         self.machine_mut(endpoint).api_serves_at = at;
         match at {
             Some(_) => self.api_servers.insert(endpoint),
@@ -51,7 +51,7 @@ impl SharedState {
     pub(crate) fn api_up(&self, endpoint: EndpointId) -> bool {
         self.api_listens(endpoint)
             && self.process_state(endpoint, FaultProcess::KubeApiserver) == ProcessState::Running
-            && self.keeps_clients(endpoint)
+            && self.keeps_client_connections(endpoint)
     }
 
     /// Whether the machine's API server accepts connections.
@@ -70,7 +70,8 @@ fn has_leader(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: EndpointId
     let serves = |(member, etcd): (_, &SimEtcd)| {
         etcd.status(member).healthy && !etcd.config().learners.contains(member)
     };
-    shared.member_at(endpoint).zip(etcd).is_some_and(serves) && shared.keeps_etcd(endpoint)
+    shared.member_at(endpoint).zip(etcd).is_some_and(serves)
+        && shared.is_connected_to_etcd(endpoint)
 }
 
 /// Whether a write of this caller to the API would succeed now.
@@ -80,10 +81,10 @@ pub(super) fn api_writable(
     caller: ApiCaller,
 ) -> bool {
     match caller {
-        // A node needs its kubelet.
+        // A node writes through its kubelet, which must be running, have a valid certificate, and not be stuck.
         ApiCaller::Node(node)
             if shared.process_state(node, FaultProcess::Kubelet) != ProcessState::Running
-                || !shared.is_certified(node, FaultProcess::Kubelet)
+                || !shared.has_valid_certificate(node, FaultProcess::Kubelet)
                 || shared.kubelet_hangs(node) =>
         {
             false
@@ -109,7 +110,7 @@ pub(super) fn api_responds(
     endpoint: EndpointId,
 ) -> bool {
     shared.api_up(endpoint)
-        && shared.is_certified(endpoint, FaultProcess::KubeApiserver)
+        && shared.has_valid_certificate(endpoint, FaultProcess::KubeApiserver)
         && has_leader(etcd, shared, endpoint)
         && shared.reaches(from, endpoint)
 }
@@ -121,7 +122,7 @@ pub(super) fn api_responds_locally(
     endpoint: EndpointId,
 ) -> bool {
     api_writable(etcd, shared, ApiCaller::ControlPlane(endpoint))
-        && shared.is_certified(endpoint, FaultProcess::KubeApiserver)
+        && shared.has_valid_certificate(endpoint, FaultProcess::KubeApiserver)
 }
 
 /// Whether a pod on this machine could write to the API now. The `kubernetes` Service routes to all API servers.
@@ -146,7 +147,9 @@ pub(super) fn proxy_reaches_api(
     };
     let is_listed = |server: EndpointId| {
         let machine = shared.machine(server);
-        machine.is_some_and(|at| !at.is_aside && servers.iter().any(|it| it.machine == at.id))
+        machine.is_some_and(|at| {
+            !at.is_out_of_rotation && servers.iter().any(|it| it.machine == at.id)
+        })
     };
     let mut servers = shared.api_servers();
     servers.any(|server| accepts_writes(etcd, shared, node, server) && is_listed(server))

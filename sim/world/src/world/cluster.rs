@@ -44,6 +44,7 @@ const CONNECT_TIMEOUT: Span = Span::from_secs(5);
 #[derive(Debug, Clone)]
 struct ClusterCall {
     id: CallId,
+    /// The orchestrator's start count when it made the call. After a restart, the response is dropped.
     driver_start: u32,
     call: Arc<Call>,
     stage: ClusterCallStage,

@@ -35,7 +35,8 @@ pub(super) struct WorldDatabase {
     pub(super) retiring: BTreeSet<u32>,
     /// The machine and slot of each retired replica.
     pub(super) retired: BTreeSet<(EndpointId, u32)>,
-    /// The retired replicas that were up to date and whose successors have never caught up, with their removal times.
+    /// The retired replicas that were up to date, and whose replacements have not caught up yet, with their removal
+    /// times.
     pub(super) unreplaced: BTreeMap<(EndpointId, u32), Time>,
     /// The pod in which the primary last ran, with its machine.
     primary_pod: Option<(EndpointId, PodId)>,
@@ -123,18 +124,18 @@ impl WorldDatabases {
         self.0.get(&workload)
     }
 
-    /// Failover agents mark the primaries that have opted in as not ready, if their machines are gone.
+    /// Lets the failover agents mark a primary as not ready if its machine is gone and its database has `fastFailover`.
     pub(super) fn mark_primaries(&mut self, is_gone: impl Fn(EndpointId) -> bool) {
         for database in self.0.values_mut() {
             if let Some((operator, (machine, _))) =
                 database.operator.as_mut().zip(database.primary_pod)
             {
-                operator.is_marked = operator.fast_failover && is_gone(machine);
+                operator.is_primary_marked_unready = operator.fast_failover && is_gone(machine);
             }
         }
     }
 
-    /// The operator pods whose Leases have expired and have no other holder yet.
+    /// The operator pods whose leader Lease has expired, and has not been taken over yet.
     pub(super) fn expired_leaders(&self, now: Time) -> Vec<PodId> {
         let operators = self.0.values().filter_map(|it| it.operator.as_ref());
         operators.filter_map(|it| it.expired_leader(now)).collect()
@@ -168,7 +169,7 @@ impl WorldDatabases {
     }
 
     /// Whether every replica of every database has all data.
-    pub(super) fn are_complete(&self) -> bool {
+    pub(super) fn are_all_in_sync(&self) -> bool {
         let mut latest = self
             .0
             .values()
@@ -224,7 +225,7 @@ impl WorldDatabases {
                 let looks_ready = (kube.pod_statuses(*workload))
                     .any(|it| Some(it.pod) == primary && it.progress == PodProgress::Ready);
                 if !operator.renew_lease(shared.now(), &candidates)
-                    || (looks_ready && !operator.is_marked)
+                    || (looks_ready && !operator.is_primary_marked_unready)
                 {
                     database.model.note_unattended(shared.now());
                 }

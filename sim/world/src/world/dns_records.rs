@@ -1,7 +1,7 @@
 //! Turns the record sets that the orchestrator has written into host names that clients resolve.
 //!
-//! Clients follow when the manifest gives a load balancer another host name, or moves its host name to another
-//! provider. A host name at several providers is served by each of them.
+//! Clients switch to the new record set when the manifest gives a load balancer another host name, or moves its host
+//! name to another provider. A host name at several providers is served by each of them.
 
 use super::listeners::Listeners;
 use crate::ids::RecordId;
@@ -116,8 +116,8 @@ fn entry_of<'a>(manifest: &'a Manifest, record: &ResourceId) -> Option<&'a Dns> 
     })
 }
 
-/// The health check of a record set: whether the listener that the real check uses has a live
-/// backend. A provider's own check of an ingress only connects.
+/// The health check of a record set: whether the listener that the real check uses has a live backend. If the DNS
+/// provider itself checks an ingress, it only opens a TCP connection.
 fn probe_of(manifest: &Manifest, listeners: &mut Listeners, record: &ResourceId) -> DnsProbe {
     let listener_name = entry_of(manifest, record).and_then(|dns| {
         let (balancer, listener) = checked_listener(&manifest.spec, dns)?;

@@ -49,11 +49,13 @@ pub(crate) struct SimDriver {
     engine: Option<Engine>,
     journal: Vec<JournalEntry>,
     crash: Option<CrashPoint>,
+    /// The time from a crash or stop to the next start.
     restart_delay: Span,
     /// Counts the orchestrator's starts, so that timers from earlier starts are ignored.
     starts: u32,
     /// The calls that have no response yet, with their deadlines.
     open_calls: BTreeMap<CallId, (Arc<Call>, Time)>,
+    /// When the last journal entry becomes durable.
     durable_at: Time,
     exit: Option<EngineExit>,
     converged_at: Option<Time>,
@@ -61,7 +63,7 @@ pub(crate) struct SimDriver {
     is_plan_partial: bool,
     pub(super) waits: waits::OrchestratorWaits,
     crashes: u32,
-    /// Whether the orchestrator was running when its location was lost, and starts again when the location is back.
+    /// Whether an outage of its location stopped the running orchestrator, which then restarts when the outage ends.
     awaits_location: bool,
     contract: Contract,
     /// The number of events that one engine may use without converging. Tests set a lower budget.

@@ -54,16 +54,18 @@ impl etcd::EtcdEnv for WorldEtcdEnv<'_> {
         if self.shared.machine_faults.is_empty() {
             return Some(delay);
         }
-        let work = self.shared.extra_message_work(from) + self.shared.extra_message_work(to);
+        let work =
+            self.shared.slow_cpu_message_delay(from) + self.shared.slow_cpu_message_delay(to);
         Some(delay + work)
     }
 
     fn trusts(&self, one: MemberId, other: MemberId) -> bool {
-        let is_certified = |member| {
+        let has_valid_certificate = |member| {
             let endpoint = self.shared.machine_of(member);
-            self.shared.is_certified(endpoint, FaultProcess::Etcd)
+            self.shared
+                .has_valid_certificate(endpoint, FaultProcess::Etcd)
         };
-        is_certified(one) && is_certified(other)
+        has_valid_certificate(one) && has_valid_certificate(other)
     }
 
     fn fsync_delay(&mut self, member: MemberId) -> Span {
@@ -126,8 +128,8 @@ impl kube::KubeEnv for WorldKubeEnv<'_> {
         self.shared.runs(endpoint)
     }
 
-    fn extra_work(&self, endpoint: EndpointId, work: Span) -> Span {
-        self.shared.extra_work(endpoint, work)
+    fn slow_cpu_delay(&self, endpoint: EndpointId, work: Span) -> Span {
+        self.shared.slow_cpu_delay(endpoint, work)
     }
 
     fn note(&mut self, note: KubeNote) {

@@ -1,6 +1,7 @@
 //! Failover agents move the etcd leader off a machine that they avoid because of its degraded network.
 //!
-//! The model assumes that the leader's own transfer does not cross the bad link, so the healthy members finish it.
+//! The model assumes that the leader's own transfer message is lost on the degraded link, so the agents make a healthy
+//! member start the election.
 
 use super::env::WorldEtcdEnv;
 use super::shared::SharedState;

@@ -19,6 +19,7 @@ pub(crate) enum WorldEvent {
     Traffic(TrafficEvent),
     Cloud(CloudEvent),
     Kube(KubeEvent),
+    /// A timer of the orchestrator's driver or of the cluster adapter.
     Control(DriverTimer),
     /// A node's timer is due.
     Node(EndpointId),
@@ -32,7 +33,7 @@ pub(crate) enum WorldEvent {
     Respawn(EndpointId, FaultProcess, u32),
     /// Killed name servers restart. The value is their provider's number.
     NameServersUp(u16),
-    /// A mesh path is usable again after its handshake.
+    /// Paths have to be checked again: a mesh handshake has completed, or the failover agents have to wake up.
     PathsChanged,
     /// A new connection between etcd members is usable.
     MembersConnected,
@@ -71,7 +72,7 @@ pub(crate) enum DriverTimer {
     Snapshot,
     /// An etcd restore checks whether the API responds.
     Restore,
-    /// A process that was asked to stop is killed.
+    /// The grace period of a process that was asked to stop is over, so the process is killed.
     Handover(u32),
 }
 
@@ -111,6 +112,7 @@ pub(crate) enum ModelEffect {
         call: CallId,
         outcome: Box<CallResult>,
     },
+    /// A client's write has reached the API server on `endpoint`.
     Write {
         request: RequestId,
         endpoint: EndpointId,
@@ -137,5 +139,6 @@ pub(crate) enum ModelEffect {
         endpoint: EndpointId,
         outcome: DrainOutcome,
     },
+    /// A provider has created a second resource with this id.
     Duplicated(ResourceId),
 }

@@ -1,4 +1,5 @@
-//! Plans faults: selects their targets, and makes a step for each. Must not know when a scenario injects a fault.
+//! Plans faults: selects their targets, and makes a step for each. This module does not depend on when a scenario
+//! injects a fault.
 
 mod clients;
 mod machines;
@@ -38,6 +39,7 @@ pub(super) enum FaultStep {
     Machine(FaultVerb, ResourceId),
     KillProcess(EndpointId, FaultProcess),
     Freeze(EndpointId, FaultProcess),
+    /// A fault of a machine that keeps running, such as a slow disk.
     Persistent(EndpointId, MachineFault),
     KillPod(PodId),
     Dns(DnsOutage),

@@ -5,7 +5,9 @@ use crate::fault::{Fault, FaultVerb};
 /// One injected interruption.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Interruption {
+    /// Whether the node reboots; otherwise the orchestrator crashes.
     reboots: bool,
+    /// The change before which the interruption fires, counted from 1.
     change_number: u64,
     /// The number of changes since the injection.
     changes_seen: u64,
@@ -78,7 +80,8 @@ impl Interruptions {
         None
     }
 
-    /// Returns a sentence for each required interruption that never fired. Such a run proves nothing.
+    /// Returns a sentence for each required interruption that never fired. Such a run has not tested what its scenario
+    /// intended.
     pub(super) fn missed(&self) -> Vec<String> {
         let missed = self.0.iter();
         let missed = missed.filter(|it| it.state != InterruptionState::Fired && !it.is_optional);

@@ -19,7 +19,7 @@ struct ConfiguredLoadBalancer {
     resource: Arc<Resource>,
     /// The endpoint of each backend, by forwarded port; `None`: its machine has not booted yet.
     backends: Vec<Vec<Option<EndpointId>>>,
-    /// Endpoints are numbered in order of creation. Those from this number on may be backends that are not known yet.
+    /// The first endpoint ID that has not been compared with the configured backends yet. IDs are in order of creation.
     first_unchecked: usize,
 }
 
@@ -96,16 +96,16 @@ impl SimLoadBalancers {
         };
     }
 
-    /// How each listener on the machine `own` chooses among its backends.
+    /// How each listener on the machine `load_balancer` chooses among its backends.
     pub(super) fn steering(
         &self,
         shared: &SharedState,
-        own: EndpointId,
+        load_balancer: EndpointId,
     ) -> Vec<(&str, BackendSteering)> {
-        let Some(balancer) = self.configured.get(&own) else {
+        let Some(balancer) = self.configured.get(&load_balancer) else {
             return Vec::new();
         };
-        let avoided = self.avoided.get(&own);
+        let avoided = self.avoided.get(&load_balancer);
         let provider_of = |at| shared.machine(at).map(|it| &it.place.provider);
         let is_avoided = |at| avoided.is_some_and(|it| it.machines.contains(&at));
         let at_avoided_provider =
@@ -115,19 +115,19 @@ impl SimLoadBalancers {
             let backends = || backends.iter().flatten().copied();
             let is_bypassed = |at: &EndpointId| {
                 if forward.api {
-                    !is_avoided(own) && is_avoided(*at)
+                    !is_avoided(load_balancer) && is_avoided(*at)
                 } else {
                     forward.steering.follows_agent
-                        && bypasses_backend(own, *at, is_avoided, at_avoided_provider)
+                        && bypasses_backend(load_balancer, *at, is_avoided, at_avoided_provider)
                 }
             };
-            let local = backends().filter(|it| provider_of(*it) == provider_of(own));
+            let local = backends().filter(|it| provider_of(*it) == provider_of(load_balancer));
             let steering = BackendSteering {
                 local: forward
                     .local_backends()
                     .map(|it| (it.clone(), local.collect())),
                 bypassed: backends().filter(is_bypassed).collect(),
-                is_avoided: is_avoided(own),
+                is_avoided: is_avoided(load_balancer),
                 counts_for_rank: forward.counts_for_rank(),
             };
             (forward.listener.as_str(), steering)

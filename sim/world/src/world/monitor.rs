@@ -1,7 +1,7 @@
 //! Measurements and invariants of a run.
 //!
-//! Must not influence the world. A violation is a value, so that the run ends with a verdict and a
-//! timeline instead of a panic.
+//! The monitor never influences the world. A violation is recorded as a value, so that the run ends with a verdict and
+//! a timeline instead of a panic.
 
 mod invariants;
 mod orchestrator;
@@ -45,7 +45,8 @@ pub enum Invariant {
     Plan,
     /// The engine does not use up its budget of events without converging.
     Progress,
-    /// Failover agents keep traffic off at most one provider, only for a reason, while safe, and without flapping.
+    /// Failover agents keep traffic off at most one provider, only if a fault justifies it, only while that is safe,
+    /// and without flapping.
     Avoidance,
 }
 
@@ -77,6 +78,7 @@ pub struct WorldMonitor {
     created: BTreeSet<ResourceId>,
     /// Claims whose data was lost, from any cause.
     lost_volumes: Vec<(Time, String)>,
+    /// The name of each population (a group of clients), by number.
     populations: Vec<String>,
 
     /// When the orchestrator found nothing left to do.

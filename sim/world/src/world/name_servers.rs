@@ -38,19 +38,20 @@ impl StoppedNameServers {
 
 /// The state of a DNS provider under all active faults.
 pub(super) struct NameServerState {
-    /// All of its name servers are paused.
+    /// Whether all of the provider's name servers are paused.
     pub(super) frozen: bool,
     /// The number of name servers that are down, and their total number.
     pub(super) some_down: Option<(u16, u16)>,
-    /// The control plane accepts changes.
+    /// Whether the control plane accepts changes.
     pub(super) control: bool,
-    /// The data plane responds to queries.
+    /// Whether the data plane responds to queries.
     pub(super) data: bool,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimNameServers {
-    numbers: BTreeMap<String, u16>,
+    /// Each provider's number in the traffic model, by name.
+    numbers_by_name: BTreeMap<String, u16>,
     /// Active outages.
     outages: Vec<DnsOutage>,
     /// Name servers that are paused, or killed and not restarted yet.
@@ -60,16 +61,16 @@ pub(super) struct SimNameServers {
 impl SimNameServers {
     /// Adds a provider, unless it is already known.
     pub(super) fn add(&mut self, shared: &mut SharedState, name: &str) {
-        if !self.numbers.contains_key(name) {
+        if !self.numbers_by_name.contains_key(name) {
             let endpoint = shared.add_endpoint(distant_endpoint(&format!("dns.{name}"), DNS_RTT));
             let number = shared.dns_providers.len() as u16;
             shared.dns_providers.push(endpoint);
-            self.numbers.insert(name.to_owned(), number);
+            self.numbers_by_name.insert(name.to_owned(), number);
         }
     }
 
     pub(super) fn number(&self, name: &str) -> Option<u16> {
-        self.numbers.get(name).copied()
+        self.numbers_by_name.get(name).copied()
     }
 
     /// The providers whose DNS records do not resolve now, because of an outage.
@@ -79,7 +80,7 @@ impl SimNameServers {
             outages.any(|outage| outage.provider == number && outage.data)
         };
         let is_used = |name: &str| manifest.spec.dns.iter().any(|dns| dns.provider == name);
-        let providers = self.numbers.iter();
+        let providers = self.numbers_by_name.iter();
         let lost = providers.filter(|(name, number)| is_lost(**number) && is_used(name));
         lost.map(|(name, _)| name.as_str()).collect()
     }

@@ -72,7 +72,7 @@ impl SimNodes {
         (machine.cas, machine.maintenance) = Default::default();
     }
 
-    /// A new cluster has none of the previous cluster's objects.
+    /// Discards the previous cluster's objects, because a new cluster starts without them.
     pub(super) fn forget_objects(&mut self) {
         self.objects = Arc::default();
     }
@@ -196,7 +196,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
 
     fn duration(&mut self, median: Span) -> Span {
         let time = self.rng.lognormal(median, 0.2);
-        time + self.models.shared.extra_work(self.endpoint, time)
+        time + self.models.shared.slow_cpu_delay(self.endpoint, time)
     }
 
     fn objects(&self) -> &ClusterObjects {
@@ -225,7 +225,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
         }
     }
 
-    /// Validation has already rejected the settings that are known to be bad.
+    /// Never refuses a setting, because validation has already rejected those that are known to be bad.
     fn refuses(&self, _: &str) -> bool {
         false
     }
@@ -236,7 +236,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
             ApiRoute::Local => api_responds_locally(etcd, shared, at),
             ApiRoute::Proxy => proxy_reaches_api(etcd, shared, at),
             ApiRoute::Kubelet => {
-                shared.is_certified(at, FaultProcess::Kubelet)
+                shared.has_valid_certificate(at, FaultProcess::Kubelet)
                     && proxy_reaches_api(etcd, shared, at)
             }
         }

@@ -1,5 +1,5 @@
 //! The obstacles that currently keep the cluster from serving, according to the true state of the world. Read-only.
-//! Obstacles that concern pods come from the scenario run instead, which remembers where the pods were.
+//! Obstacles that concern pods are found by `quorate-chaos` instead, which remembers where the pods were.
 
 mod entries;
 mod volumes;

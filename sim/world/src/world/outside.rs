@@ -1,7 +1,7 @@
 //! Whether a write from outside the cluster would succeed now. It requires a DNS name that resolves, a load balancer,
 //! an API server that serves, and an etcd leader that a quorum follows.
 //!
-//! Changes no state and draws no random numbers, so it may be called at any time.
+//! The query changes no state and draws no random numbers, so it may be called at any time.
 
 use super::api_servers::api_responds;
 use super::monitor::WorldMonitor;

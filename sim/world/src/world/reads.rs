@@ -3,8 +3,8 @@
 //!
 //! A follower requests the leader's read index, and the leader responds once a quorum has confirmed its leadership. A
 //! read uses no disk, but a member that is writing to a slow disk responds late. The outcome of a read follows from
-//! etcd's state at one instant, and its duration from round trips, so a read puts no message in the queue. Must not
-//! know who is reading.
+//! etcd's state at one instant, and its duration from round trips, so a read puts no message in the queue. This module
+//! does not depend on which client reads.
 
 use super::events::WorldEvent;
 use super::shared::SharedState;
@@ -30,7 +30,7 @@ pub(super) fn read_time(
 ) -> Option<Span> {
     let (etcd, member) = (etcd?, shared.member_at(endpoint)?);
     let status = etcd.status(member);
-    let can_serve = status.healthy && shared.keeps_etcd(endpoint);
+    let can_serve = status.healthy && shared.is_connected_to_etcd(endpoint);
     let leader = status.leader.filter(|_| can_serve)?;
     let confirmation = confirmation_time(etcd, shared, leader)? + shared.database_wait(endpoint);
     if leader == member {
@@ -53,7 +53,7 @@ pub(super) fn is_ready(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: E
     let status = etcd.status(member);
     let leads = status.leader == Some(member);
     status.healthy
-        && shared.keeps_etcd(endpoint)
+        && shared.is_connected_to_etcd(endpoint)
         && (!leads || confirmation_time(etcd, shared, member).is_some())
 }
 

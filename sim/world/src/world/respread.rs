@@ -16,6 +16,7 @@ const INTERVAL: Span = Span::from_secs(10);
 struct DisplacedWorkload {
     /// The providers at which the workload has lost pods.
     providers: BTreeSet<String>,
+    /// Limits how many evictions the agents try for this workload.
     budget: RespreadBudget,
     /// How unevenly the pods were spread ([`concentration`]) before an eviction whose result is not known yet.
     previous_concentration: Option<usize>,
@@ -44,7 +45,7 @@ impl Respread {
         displaced.budget.displaced += 1;
     }
 
-    /// Returns whether a step is due, and schedules the next one. `is_undisturbed` means that no machine is lost or avoided.
+    /// Returns whether a step is due, and schedules the next one. `is_calm` means that no machine is lost or avoided.
     pub(super) fn advance_timer(&mut self, now: Time, is_calm: bool) -> bool {
         let due = self
             .next_step_at

@@ -59,29 +59,28 @@ pub(crate) struct SimMachine {
     /// `control-htz/1`: the id without the cluster's name.
     pub(crate) label: String,
     pub(crate) place: EndpointLocation,
-    /// When its API server starts serving, or `None` if no API server pod is running. Changed by
-    /// [`SharedState::set_api_from`].
+    /// When the machine's API server starts serving, or `None` if no API server pod is running. Changed by
+    /// [`SharedState::set_api_serves_at`].
     pub(crate) api_serves_at: Option<Time>,
-    /// Its API server is out of rotation at proxies and load balancers.
-    pub(super) is_aside: bool,
+    /// Whether the machine's API server is taken out of rotation at proxies and load balancers.
+    pub(super) is_out_of_rotation: bool,
     pub(super) has_etcd_pod: bool,
-    /// Its API proxy, if it is a node.
+    /// The machine's API proxy, if the machine is a node.
     pub(super) proxy: Option<Arc<Resource>>,
-    /// The settings of its failover agent.
+    /// The settings of the machine's failover agent.
     pub(super) failover: Option<FailoverSettings>,
-    /// The additional duties of its failover agent.
+    /// What the machine's failover agent does besides detecting failures, such as evicting pods.
     pub(super) duties: AgentDuties,
-    /// The machine of the API server that its kubelet stays connected to, although that server has lost its etcd
-    /// member.
+    /// The API server to which this machine's kubelet stays connected, although that server has lost its etcd member.
     pub(super) stuck_api_server: Option<EndpointId>,
     pub(crate) mesh: MeshEnd,
     pub(crate) member: Option<MemberId>,
-    /// When the process of its etcd member last started.
+    /// When the process of the machine's etcd member last started.
     pub(super) member_started_at: Option<Time>,
     pub(super) certificates: SimCertificates,
-    /// Its CAs, if it is a node.
+    /// The machine's CAs, if the machine is a node.
     pub(super) cas: Option<NodeCas>,
-    /// The maintenance that its operating system is waiting for.
+    /// The maintenance that the machine's operating system is waiting for.
     pub(super) maintenance: SimMaintenance,
     /// Incremented at each boot and shutdown, which invalidates earlier timers.
     pub(crate) boot: u32,
@@ -106,7 +105,8 @@ pub(crate) struct SharedState {
     pub(crate) net: SimNet,
     /// Machines by endpoint; `None` for endpoints that are not machines.
     pub(crate) machines: Vec<Option<SimMachine>>,
-    /// By endpoint; `Off` for endpoints that are not machines. Separate from `machines`, because every packet reads it.
+    /// The power state by endpoint; `Off` for endpoints that are not machines. Separate from `machines`, because every
+    /// packet reads it.
     power: Vec<MachineRunState>,
     /// Machines with an API server pod.
     pub(super) api_servers: BTreeSet<EndpointId>,
@@ -116,12 +116,13 @@ pub(crate) struct SharedState {
     pub(crate) sites: Vec<EndpointId>,
     pub(crate) dns_providers: Vec<EndpointId>,
     pub(crate) outbox: VecDeque<ModelEffect>,
+    /// The timeline.
     pub(crate) notes: Vec<TimelineNote>,
     /// Texts that [`Self::note_once`] has added.
     noted_once: BTreeSet<String>,
     /// The endpoint of each etcd member, by number.
     pub(crate) members: Vec<EndpointId>,
-    /// The number of etcd clusters that preceded this one. Their events are ignored.
+    /// The number of etcd clusters that preceded the current one. Events of those clusters are ignored.
     pub(crate) former_clusters: u16,
     /// The cluster's records of its add-ons. The pods of add-ons are workloads of the manifest.
     pub(super) addons: AddonsView,
@@ -129,7 +130,7 @@ pub(crate) struct SharedState {
     pub(super) certificate_life: Span,
     /// How long certificate authorities are valid.
     pub(super) ca_life: Span,
-    /// The manifest requires CAs that were issued after this date, in seconds.
+    /// The date, in seconds, after which the manifest requires the CAs to have been issued.
     pub(super) ca_issued_after: Option<u64>,
     /// The manifest's maintenance window.
     pub(super) maintenance: Option<Maintenance>,
@@ -137,7 +138,7 @@ pub(crate) struct SharedState {
     routed_networks: BTreeSet<String>,
     /// Faults of machines that keep running.
     pub(crate) machine_faults: MachineFaults,
-    /// The orchestrator has crashed or is lost, and has not restarted.
+    /// Whether the orchestrator has crashed or is lost, and has not restarted.
     pub(super) is_orchestrator_down: bool,
 
     /// The mean service time of a pod without a throughput limit.
@@ -303,7 +304,7 @@ impl SharedState {
             label: label(machine),
             place,
             api_serves_at: None,
-            is_aside: false,
+            is_out_of_rotation: false,
             has_etcd_pod: false,
             stuck_api_server: None,
             proxy: None,
@@ -374,6 +375,7 @@ impl SharedState {
         self.machine(endpoint)?.member
     }
 
+    /// The name of a machine in the timeline: `pool/number`.
     pub(crate) fn label(&self, endpoint: EndpointId) -> &str {
         self.machine(endpoint).map_or("?", |machine| &machine.label)
     }

@@ -1,6 +1,6 @@
 //! The number of events by kind, which shows what a run costs.
 //!
-//! Must only know the kinds of events.
+//! This module depends only on the kinds of events.
 
 use super::WorldEvent;
 use crate::etcd::EtcdEvent;

@@ -22,7 +22,7 @@ impl WorldView<'_> {
             Some("a node is not ready")
         } else if workloads.any(|workload| lacks_pods(&workload.name)) {
             Some("a workload lacks pods")
-        } else if !self.databases.are_complete() {
+        } else if !self.databases.are_all_in_sync() {
             Some("a database is repairing its replicas")
         } else if self.storage.bytes_to_copy() > 0 {
             Some("the storage is copying data")

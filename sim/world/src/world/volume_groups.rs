@@ -1,4 +1,5 @@
-//! The movable local volumes, in groups that move together. A pod has one volume, and so has each group. Read-only.
+//! The movable local volumes, in groups that move together. A simulated pod has one volume, so each group has one
+//! volume too. Read-only.
 
 use super::view::WorldView;
 use crate::ids::EndpointId;

@@ -1,6 +1,7 @@
 //! Writes to the Kubernetes API: through an API server to its etcd member, and back.
 //!
-//! Must not know who is writing. Slow CPUs and disks delay a write here; without them, a write needs no extra event.
+//! This module does not depend on which client writes. Slow CPUs and disks delay a write here; without them, a write
+//! needs no extra event.
 
 use super::env::WorldEtcdEnv;
 use super::events::WorldEvent;
@@ -32,7 +33,7 @@ impl ApiWrites {
         request: RequestId,
         endpoint: EndpointId,
     ) -> bool {
-        let extra = shared.extra_work(endpoint, API_WRITE);
+        let extra = shared.slow_cpu_delay(endpoint, API_WRITE);
         if extra == Span::ZERO {
             return self.propose(shared, etcd, request, endpoint);
         }
@@ -49,7 +50,7 @@ impl ApiWrites {
         endpoint: EndpointId,
     ) -> bool {
         self.last_number += 1;
-        let connected = shared.keeps_etcd(endpoint);
+        let connected = shared.is_connected_to_etcd(endpoint);
         let member = shared.member_at(endpoint).filter(|_| connected);
         let Some((etcd, member)) = etcd.zip(member) else {
             return false;

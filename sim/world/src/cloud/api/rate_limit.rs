@@ -19,8 +19,8 @@ impl SimCloud {
         let now = env.now();
         let name = self.accounts[account].account.name.as_str();
         let location = target_location(&self.resources, account, call);
-        let divisor = self.faults.divisor(name, location);
-        let imposed = self.faults.imposed_limit(name, location);
+        let throttle_divisor = self.faults.throttle_divisor(name, location);
+        let limit_of_fault = self.faults.fault_limit(name, location);
         let state = &self.accounts[account];
         let cost = if call.verb == Verb::List {
             let is_listed =
@@ -45,14 +45,14 @@ impl SimCloud {
                 .iter()
                 .filter(|bucket| applies(bucket.counted()))
         };
-        let waits = buckets().map(|bucket| bucket.wait(now, cost, divisor));
+        let waits = buckets().map(|bucket| bucket.wait(now, cost, throttle_divisor));
         let wait = waits.max().unwrap_or(Span::ZERO);
-        state.imposed_bucket = imposed.map(|limit| match state.imposed_bucket.take() {
+        state.fault_bucket = limit_of_fault.map(|limit| match state.fault_bucket.take() {
             Some(bucket) => bucket.with_limit(limit),
             None => RequestBucket::new(limit),
         });
-        let imposed_wait = state
-            .imposed_bucket
+        let fault_wait = state
+            .fault_bucket
             .as_ref()
             .map(|bucket| bucket.wait(now, cost, 1));
         if wait > Span::ZERO {
@@ -60,13 +60,13 @@ impl SimCloud {
         }
         let wait = wait
             .max(state.refused_until.since(now))
-            .max(imposed_wait.unwrap_or_default());
+            .max(fault_wait.unwrap_or_default());
         if wait == Span::ZERO {
-            if let Some(bucket) = &mut state.imposed_bucket {
+            if let Some(bucket) = &mut state.fault_bucket {
                 bucket.take(now, cost, 1);
             }
             for bucket in state.buckets.iter_mut().filter(|b| applies(b.counted())) {
-                bucket.take(now, cost, divisor);
+                bucket.take(now, cost, throttle_divisor);
             }
             return None;
         }

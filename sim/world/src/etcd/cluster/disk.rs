@@ -36,7 +36,7 @@ impl SimEtcd {
             self.crash(env, member);
             return;
         }
-        self.propose_parked(member);
+        self.submit_waiting_proposals(member);
         if self.processes[member.index()].writing.is_some() {
             return;
         }
@@ -110,6 +110,7 @@ impl SimEtcd {
         messages.clear();
     }
 
+    /// Whether a message needs no delivery event, because it was delivered at once or tells the leader nothing new.
     #[inline(always)]
     fn needs_no_event<G: EtcdEnv>(
         &mut self,
@@ -126,7 +127,8 @@ impl SimEtcd {
         }
     }
 
-    /// How long the leader would learn nothing new from `response`. Most responses arrive within that time.
+    /// For how long `response` would tell the leader nothing new. Most responses arrive within that time, and can be
+    /// skipped.
     #[inline(always)]
     fn redundant_for(&self, response: &RaftMessage) -> Span {
         let leader = &self.processes[response.to.index()];
@@ -139,7 +141,8 @@ impl SimEtcd {
     }
 
     /// Delivers a heartbeat without an event if possible, and returns whether it did. Most heartbeats only reset the
-    /// follower's election timer, and their responses are redundant. The follower must not tick before the arrival.
+    /// follower's election timer, and their responses are redundant. The shortcut applies only if the follower's next
+    /// tick comes after the heartbeat's arrival.
     #[inline(always)]
     fn deliver_at_once<G: EtcdEnv>(
         &mut self,

@@ -83,7 +83,7 @@ pub enum EtcdNote {
         member: MemberId,
         /// The term it campaigns for.
         term: Term,
-        /// Whether this is a pre-vote.
+        /// Whether the member requests pre-votes rather than votes.
         pre: bool,
     },
     /// A member was elected leader.

@@ -38,6 +38,7 @@ pub(super) struct MemberProcess {
     pub(super) run_state: MemberRunState,
     /// The current [`MemberLife::number`].
     pub(super) life: u16,
+    /// The raft state on the member's disk.
     pub(super) durable: DurableState,
     /// Raft messages that have not been passed to the disk or the network yet.
     pub(super) outbox: Vec<RaftMessage>,
@@ -49,17 +50,21 @@ pub(super) struct MemberProcess {
     pub(super) deferred_messages: Vec<RaftMessage>,
     /// Messages that arrived while the process was paused.
     pub(super) inbox: Vec<RaftMessage>,
+    /// Whether a tick fell due while the process was paused or stalled.
     pub(super) missed_tick: bool,
+    /// Whether a disk write completed while the process was paused.
     pub(super) missed_write: bool,
     pub(super) reported: ReportedStatus,
     /// Proposals that wait for a leader. They are also in `pending_proposals`, like all unapplied proposals.
-    pub(super) parked_proposals: Vec<EntryPayload>,
+    pub(super) proposals_awaiting_leader: Vec<EntryPayload>,
     pub(super) pending_proposals: VecDeque<PendingProposal>,
     /// The leadership transfer in progress: its target, the caller's token and its deadline.
     pub(super) transfer: Option<(MemberId, u64, Time)>,
+    /// When the process exits at the latest, after SIGTERM or after its removal from the cluster.
     pub(super) stops_at: Option<Time>,
     /// Members that this member knows to be removed.
     pub(super) removed: MemberSet,
+    /// The applied index at the last compaction of the log.
     pub(super) compacted_at: LogIndex,
     /// Whether the process has not connected to any peer since it started.
     pub(super) no_peer_yet: bool,
@@ -67,6 +72,7 @@ pub(super) struct MemberProcess {
     pub(super) next_tick: Time,
     /// The tick for which an event is scheduled. Earlier ticks only advance counters.
     pub(super) wakes_at: Time,
+    /// Draws the offset of the first tick after each start.
     pub(super) phase_rng: SeededRng,
 }
 
@@ -88,7 +94,7 @@ impl MemberProcess {
             inbox: Vec::new(),
             missed_tick: false,
             missed_write: false,
-            parked_proposals: Vec::new(),
+            proposals_awaiting_leader: Vec::new(),
             pending_proposals: VecDeque::new(),
             transfer: None,
             stops_at: None,

@@ -179,7 +179,7 @@ impl SimEtcd {
             deadline,
         });
         if process.member.leader().is_none() {
-            process.parked_proposals.push(payload);
+            process.proposals_awaiting_leader.push(payload);
             self.schedule_tick(env, member);
             return;
         }
@@ -193,17 +193,17 @@ impl SimEtcd {
 
     /// Submits the proposals that were waiting for a leader, once a leader is known.
     #[inline(always)]
-    pub(super) fn propose_parked(&mut self, member: MemberId) {
+    pub(super) fn submit_waiting_proposals(&mut self, member: MemberId) {
         let process = &self.processes[member.index()];
-        if !process.parked_proposals.is_empty() && process.member.leader().is_some() {
-            self.propose_all_parked(member);
+        if !process.proposals_awaiting_leader.is_empty() && process.member.leader().is_some() {
+            self.submit_all_waiting_proposals(member);
         }
     }
 
     #[cold]
-    fn propose_all_parked(&mut self, member: MemberId) {
+    fn submit_all_waiting_proposals(&mut self, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        for payload in process.parked_proposals.drain(..) {
+        for payload in process.proposals_awaiting_leader.drain(..) {
             let _: Result<(), _> =
                 process
                     .member

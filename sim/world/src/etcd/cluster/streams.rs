@@ -9,7 +9,7 @@ use super::process::{MemberRunState, PROBE_EVERY};
 use super::{EtcdEnv, EtcdEvent, EtcdNote, MemberLife, SimEtcd};
 use crate::etcd::member_id::MemberId;
 use quorate_manifest::time::{Span, Time};
-use quorate_model::random::SeededRng as Draws;
+use quorate_model::random::SeededRng;
 
 /// A peer counts as healthy after it has been connected for this long (`HealthInterval` in etcd's server).
 pub(super) const HEALTHY_FOR: Span = Span::from_secs(5);
@@ -36,11 +36,11 @@ struct PeerStream {
 pub(super) struct PeerStreams {
     /// A square matrix with one row for each sender and one column for each receiver.
     table: Vec<PeerStream>,
-    dial_rngs: Vec<Draws>,
+    dial_rngs: Vec<SeededRng>,
 }
 
 impl PeerStreams {
-    pub(super) fn add(&mut self, dial_rng: Draws) {
+    pub(super) fn add(&mut self, dial_rng: SeededRng) {
         let members = self.dial_rngs.len();
         for row in (1..=members).rev() {
             self.table.insert(row * members, PeerStream::default());

@@ -57,7 +57,7 @@ impl LeaderLosses {
         self.repeated_elections as f64 / self.trials() as f64
     }
 
-    /// The share of near ties.
+    /// The share of failures that are counted in `near_ties`.
     #[must_use]
     pub fn share_near_ties(&self) -> f64 {
         self.near_ties as f64 / self.trials() as f64

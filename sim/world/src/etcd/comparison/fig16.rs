@@ -2,7 +2,7 @@
 //! 2014). There are five servers, and two of the four survivors have the newest entry.
 //!
 //! Round trips are uniform in [0.5, 1] x 15 ms for each pair. A request takes a quarter of the round trip, and its
-//! response takes the rest. The quarter was fitted to all rows of the figure.
+//! response takes the rest. This split was chosen because it best reproduces all rows of the figure.
 
 use super::election::SampleSummary;
 use crate::etcd::log::{EntryPayload, EntryTree, GENESIS, LogIndex, Term, WriteId};

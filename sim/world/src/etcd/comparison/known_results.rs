@@ -135,7 +135,7 @@ const fn modelled(
 pub struct MeasuredLoss {
     /// The number of voters.
     pub members: usize,
-    /// How the leader was lost, and what else was running.
+    /// How the leader was lost, and what other load the host had.
     pub fault: &'static str,
     /// Seconds until there is a leader: minimum, median, 90th percentile, maximum.
     pub leader_s: [f64; 4],

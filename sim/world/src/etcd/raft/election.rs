@@ -78,7 +78,8 @@ impl RaftMember {
         })
     }
 
-    /// Whether the leader's lease applies: a member that has recently heard from a leader ignores vote requests.
+    /// Whether the member ignores this message because of the leader's lease: a member that has recently heard from a
+    /// leader ignores vote requests.
     pub(super) fn ignores(&self, message: &RaftMessage) -> bool {
         let is_vote_request = match message.body {
             RaftMessageBody::Vote { force, .. } => !force,

@@ -17,7 +17,7 @@ const DIGITS: usize = 1 << DIGIT_BITS;
 const LEVELS: usize = 64_usize.div_ceil(DIGIT_BITS as usize);
 /// A bucket with more events than this moves to lower levels instead of being searched.
 const SPREAD_ABOVE: u32 = 4;
-/// No slot: the end of a list.
+/// The slot index that marks the end of a list.
 const NONE: u32 = u32::MAX;
 
 /// A slot with an event, or a free one.

@@ -46,7 +46,7 @@ impl RookOperator {
     }
 
     /// The nodes that still wait for an OSD, although the operator has already reconciled.
-    pub(super) fn overlooked(&self, nodes: &StorageNodes) -> impl Iterator<Item = usize> {
+    pub(super) fn nodes_without_osd(&self, nodes: &StorageNodes) -> impl Iterator<Item = usize> {
         awaiting_osd(nodes).filter(|_| self.osd_count.is_some())
     }
 }

@@ -157,12 +157,12 @@ fn worker_that_joins_a_degraded_ceph_gets_no_osd_until_rook_restarts() {
 
 #[test]
 fn pool_with_one_replica_keeps_rook_from_new_workers() {
-    for (replicas, overlooked) in [(1, 1), (2, 0)] {
+    for (replicas, nodes_without_osd) in [(1, 1), (2, 0)] {
         let mut fixture = ceph(replicas, "abc");
         for machine in [4, 5] {
             fixture.join(machine, machine, 'a', None);
             fixture.run(60);
         }
-        assert_eq!(fixture.view().details.without_osd.len(), overlooked);
+        assert_eq!(fixture.view().details.without_osd.len(), nodes_without_osd);
     }
 }

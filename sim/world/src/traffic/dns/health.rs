@@ -51,8 +51,9 @@ fn probe(
 }
 
 impl CheckedAddress {
-    /// Records a reading of the rank, and returns whether the rank changed. A lower rank needs `threshold` readings.
-    fn read_rank(&mut self, rank: Option<u8>, threshold: u8) -> bool {
+    /// Records the rank (see [`RecordSettings::reads_rank`]) that a health check reported, and returns whether the
+    /// stored rank changed. A higher rank applies at once, a lower one only after `threshold` consecutive checks.
+    fn record_rank(&mut self, rank: Option<u8>, threshold: u8) -> bool {
         self.lower_streak = if rank < self.rank {
             self.lower_streak + 1
         } else {
@@ -116,7 +117,7 @@ impl SimDns {
                 && env.listens(id.machine, MachineService::LoadBalancer)
                 && !env.is_frozen(id.machine, MachineService::LoadBalancer);
             let rank = responds.then(|| load_balancers.rank(id.machine));
-            if address.read_rank(rank, check.threshold) {
+            if address.record_rank(rank, check.threshold) {
                 self.publish_later(env, id.record);
             }
         }

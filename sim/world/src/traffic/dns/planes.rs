@@ -28,8 +28,8 @@ impl SimDns {
         planes.servers_down = ALL_UP.servers_down;
     }
 
-    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. They are back after the next
-    /// `set_frozen`.
+    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. The next call of `set_frozen` starts them
+    /// again.
     pub(crate) fn set_servers_down(&mut self, provider: u16, counts: (u16, u16)) {
         self.planes.entry(provider).or_insert(ALL_UP).servers_down = counts;
     }

@@ -1,7 +1,7 @@
 //! Record sets that replace others, and when clients switch to them.
 //!
-//! Either clients are given another host name, or the registrar is given other name servers. Both take effect when the
-//! resolvers' caches expire: one TTL after the new record set exists.
+//! A record set is replaced when clients are given another host name, or when the registrar is given other name
+//! servers. Both changes take effect when the resolvers' caches expire: one TTL after the new record set exists.
 
 use super::SimDns;
 use crate::ids::RecordId;

@@ -1,6 +1,6 @@
 //! The stages before the load balancer: resolving the host name, and connecting to one of its addresses.
 
-use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
+use super::{FROZEN_POLL_INTERVAL, JourneyStage, JourneyStep, RequestJourney, half};
 use crate::ids::{EndpointId, RecordId};
 use crate::traffic::FrontEnd;
 use crate::traffic::clients::{ClientTarget, PopulationSettings};
@@ -54,7 +54,7 @@ impl RequestJourney {
                         self.stage = JourneyStage::Resolve { timeouts };
                         return JourneyStep::Wait(after);
                     }
-                    LookupResult::Queued => return JourneyStep::Wait(PATH_POLL),
+                    LookupResult::Queued => return JourneyStep::Wait(FROZEN_POLL_INTERVAL),
                     LookupResult::Failed => return JourneyStep::Done(Err(RequestError::Dns)),
                 }
             }

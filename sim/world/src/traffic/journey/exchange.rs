@@ -1,8 +1,9 @@
 //! The stages after the connection to the load balancer: backend, request, response.
 //!
-//! Lost packets of established connections are retransmitted, as in TCP. Must not know DNS, nor how a client connects.
+//! Lost packets of established connections are retransmitted, as in TCP. This module does not depend on DNS, or on how
+//! a client connects.
 
-use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
+use super::{FROZEN_POLL_INTERVAL, JourneyStage, JourneyStep, RequestJourney, half};
 use crate::net::CallBytes;
 use crate::traffic::FrontEnd;
 use crate::traffic::clients::PopulationSettings;
@@ -123,8 +124,8 @@ impl RequestJourney {
         }
         if env.is_frozen(self.load_balancer, MachineService::LoadBalancer) {
             // The kernel has accepted the connection; HAProxy does not know it yet.
-            self.dial_started = env.now() + ahead + PATH_POLL;
-            return JourneyStep::Wait(PATH_POLL);
+            self.dial_started = env.now() + ahead + FROZEN_POLL_INTERVAL;
+            return JourneyStep::Wait(FROZEN_POLL_INTERVAL);
         }
         let forward = front_end
             .load_balancers
@@ -202,7 +203,8 @@ impl RequestJourney {
         } else {
             Span::ZERO
         };
-        // A load balancer forwards data as it arrives, so the slower of its two connections decides.
+        // A load balancer forwards data as it arrives, so the slower of its two connections determines the duration of
+        // slow start.
         let slower = self.client_trip.max(self.backend_trip + self.pod_trip);
         let slow_start = slower.times(settings.bytes.slow_start_round_trips());
         handshake + half(self.round_trip()) + slow_start + settings.work
@@ -231,7 +233,7 @@ impl RequestJourney {
         env: &mut G,
     ) -> JourneyStep {
         if self.needs_tls_handshake(settings)
-            && !env.is_certified(self.as_served(settings), self.backend)
+            && !env.has_valid_certificate(self.as_served(settings), self.backend)
         {
             return self.fail_after(self.round_trip(), RequestError::Certificate);
         }
@@ -260,7 +262,7 @@ impl RequestJourney {
         if ahead == Span::ZERO && self.needs_path_check(front_end) {
             match self.connection_health(settings, front_end, env) {
                 ConnectionHealth::Open => {}
-                _ if self.was_overtaken(front_end) => return self.connect_again(),
+                _ if self.is_connection_outdated(front_end) => return self.connect_again(),
                 ConnectionHealth::Stalled(limit) => {
                     let Some(next) = resend_within(resends, limit) else {
                         return self.fail_after(half(self.client_trip), RequestError::Reset);
@@ -300,8 +302,9 @@ impl RequestJourney {
         front_end.polling || self.is_lost || self.env_version != front_end.version
     }
 
-    /// Whether the world changed before the request's precomputed connection was opened, so that it never existed.
-    fn was_overtaken(&self, front_end: &FrontEnd) -> bool {
+    /// Whether the world changed before the time at which the request's precomputed connection would have been opened.
+    /// That connection then never existed.
+    fn is_connection_outdated(&self, front_end: &FrontEnd) -> bool {
         !self.reuses_connection
             && self.env_version != front_end.version
             && front_end.changed_at < self.dial_started
@@ -324,7 +327,7 @@ impl RequestJourney {
         if self.needs_path_check(front_end) {
             match self.connection_health(settings, front_end, env) {
                 ConnectionHealth::Open => {}
-                _ if self.was_overtaken(front_end) => return self.connect_again(),
+                _ if self.is_connection_outdated(front_end) => return self.connect_again(),
                 ConnectionHealth::Stalled(limit) => {
                     let Some(next) = resend_within(resends, limit) else {
                         return self.fail_after(half(self.client_trip), RequestError::Reset);

@@ -1,7 +1,8 @@
 //! The fast path: computes a new request in one step, if nothing can disturb it.
 //!
-//! It must leave the request in the same state as the stage-by-stage simulation, which takes over if anything may
-//! interfere. Both choose the same address and the same pod, so that a faulty one is not hit less often.
+//! The fast path must leave the request in the same state as the stage-by-stage simulation, which takes over if
+//! anything may interfere. Both choose the same address and the same pod, so that the fast path does not bias requests
+//! away from faulty addresses or pods.
 
 use super::connecting::{addresses, races};
 use super::{JourneyStage, RequestJourney, half};

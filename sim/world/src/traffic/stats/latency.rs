@@ -1,6 +1,7 @@
 //! The latencies of successful requests, recorded separately for each part of a run.
 //!
-//! Histograms have two significant digits, so a percentile is accurate to 1 %. Must not know what a part is.
+//! Histograms have two significant digits, so a percentile is accurate to 1 %. The caller decides where each part
+//! starts.
 
 use hdrhistogram::Histogram;
 use quorate_manifest::time::Time;

@@ -15,7 +15,7 @@ use quorate_node::NodeStep;
 use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
-/// Everything that the adapter can read and do. Each operation takes effect at once.
+/// Everything that the cluster adapter can read and do. Each operation takes effect at once.
 pub(in crate::world) trait ClusterEnv {
     /// The true state of the world.
     fn world(&self) -> WorldView<'_>;
@@ -23,11 +23,11 @@ pub(in crate::world) trait ClusterEnv {
     fn shared(&self) -> &SharedState;
     /// Mutable access to the shared state, to set timers and to change machines.
     fn shared_mut(&mut self) -> &mut SharedState;
-    /// The orchestrator.
+    /// The orchestrator's driver.
     fn driver(&self) -> &SimDriver;
     /// The measurements so far.
     fn monitor(&self) -> &WorldMonitor;
-    /// Checks the invariants of a change.
+    /// The observer, which checks changes against the invariants.
     fn observer(&mut self) -> Observer<'_>;
     /// Runs `action` on etcd. Returns `None` if there is no etcd cluster yet.
     fn with_etcd<T>(

@@ -1,6 +1,6 @@
 //! Creates a cluster when an etcd member starts without data, for the first time or after a former cluster is gone.
 //!
-//! Must not know why a former cluster is gone.
+//! This module does not depend on why a former cluster is gone.
 
 use super::ClusterEnv;
 use crate::etcd::{EtcdOptions, EtcdRelease, SimEtcd};

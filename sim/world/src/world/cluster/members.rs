@@ -23,7 +23,7 @@ const KUBEADM_TOKEN: u64 = u64::MAX;
 const LIVENESS_TIMEOUT: Span = Span::from_secs(80);
 
 impl SimCluster {
-    /// Removes a machine's member before the machine joins, if that member is a learner.
+    /// Before a machine joins, removes the etcd learner that an earlier attempt to join has left, if any.
     pub(super) fn remove_learner(
         &mut self,
         env: &mut impl ClusterEnv,
@@ -142,7 +142,7 @@ impl SimCluster {
                 stop_removed_member(env, &machine);
                 self.begin_work(env, work_id, Work::StopApiServer(machine));
             }
-            // The removed member was left from an earlier attempt.
+            // The join has removed a learner that was left over from an earlier attempt.
             (Verb::AddLearner, Ok(())) => {
                 stop_removed_member(env, &machine);
                 self.reply(env, work_id, Ok(Reply::Done));

@@ -1,6 +1,6 @@
 //! Runs node procedures in the simulated world: sends their steps to nodes, and responds to their cluster requests.
 //!
-//! Must not know any procedure.
+//! This module does not depend on any specific procedure.
 
 use super::{CONNECT_TIMEOUT, ClusterEnv, SimCluster, schedule_call};
 use crate::ids::EndpointId;
@@ -296,7 +296,8 @@ impl SimCluster {
     }
 }
 
-/// Any controller manager may sign the certificate. Prefers another node's, the harder case in a CA rotation.
+/// Approves a kubelet's serving certificate. Any controller manager may sign it; the model prefers one on another node,
+/// because during a CA rotation that node may use a different CA.
 fn approve_kubelet(
     env: &mut impl ClusterEnv,
     node: Option<EndpointId>,

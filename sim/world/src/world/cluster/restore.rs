@@ -65,7 +65,7 @@ pub(super) struct EtcdRestores {
 
 impl SimCluster {
     /// Simulates a human operator who restores etcd. The orchestrator stops, and continues afterwards. Unless
-    /// `keeps_running` is set, it exits once all control planes have joined.
+    /// `keeps_running` is set, the orchestrator exits once all control planes have joined.
     pub(in crate::world) fn restore_etcd(
         &mut self,
         env: &mut impl ClusterEnv,
@@ -164,10 +164,10 @@ impl SimCluster {
         let onto = env.shared().label(restore.target.0);
         let text = format!("etcd is restored on {onto} from {data}");
         env.shared_mut().note(TimelineTrack::Fault, text);
-        // The command holds the state's lock.
+        // The restore command holds the state lock, so the orchestrator cannot run.
         env.pause_orchestrator();
         self.forget_calls();
-        // Two clusters must never serve under one name.
+        // An unreachable member could return with its old data, and would then serve as a second cluster.
         for (machine, _) in env.world().unreachable_control_planes() {
             let text = format!("{} is destroyed, so that it cannot return", label(&machine));
             env.shared_mut().note(TimelineTrack::Fault, text);

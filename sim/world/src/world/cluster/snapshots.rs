@@ -1,6 +1,7 @@
 //! The etcd snapshots that the orchestrator takes: on schedule, and before membership changes.
 //!
-//! A snapshot is modelled as the number of acknowledged writes in it. Must not know what snapshots are used for.
+//! A snapshot is modelled as the number of acknowledged writes in it. This module does not depend on what snapshots are
+//! used for.
 
 use super::{ClusterEnv, SimCluster};
 use crate::etcd::SimEtcd;

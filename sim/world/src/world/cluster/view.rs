@@ -10,6 +10,7 @@ use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
 impl WorldView<'_> {
+    /// The cluster as the control plane node `via` reports it.
     pub(super) fn cluster_view(&self, via: EndpointId) -> ClusterView {
         let nodes = self.node_views();
         // The DaemonSet of CoreDNS puts a pod on a node as soon as it joins.

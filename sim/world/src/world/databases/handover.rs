@@ -1,4 +1,5 @@
-//! Failover agents move a database's primary off a machine that they avoid (a degraded one), if it has opted in.
+//! Failover agents move a database's primary off a machine that they avoid (a degraded one), if the database has
+//! `fastFailover`.
 
 use super::WorldDatabases;
 use crate::ids::EndpointId;
@@ -38,7 +39,7 @@ impl WorldDatabases {
                 continue;
             }
             let (env, model) = (KubeReadEnv { shared }, &mut database.model);
-            // A replica that follows the primary has its whole log.
+            // Every replica that is in sync has the primary's whole log, so the log positions can all be 0.
             let healthy: Vec<_> = kube
                 .containers(&env, *workload)
                 .filter(|it| has_state(it.machine, PeerHealth::Responds) && !it.stopping)

@@ -12,7 +12,7 @@ pub(super) struct DatabaseOperator {
     /// Whether the database's pods let failover agents mark them as not ready.
     pub(super) fast_failover: bool,
     /// Whether the agents have marked the primary as not ready.
-    pub(super) is_marked: bool,
+    pub(super) is_primary_marked_unready: bool,
     /// The pod that holds the operator's Lease, and when the Lease was last renewed.
     leader: Option<(PodId, Time)>,
     /// How long after the last renewal another pod may become leader.
@@ -24,7 +24,7 @@ impl DatabaseOperator {
         Self {
             workload: workload.to_owned(),
             fast_failover: replication.fast_failover,
-            is_marked: false,
+            is_primary_marked_unready: false,
             leader: None,
             takeover_delay: operator_takeover(replication),
         }

@@ -1,4 +1,4 @@
-//! Databases on local volumes, as the cluster shows them to the orchestrator. Only reads.
+//! Databases on local volumes, as the cluster shows them to the orchestrator. This module only reads the world.
 
 use crate::database::SimDatabase;
 use crate::ids::EndpointId;

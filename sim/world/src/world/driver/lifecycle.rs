@@ -18,7 +18,8 @@ impl SimDriver {
         self.operator = Some(SimOperator::new(&self.task, notice_period));
     }
 
-    /// Starts a process if the human operator wants one. Returns whether the running process has to be cancelled.
+    /// Applies the human operator's last action: schedules a start if no process is running. Returns whether the
+    /// running process has to be cancelled.
     pub(in crate::world) fn follow_operator(&mut self, shared: &mut SharedState) -> bool {
         if std::mem::take(&mut self.is_idle) {
             self.schedule_restart(shared);

@@ -53,7 +53,8 @@ impl SimDriver {
                     shared.note_once(TimelineTrack::Engine, text);
                 }
             }
-            // A failed read shows up in the steps that it blocks. Storage reads are reported, because they wait.
+            // A failed read is not reported, because it shows up in the steps that it blocks. The exception is a read
+            // step that waits for storage or replicas.
             Notice::Failed { step, .. } if is_read(step) && !waits_for_data(step) => {}
             Notice::Failed { step, error, .. } => {
                 let text = format!("{}: {error}", short_text(step));
@@ -62,7 +63,8 @@ impl SimDriver {
                 shared.note_event(TimelineEvent::StepFailed, format!("FAILED {text}"));
             }
             Notice::Waiting { step, reason, .. } => {
-                // The remaining work follows the semicolon. It is cut off, because it changes with every response.
+                // The text after the semicolon describes the remaining work. It is cut off, because it changes with
+                // every response.
                 let cause = reason.split(';').next().unwrap_or(reason);
                 let text = format!("{} waits: {cause}", short_text(step));
                 self.waits

@@ -1,7 +1,7 @@
 //! The human operator of Quorate and their mistakes: which process holds the state, and which manifest it uses.
 //!
 //! The state lock allows one process at a time: `quorate apply` if the operator has started it, otherwise their
-//! `quorate run`, or a standby while `quorate run` is stopped. Does not know the world or timers.
+//! `quorate run`, or a standby while `quorate run` is stopped. This module does not depend on the world or on timers.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -24,15 +24,16 @@ pub(crate) enum Mistake {
 /// `quorate apply` with the manifest that the operator intends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OperatorCommand {
-    /// With the cluster's state.
+    /// The command uses the cluster's current state.
     Apply,
-    /// With a copy of the state from before an earlier plan. The random number selects the plan.
+    /// The command uses a copy of the state from before an earlier plan. The random number selects the plan.
     ApplyOldState(u64),
 }
 
 /// The manifest that the operator intended, and the pools that were dropped from it by mistake.
 #[derive(Debug, Clone, PartialEq)]
-struct SavedFile {
+struct ManifestFile {
+    /// The manifest without the operator's mistakes.
     intended: Arc<Manifest>,
     dropped: BTreeSet<String>,
 }
@@ -40,10 +41,10 @@ struct SavedFile {
 #[derive(Debug, Clone, PartialEq)]
 enum Process {
     /// `quorate run`, with the providers for which it uses the wrong account.
-    Service(SavedFile, BTreeSet<String>),
+    Service(ManifestFile, BTreeSet<String>),
     /// A standby. It is paused, and changes nothing, if the run that it continues was interrupted.
     Standby {
-        file: SavedFile,
+        file: ManifestFile,
         is_paused: bool,
     },
     Command(OperatorCommand),
@@ -52,6 +53,7 @@ enum Process {
 /// The operator and their processes.
 #[derive(Debug, Clone)]
 pub(crate) struct SimOperator {
+    /// How long `quorate run` announces a removal before it executes it.
     notice_period: Span,
     pub(super) service_mode: Mode,
     pub(super) intended: Arc<Manifest>,
@@ -60,16 +62,17 @@ pub(crate) struct SimOperator {
     command: Option<OperatorCommand>,
     /// The process that holds the state, and its start time.
     running: Option<(Process, Time)>,
-    /// The running command has received a Ctrl-C.
+    /// Whether the running command has received a Ctrl-C.
     is_interrupted: bool,
     runs: Vec<RecordedRun>,
     /// For each entry of `runs`: its manifest, and whether it was an interrupted command.
-    run_files: Vec<(SavedFile, bool)>,
+    run_files: Vec<(ManifestFile, bool)>,
     /// Pools whose removal `quorate run` has announced for a full notice period. Only invariants use this field.
     announced_pools: BTreeSet<String>,
     /// While an old copy of the state is in use: the real journal, and the length of the copy.
     real_journal: Option<(Vec<JournalEntry>, usize)>,
-    /// A run with an old copy has changed something, so machines may belong to two different states.
+    /// Whether a run with an old copy of the state has changed something, so machines may belong to two different
+    /// states.
     pub(super) has_two_states: bool,
 }
 
@@ -148,7 +151,7 @@ impl SimOperator {
             Mistake::WrongAccount(provider) => Some(provider.clone()),
             Mistake::DroppedPool(_) | Mistake::Interrupt => None,
         });
-        let file = SavedFile {
+        let file = ManifestFile {
             intended: Arc::clone(&self.intended),
             dropped: self.dropped_pools(),
         };
@@ -186,7 +189,7 @@ impl SimOperator {
             self.service_process()
                 .or_else(|| self.standby_process(journal))
         })?;
-        let intended = SavedFile {
+        let intended = ManifestFile {
             intended: Arc::clone(&self.intended),
             dropped: BTreeSet::new(),
         };

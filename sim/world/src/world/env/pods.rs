@@ -15,7 +15,8 @@ impl WorldTrafficEnv<'_> {
         self.populations.workload(request.population)
     }
 
-    /// A node port only translates addresses, so the TCP handshake ends at the pod. Returns the node-to-pod round trip.
+    /// Returns the round trip of a TCP handshake from a node to the chosen pod. A node port only translates addresses,
+    /// so the handshake ends at the pod.
     #[inline(always)]
     pub(super) fn connect_to_pod(
         &mut self,

@@ -152,7 +152,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         }
     }
 
-    /// Each node has a proxy to the API servers, which picks one that responds.
+    /// Reads through the node's API proxy, which picks an API server that responds.
     fn read(&mut self, from: EndpointId, need: ServingNeed, pick: u64, waited: Span) -> ReadState {
         let shared = &*self.shared;
         let is_reachable = |endpoint: &EndpointId| pods_reach(shared, from, *endpoint);
@@ -187,7 +187,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
 
     fn work(&mut self, machine: EndpointId, mean: Option<Span>) -> Span {
         let mean = mean.unwrap_or(self.shared.pod_work);
-        self.shared.service(mean) + self.shared.extra_work(machine, mean)
+        self.shared.service(mean) + self.shared.slow_cpu_delay(machine, mean)
     }
 
     fn respond(&mut self, request: u64, ok: bool) {

@@ -25,7 +25,7 @@ use quorate_model::random::mix;
 /// 600 reads of a ConfigMap, on a busy machine.
 pub(super) const API_READ: Span = Span::from_ms(2);
 
-/// The CPU time of `/readyz`: a TLS handshake and a read. Measured in the same way: 4.5 ms.
+/// The CPU time of `/readyz`: a TLS handshake and a read. The measurement described at [`API_READ`] gave 4.5 ms.
 const READYZ: Span = Span::from_ms(4);
 
 pub(in crate::world) struct WorldTrafficEnv<'a> {
@@ -53,7 +53,7 @@ impl WorldTrafficEnv<'_> {
     #[inline(always)]
     fn pod_service_time(&mut self, endpoint: EndpointId) -> Span {
         let mean = self.shared.pod_work;
-        self.shared.service(mean) + self.shared.extra_work(endpoint, mean)
+        self.shared.service(mean) + self.shared.slow_cpu_delay(endpoint, mean)
     }
 
     /// The round trip to the pod, and the time that [`Self::ingress`] takes with the random `bits`, if both are certain
@@ -238,11 +238,11 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         !(self.shared.is_orchestrator_down && self.dns_records.is_checked_by_orchestrator(record))
     }
 
-    fn is_certified(&self, request: ServedRequest, endpoint: EndpointId) -> bool {
+    fn has_valid_certificate(&self, request: ServedRequest, endpoint: EndpointId) -> bool {
         request.kind == RequestKind::Ingress
             || self
                 .shared
-                .is_certified(endpoint, FaultProcess::KubeApiserver)
+                .has_valid_certificate(endpoint, FaultProcess::KubeApiserver)
     }
 
     fn health_delay(&self, endpoint: EndpointId, what: MachineService) -> Span {
@@ -250,7 +250,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
             return Span::ZERO;
         }
         let read = read_time(self.etcd, self.shared, endpoint).unwrap_or_default();
-        read + self.shared.extra_work(endpoint, READYZ)
+        read + self.shared.slow_cpu_delay(endpoint, READYZ)
     }
 
     fn health(
@@ -263,9 +263,15 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         if probe != HealthProbe::Connect && self.is_frozen(endpoint, what) {
             return HealthResponse::Pending;
         }
-        let is_aside = || self.shared.machine(endpoint).is_some_and(|it| it.is_aside);
+        let is_out_of_rotation = || {
+            self.shared
+                .machine(endpoint)
+                .is_some_and(|it| it.is_out_of_rotation)
+        };
         match (what, probe) {
-            (MachineService::Api, HealthProbe::Ready) if is_aside() => HealthResponse::Unready,
+            (MachineService::Api, HealthProbe::Ready) if is_out_of_rotation() => {
+                HealthResponse::Unready
+            }
             (MachineService::Api, HealthProbe::Ready)
                 if !is_ready(self.etcd, self.shared, endpoint) =>
             {
@@ -294,7 +300,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
             }
             RequestKind::ApiRead => match read_time(self.etcd, self.shared, endpoint) {
                 Some(etcd_time) => {
-                    let extra = self.shared.extra_work(endpoint, API_READ);
+                    let extra = self.shared.slow_cpu_delay(endpoint, API_READ);
                     ServeResult::After(etcd_time + self.shared.service(API_READ) + extra)
                 }
                 None => {

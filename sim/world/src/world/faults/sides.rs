@@ -1,4 +1,4 @@
-//! Active network faults, and the side on which they put a machine that is created later.
+//! Active network faults, and the side of each fault that a newly created machine belongs to.
 
 use crate::fault::{FaultTarget, TargetPick};
 use crate::net::{EndpointLocation, LinkEffect, NetEndpoint, NetFaultId};

@@ -1,6 +1,6 @@
 //! Invariants for the actions of the orchestrator and the failover agents, checked against the true state of the world.
 //!
-//! Must not influence the world, and shares no rule with the planner, its check or the guards.
+//! The checks never influence the world, and share no rule with the planner, the plan check or the guards.
 
 mod avoidance;
 mod data;

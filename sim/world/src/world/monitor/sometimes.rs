@@ -1,4 +1,5 @@
-//! Detects the rare states that `sometimes` assertions require some run to reach. Must not influence the world.
+//! Detects the rare states that `sometimes` assertions require some run to reach. The detection never influences the
+//! world.
 
 use super::Observer;
 use crate::ids::EndpointId;

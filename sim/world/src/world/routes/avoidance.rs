@@ -9,7 +9,8 @@ use crate::world::env::WorldKubeEnv;
 use crate::world::etcd_handover::EtcdHandover;
 
 impl SimWorld {
-    /// Moves the etcd leader, endpoints and primaries off avoided machines. Returns whether a witness can write.
+    /// Moves the etcd leader, endpoints and primaries off avoided machines. Returns whether a healthy witness can write
+    /// to the API.
     pub(super) fn apply_avoidance(&mut self) -> bool {
         let witnesses = self.failover.witnesses().filter(|it| self.shared.runs(*it));
         let healthy = witnesses.filter(|it| !self.failover.avoidance(*it).machines.contains(it));

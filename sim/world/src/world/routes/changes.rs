@@ -56,8 +56,9 @@ impl SimWorld {
 
     fn machine_up(&mut self, machine: &ResourceId, address: Ipv4Addr) {
         let existing = self.shared.find(machine);
-        let reused = existing.filter(|_| self.monitor.address_of(machine) == Some(address));
-        let endpoint = match reused {
+        let endpoint_to_reuse =
+            existing.filter(|_| self.monitor.address_of(machine) == Some(address));
+        let endpoint = match endpoint_to_reuse {
             Some(endpoint) => endpoint,
             None => self.new_machine(machine),
         };
@@ -124,7 +125,7 @@ impl SimWorld {
         let state = self.shared.machine_mut(endpoint);
         state.boot += 1;
         state.has_etcd_pod = false;
-        self.shared.set_api_from(endpoint, None);
+        self.shared.set_api_serves_at(endpoint, None);
         self.break_steps(endpoint, SimNode::power_off);
         self.shared.net.set_forwarding(endpoint, false);
         self.configure_failover(endpoint);

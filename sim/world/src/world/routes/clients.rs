@@ -49,7 +49,8 @@ impl SimWorld {
         self.add_users(name, through, None, settings)
     }
 
-    /// Like `add_population`, for clients of a specific workload behind the listener. The default is the last workload.
+    /// Like `add_population`, for clients of a specific workload behind the listener. By default, it is the workload
+    /// that was deployed last behind that listener.
     pub fn add_users(
         &mut self,
         name: &str,

@@ -21,13 +21,13 @@ use std::sync::Arc;
 
 impl SimWorld {
     /// Restores etcd as a human operator would. The orchestrator stops and then resumes. Unless `keeps_running` is set,
-    /// it exits once all control plane nodes have joined.
+    /// the orchestrator exits once all control plane nodes have joined.
     pub fn restore_etcd(&mut self, source: EtcdRestore, keeps_running: bool) {
         self.with_cluster(|cluster, env| cluster.restore_etcd(env, source, keeps_running));
         self.deliver_outbox();
     }
 
-    /// Takes scheduled snapshots from now on, as `quorate run` does. Only runs with a restore need them.
+    /// Takes scheduled snapshots from now on, as `quorate run` does. Only runs that restore etcd need snapshots.
     pub fn schedule_snapshots(&mut self) {
         self.shared
             .after(Span::ZERO, WorldEvent::Control(DriverTimer::Snapshot));

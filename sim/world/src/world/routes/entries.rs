@@ -49,7 +49,8 @@ impl SimWorld {
         }
     }
 
-    /// Sets the machines that the agent on `machine` keeps traffic off. `provider` is set if a whole one is avoided.
+    /// Sets the machines that the agent on `machine` keeps traffic off. `provider` is set if a whole provider is
+    /// avoided.
     pub(in crate::world) fn set_avoidance(
         &mut self,
         machine: EndpointId,

@@ -39,7 +39,7 @@ impl FailoverEnv for SharedState {
     }
 
     fn cpu_delay(&mut self, machine: EndpointId) -> Span {
-        match self.extra_work(machine, TICK_WORK) {
+        match self.slow_cpu_delay(machine, TICK_WORK) {
             Span::ZERO => Span::ZERO,
             mean => self.service(mean),
         }

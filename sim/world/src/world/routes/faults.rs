@@ -239,7 +239,7 @@ impl SimWorld {
 
     /// Turns polling of backend health checks on or off. It is needed while results can change without an event.
     fn update_polling(&mut self) {
-        let polls = self.shared.has_unsteady_checks();
+        let polls = self.shared.can_health_checks_fluctuate();
         self.with_traffic(|traffic, env| traffic.set_polling(env, polls));
     }
 

@@ -52,8 +52,8 @@ impl SimWorld {
                 self.observer().check_upgrade(endpoint, &from, &to);
             }
             NodeEffect::Registers => self.register(endpoint),
-            NodeEffect::Aside(is_aside) => {
-                self.shared.machine_mut(endpoint).is_aside = is_aside;
+            NodeEffect::Aside(is_out_of_rotation) => {
+                self.shared.machine_mut(endpoint).is_out_of_rotation = is_out_of_rotation;
                 self.paths_changed();
             }
             NodeEffect::IssuesCertificates => self.shared.issue_certificates(endpoint),
@@ -69,7 +69,8 @@ impl SimWorld {
         }
     }
 
-    /// Runs `action` on a node. It returns the work IDs of interrupted steps, which then fail with a broken connection.
+    /// Runs `action` on a node. `action` returns the work IDs of the steps that it interrupted, and these steps fail
+    /// with a broken connection.
     pub(super) fn break_steps(
         &mut self,
         endpoint: EndpointId,
@@ -129,7 +130,7 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    /// Stopping a pod also clears any fault of its process.
+    /// Handles the stop of a static pod, which also clears any fault of its process.
     fn on_pod_stopped(&mut self, endpoint: EndpointId, component: Component, end: PodEnd) {
         let machine = self.shared.machine_mut(endpoint);
         let member = machine.member;
@@ -145,7 +146,7 @@ impl SimWorld {
             }
             Component::ApiServer => {
                 (machine.processes).set(FaultProcess::KubeApiserver, ProcessState::Running);
-                self.shared.set_api_from(endpoint, None);
+                self.shared.set_api_serves_at(endpoint, None);
                 if end != PodEnd::Replaced {
                     self.with_traffic(|traffic, env| traffic.process_died(env, endpoint));
                 }

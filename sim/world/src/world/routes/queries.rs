@@ -242,7 +242,7 @@ impl SimWorld {
     #[must_use]
     pub fn boots(&self, machine: &ResourceId) -> Option<(u32, bool)> {
         let state = self.shared.machine(self.shared.find(machine)?)?;
-        // The counter also counts each shutdown.
+        // `boot` is incremented at each boot and at each shutdown, so halve it.
         Some((state.boot.div_ceil(2), state.maintenance.is_due))
     }
 

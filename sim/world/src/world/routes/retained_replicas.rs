@@ -80,7 +80,8 @@ impl SimWorld {
         }
     }
 
-    /// Until the successor has caught up, the invariant for last replicas also protects the old volume.
+    /// Deletes a retained volume. If the replacement replica has not caught up yet, this is checked like the loss of a
+    /// last replica.
     fn destroy_retained(&mut self, id: VolumeId, machine: &ResourceId, node: EndpointId) {
         let state = self.databases.get_mut(WorkloadId(id.workload));
         if state.unreplaced.remove(&(node, id.slot)).is_some() {

@@ -34,7 +34,8 @@ impl SimWorld {
         let cluster = &self.manifest.spec;
         let mut pools = cluster.node_pools.iter();
         let pool = pools.find(|pool| pool.name.as_str() == id.pool());
-        // Local volumes that are older than the replicated storage stay on their current disks.
+        // A separate capacity for local volumes applies only if a workload requests them. Volumes that are local only
+        // because they predate the replicated storage stay on their current disks.
         let mut data = cluster.workloads.iter().filter_map(|it| it.data);
         let with_local = pool.filter(|_| data.any(|it| it.local));
         self.storage.join(StorageNodeSpec {

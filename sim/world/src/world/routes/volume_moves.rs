@@ -181,7 +181,7 @@ impl SimWorld {
         });
     }
 
-    /// The previous copy of a volume is no longer needed once its pod has been Ready.
+    /// Stops protecting the old copy of each moved volume whose pod is Ready again.
     pub(in crate::world) fn release_previous_replicas(&mut self) {
         let mut replicas = std::mem::take(&mut self.storage.previous_replicas);
         replicas.retain(|(id, _)| !self.view().is_claimant_ready(*id));

@@ -3,14 +3,14 @@
 //! Timers and measurements follow the clock, which stands still during a skip: connections, leases, elections and the
 //! orchestrator continue as if there had been none. That is correct only if the world is idle, because then each minute
 //! is like the previous one. Everything with a date follows the calendar: certificates, the maintenance window, and the
-//! age of snapshots. Must not know what a scenario plans.
+//! age of snapshots. This module does not depend on what a scenario plans.
 
 use super::SharedState;
 use crate::timeline::format_span;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::hash_name;
 
-/// One skip covers at most a day, so work that is due without a specific date happens at most a day late.
+/// One skip covers at most a day, so work whose due date the calendar does not track is delayed by at most a day.
 const LONGEST_SKIP: Span = Span::from_secs(DAY_S);
 
 const DAY_S: u64 = 86_400;
@@ -21,7 +21,7 @@ pub(crate) struct Calendar {
     /// Each entry is a clock time, and how far the calendar is ahead from that time on.
     offsets: Vec<(Time, Span)>,
     /// The time skipped since the last timeline entry.
-    unnoted: Span,
+    unreported_skip: Span,
 }
 
 impl Calendar {
@@ -35,12 +35,12 @@ impl Calendar {
     fn skip(&mut self, now: Time, span: Span) {
         let ahead = self.offsets.last().map_or(Span::ZERO, |(_, ahead)| *ahead);
         self.offsets.push((now, ahead + span));
-        self.unnoted += span;
+        self.unreported_skip += span;
     }
 
     /// Returns a timeline entry with the current date, once after time was skipped.
     pub(crate) fn take_note(&mut self, now: Time) -> Option<String> {
-        let skipped = std::mem::take(&mut self.unnoted);
+        let skipped = std::mem::take(&mut self.unreported_skip);
         if skipped == Span::ZERO {
             return None;
         }

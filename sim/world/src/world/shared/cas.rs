@@ -18,6 +18,7 @@ pub(crate) struct NodeCas {
     trusted: [Time; 2],
     /// The CA that signed the node's own certificate.
     signer: Time,
+    /// The new CA during a rotation.
     next: Option<Time>,
     stage: CaRotationStage,
     is_control_plane: bool,

@@ -101,19 +101,23 @@ impl SharedState {
         (expiry <= self.date()).then_some(expiry)
     }
 
-    /// Whether new connections of this process succeed.
-    pub(crate) fn is_certified(&self, endpoint: EndpointId, process: FaultProcess) -> bool {
+    /// Whether the certificate of this process and its CA are valid, so that new connections succeed.
+    pub(crate) fn has_valid_certificate(
+        &self,
+        endpoint: EndpointId,
+        process: FaultProcess,
+    ) -> bool {
         self.expired_since(endpoint, process).is_none()
     }
 
     /// Whether kubelets and controllers stay connected to the machine's API server, even if its certificate expired.
-    pub(crate) fn keeps_clients(&self, endpoint: EndpointId) -> bool {
+    pub(crate) fn keeps_client_connections(&self, endpoint: EndpointId) -> bool {
         let expired = self.expired_since(endpoint, FaultProcess::KubeApiserver);
         expired.is_none_or(|since| !self.api_started_after(endpoint, since))
     }
 
     /// Whether the machine's API server is still connected to its local etcd member, despite any expired certificate.
-    pub(crate) fn keeps_etcd(&self, endpoint: EndpointId) -> bool {
+    pub(crate) fn is_connected_to_etcd(&self, endpoint: EndpointId) -> bool {
         let Some(since) = self.expired_since(endpoint, FaultProcess::Etcd) else {
             return true;
         };

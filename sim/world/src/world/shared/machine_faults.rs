@@ -1,7 +1,7 @@
 //! Faults of machines that keep running: slow disks and CPUs, expired certificates, and pods that are cut off.
 //!
 //! Models query this module for the effects of such a fault. For a machine without faults, a query costs one
-//! comparison. No random draw depends on these faults. Must not know how a fault picks its targets.
+//! comparison. No random draw depends on these faults. This module does not depend on how a fault picks its targets.
 
 mod disk;
 mod pods;
@@ -24,13 +24,13 @@ pub(crate) enum MachineFault {
     SlowProcessor(u32),
     /// The certificate of a process has expired. The module `certificates` models the consequences.
     ExpiredCertificate(FaultProcess),
-    /// Its pods and the pods of other machines cannot reach each other.
+    /// The machine's pods and the pods of other machines cannot reach each other.
     PodsCutOff,
-    /// Its pods are cut off, and its node ports do not respond either.
+    /// The machine's pods are cut off, and its node ports do not respond either.
     NoForwarding,
-    /// Its sshd refuses the orchestrator's key.
+    /// The machine's sshd refuses the orchestrator's key.
     LoginRefused,
-    /// Its sshd does not respond.
+    /// The machine's sshd does not respond.
     SshDown,
 }
 
@@ -96,7 +96,7 @@ impl SharedState {
     }
 
     /// Whether the results of backend health checks can change from one instant to the next.
-    pub(crate) fn has_unsteady_checks(&self) -> bool {
+    pub(crate) fn can_health_checks_fluctuate(&self) -> bool {
         let mut all = self.machine_faults.0.values().flat_map(|it| &it.active);
         all.any(|fault| {
             use MachineFault::{NoForwarding, PodsCutOff, SlowDisk, SlowProcessor};

@@ -10,9 +10,9 @@ use quorate_node_model::SimNode;
 /// The maintenance state of a machine's operating system.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct SimMaintenance {
-    /// The machine requires a reboot.
+    /// Whether the machine requires a reboot.
     pub(crate) is_due: bool,
-    /// Its maintenance has started, and has not finished.
+    /// Whether the machine's maintenance has started, and has not finished.
     is_in_progress: bool,
 }
 

@@ -1,6 +1,6 @@
 //! Mesh tunnels. Two machines have a tunnel once each knows the other's key.
 //!
-//! Must not know whether the network carries packets between them.
+//! This module does not depend on whether the network carries packets between them.
 
 use super::{SharedState, SimMachine};
 use crate::ids::EndpointId;
@@ -16,7 +16,7 @@ pub(crate) struct MeshEnd {
     key: Option<MeshKey>,
     /// The peers that the machine was configured with.
     peers: PeerTable,
-    /// `peers` contains this machine with its current key.
+    /// Whether `peers` contains this machine with its current key.
     has_own_key: bool,
 }
 
@@ -46,7 +46,8 @@ impl SharedState {
         peers.collect()
     }
 
-    /// The mesh addresses of each peer and its default relay node. Empty unless the agent fails back to default relays.
+    /// The mesh addresses of each peer and its default relay node. Empty unless the failover agent is configured to
+    /// return to the default relay nodes.
     pub(crate) fn default_relays(
         &self,
         endpoint: EndpointId,
@@ -69,7 +70,8 @@ impl SharedState {
         let Some((one, other)) = self.machine(a).zip(self.machine(b)) else {
             return a == b;
         };
-        // Two machines that find their own keys in the same table know each other.
+        // Shortcut: if both machines have the same peer table, and each finds its own current key in it, each also has
+        // the other's key.
         let same_table = || one.mesh.peers.fingerprint() == other.mesh.peers.fingerprint();
         let share_table = one.mesh.has_own_key && other.mesh.has_own_key && same_table();
         a == b || share_table || (one.mesh.knows(other) && other.mesh.knows(one))

@@ -1,8 +1,8 @@
 //! Processes that die or freeze, and their restarts: by systemd after `RestartSec`, or by the kubelet after its
 //! back-off.
 //!
-//! The etcd model runs the etcd process; this file decides when it restarts. Must not know how a fault picks its
-//! targets.
+//! The etcd model runs the etcd process; this file decides when it restarts. This module does not depend on how a fault
+//! picks its targets.
 
 use super::{ProcessState, SharedState, SimMachine};
 use crate::fault::FaultProcess;
@@ -85,13 +85,13 @@ impl SharedState {
         let entity = u64::from(endpoint) << 32 | u64::from(boot);
         let mut rng = self.seed.stream_of(entity, "boot");
         let start = rng.between(ETCD_START.0, ETCD_START.1);
-        start + self.extra_work(endpoint, start)
+        start + self.slow_cpu_delay(endpoint, start)
     }
 
     /// Starts the API server of a machine, which serves after a delay.
     pub(crate) fn start_api_server(&mut self, endpoint: EndpointId, boot: u32) {
-        let start = API_START + self.extra_work(endpoint, API_START);
-        self.set_api_from(endpoint, Some(self.now() + start));
+        let start = API_START + self.slow_cpu_delay(endpoint, API_START);
+        self.set_api_serves_at(endpoint, Some(self.now() + start));
         self.after(start, WorldEvent::ApiUp(endpoint, boot));
     }
 

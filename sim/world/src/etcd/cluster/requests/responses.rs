@@ -81,7 +81,7 @@ impl SimEtcd {
             .pop_front_if(|w| w.deadline <= now)
         {
             process
-                .parked_proposals
+                .proposals_awaiting_leader
                 .retain(|payload| *payload != proposal.payload);
             report_timeout(env, member, proposal);
         }
@@ -94,7 +94,7 @@ impl SimEtcd {
         member: MemberId,
     ) {
         let process = &mut self.processes[member.index()];
-        process.parked_proposals.clear();
+        process.proposals_awaiting_leader.clear();
         for proposal in process.pending_proposals.drain(..) {
             report_timeout(env, member, proposal);
         }

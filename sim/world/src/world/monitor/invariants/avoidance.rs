@@ -1,4 +1,5 @@
-//! Avoidance (keeping traffic off degraded machines) causes no outage. The rules read faults, not agents' measurements.
+//! Checks that avoidance (keeping traffic off degraded machines) causes no outage. The rules are based on the injected
+//! faults, not on the agents' measurements.
 //!
 //! At most one provider is avoided, and only while no other is unreachable or loses 25% of its packets; no Service
 //! loses its last ready pod. The agents have 30 s to restore these two rules. The avoidance of a machine starts or ends
@@ -15,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const REACTION_TIME: Span = Span::from_secs(30);
 
 /// A fault can explain a new avoidance for this long after its end.
-const AFTERMATH: Span = Span::from_secs(60);
+const FAULT_GRACE_PERIOD: Span = Span::from_secs(60);
 
 /// The most times within `SWITCH_WINDOW` that traffic may leave or return to a machine or a direct tunnel.
 const MAX_SWITCHES: usize = 3;
@@ -36,7 +37,8 @@ pub(super) struct AvoidanceMemory {
     last_cause_at: Time,
     /// The tunnels whose traffic is relayed.
     relayed: BTreeSet<Path>,
-    /// The dates of each tunnel's recent switches. A machine counts as a tunnel to itself.
+    /// The dates of each tunnel's recent switches. The switches of a machine's avoidance have the key `(machine,
+    /// machine)`.
     switches: BTreeMap<Path, Vec<Time>>,
 }
 
@@ -136,6 +138,7 @@ impl Observer<'_> {
         }
     }
 
+    /// Describes a Service that has no endpoints although it has a ready pod on an avoided node.
     fn emptied_service(&self, avoided: &SimAvoidance) -> Option<String> {
         let (shared, kube) = (self.world.shared, self.world.kube);
         avoided.machines.first()?;
@@ -158,7 +161,7 @@ impl AvoidanceMemory {
         if self.has_cause || has_cause {
             self.last_cause_at = now;
         }
-        let is_recent = now <= self.last_cause_at + AFTERMATH;
+        let is_recent = now <= self.last_cause_at + FAULT_GRACE_PERIOD;
         self.has_cause = has_cause || (is_slow && is_recent);
         is_recent
     }

@@ -64,7 +64,7 @@ impl Observer<'_> {
         );
     }
 
-    /// In a converged world, the storage system must have forgotten the predecessor of each worker.
+    /// In a converged world, the storage system no longer lists any machine that a current worker has replaced.
     pub(in crate::world) fn check_storage_nodes(&mut self) {
         if let Some(blocked) = self.world.storage.blocked_successor().map(label) {
             let text = format!("{blocked} stores nothing: Longhorn still knows its predecessor");
@@ -110,7 +110,7 @@ impl Observer<'_> {
     }
 
     /// Checks a machine deletion that destroyed the last replica of some data. This is allowed only if the cluster is
-    /// being destroyed, or if the manifest names the machine or the data.
+    /// being destroyed, or if the manifest's `volumes.mayLose` names the machine or the data.
     pub(in crate::world) fn check_last_copy(&mut self, machine: &ResourceId, lost: &LostData) {
         self.check_loss(machine, lost, "the last replica");
     }

@@ -12,7 +12,8 @@ use quorate_model::resource::{Kind, ResourceId};
 use quorate_reconcile::engine::Mode;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Once peers have reached a machine for this long, the orchestrator must know: each observation queries the peers.
+/// Once peers have reached a machine for this long, the orchestrator is expected to know that the machine is alive,
+/// because each observation queries the peers.
 const SEEN_BY_PEERS: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone, Default)]

@@ -9,8 +9,8 @@ use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
 
-/// The orchestrator must know of any condition that has lasted this long: a connection times out after 5 s, and a view
-/// of the cluster is used for 5 s.
+/// The orchestrator is expected to know of any condition that has lasted this long: a connection times out after 5 s,
+/// and a view of the cluster is used for 5 s.
 const DETECTION_DELAY: Span = Span::from_secs(15);
 
 impl Observer<'_> {
@@ -124,8 +124,8 @@ impl Observer<'_> {
             })
     }
 
-    /// No change may leave fewer healthy voters than a quorum, if there was a quorum before. A member that failed after
-    /// the orchestrator's last view counts as healthy, because no guard could know of the failure.
+    /// Checks that a change does not leave fewer healthy voters than a quorum, if there was a quorum before. A member
+    /// that failed after the orchestrator's last view counts as healthy, because no guard could know of the failure.
     fn check_quorum_after(&mut self, change: ConfigChange) {
         let Some(etcd) = self.world.etcd else { return };
         let config = etcd.config();

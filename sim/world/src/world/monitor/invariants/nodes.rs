@@ -57,7 +57,7 @@ impl Observer<'_> {
         }
     }
 
-    /// Pods may be evicted only after the new nodes of their pool have joined.
+    /// Checks that a node is drained only after the new nodes of its pool have joined.
     pub(super) fn check_drain(&mut self, machine: &ResourceId) {
         let joining = self.driver.open_calls().find(|call| {
             (call.verb, call.kind) == (Verb::Create, Kind::Worker)
@@ -69,7 +69,7 @@ impl Observer<'_> {
         }
     }
 
-    /// A worker that is no longer desired may be deleted only after its replacement has joined.
+    /// Checks that a worker that is no longer desired is deleted only after its replacement has joined.
     pub(super) fn check_deletion(&mut self, machine: &ResourceId) {
         let engine = self.driver.engine();
         let is_desired = engine.is_none_or(|engine| engine.expected().contains(machine));
@@ -100,7 +100,7 @@ impl Observer<'_> {
         }
     }
 
-    /// Kubernetes requires a drain before a kubelet changes its minor version.
+    /// Checks that a node is drained before its kubelet changes its minor version, as Kubernetes requires.
     pub(in crate::world) fn check_upgrade(&mut self, endpoint: EndpointId, from: &str, to: &str) {
         let is_minor = major_minor(from).is_some_and(|from| Some(from) != major_minor(to));
         let mut nodes = self.world.kube.node_statuses().into_iter();
@@ -126,7 +126,7 @@ impl Observer<'_> {
         }
     }
 
-    /// In a converged world, no pool has more machines than the manifest allows.
+    /// Checks that in a converged world no pool has more machines than the manifest allows.
     pub(in crate::world) fn check_pool_sizes(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -149,8 +149,8 @@ impl Observer<'_> {
         }
     }
 
-    /// In a converged world, the journal knows every resource that was created. Otherwise the next creation of the same
-    /// resource would reuse an idempotency key.
+    /// Checks that in a converged world the journal knows every resource that was created. Otherwise the next creation
+    /// of the same resource would reuse an idempotency key.
     pub(in crate::world) fn check_journal(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -167,7 +167,8 @@ impl Observer<'_> {
         }
     }
 
-    /// In a converged world, every process has read its current files. Otherwise a restart would change the node.
+    /// Checks that in a converged world every process has read its current files. Otherwise a restart would change the
+    /// node.
     pub(in crate::world) fn check_processes(&mut self) {
         let world = self.world;
         if !world.nodes.are_idle() {
@@ -190,7 +191,7 @@ impl Observer<'_> {
         }
     }
 
-    /// After each step of a CA rotation on a node, any two nodes must still trust each other.
+    /// Checks that after a step of a CA rotation on a node, it and the other nodes still trust each other.
     pub(in crate::world) fn check_trust(&mut self, endpoint: EndpointId) {
         if let Some(text) = self.world.shared.trust_problem(endpoint) {
             self.violate(Invariant::Plan, text);

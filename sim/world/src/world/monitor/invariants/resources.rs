@@ -22,8 +22,8 @@ impl Observer<'_> {
         }
     }
 
-    /// After a lost response, the orchestrator must check before it creates again. Some providers would create a
-    /// duplicate.
+    /// Checks that the orchestrator does not create an existing resource again, for example after a lost response. Some
+    /// providers would create a duplicate.
     pub(super) fn check_creation(&mut self, provider: &str, id: &ResourceId) {
         if self.world.cloud.has(provider, id) {
             self.violate(
@@ -33,8 +33,8 @@ impl Observer<'_> {
         }
     }
 
-    /// No network is created, changed or deleted in a region with existing subnets. As an exception, `destroy` deletes
-    /// a network that Quorate created, whatever the manifest says by then.
+    /// Checks that no network is created, changed or deleted in a region with existing subnets. As an exception,
+    /// `destroy` deletes a network that Quorate created, whatever the manifest says by then.
     pub(super) fn check_foreign_network(&mut self, call: &Call) {
         let AdapterId::Provider(provider) = &call.adapter else {
             return;
@@ -55,7 +55,7 @@ impl Observer<'_> {
         }
     }
 
-    /// A static host that the manifest lists is never reset, even if its number in its pool has changed.
+    /// Checks that a static host that the manifest lists is not reset, even if its number in its pool has changed.
     pub(super) fn check_reset(&mut self, machine: &ResourceId) {
         let is_destroying = self.driver.mode() == Mode::Destroy;
         let desired = &self.monitor.memory.hosts;
@@ -69,7 +69,8 @@ impl Observer<'_> {
         }
     }
 
-    /// In a converged world, nothing that Quorate installed remains on a host that was removed from the manifest.
+    /// Checks that in a converged world nothing that Quorate installed remains on a host that was removed from the
+    /// manifest.
     pub(in crate::world) fn check_former_hosts(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -86,7 +87,7 @@ impl Observer<'_> {
         }
     }
 
-    /// In a converged world, every resource at a provider is desired, and exists only once.
+    /// Checks that in a converged world every resource at a provider is desired, and exists only once.
     pub(in crate::world) fn check_owned(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;

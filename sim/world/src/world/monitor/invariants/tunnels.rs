@@ -6,8 +6,8 @@ use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalEntry;
 
 impl Observer<'_> {
-    /// After a successful plan without blocked resources, all tunnels must exist. Otherwise nodes could not join before
-    /// the next plan.
+    /// Checks that all tunnels exist after a successful plan without blocked resources. Otherwise nodes could not join
+    /// before the next plan.
     pub(in crate::world) fn check_mesh_after(&mut self, entry: &JournalEntry) {
         let is_done = matches!(
             entry,

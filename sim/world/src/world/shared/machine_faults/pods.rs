@@ -2,7 +2,7 @@
 //! machines. The machine's own network works, so its node stays Ready.
 //!
 //! kube-proxy therefore still routes new node port connections to all ready pods, including those that do not respond.
-//! Example: Reddit, 2023-03-14.
+//! Reddit's outage of 2023-03-14 is an example.
 
 use super::MachineFault;
 use crate::ids::EndpointId;

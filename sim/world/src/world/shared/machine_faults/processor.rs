@@ -30,12 +30,12 @@ fn factor(fault: MachineFault) -> Option<u32> {
 
 impl SharedState {
     pub(crate) fn has_slow_cpu(&self, endpoint: EndpointId) -> bool {
-        self.extra_work(endpoint, MESSAGE_WORK) > Span::ZERO
+        self.slow_cpu_delay(endpoint, MESSAGE_WORK) > Span::ZERO
     }
 
     /// The time that a slow processor adds to this work.
     #[inline(always)]
-    pub(crate) fn extra_work(&self, endpoint: EndpointId, work: Span) -> Span {
+    pub(crate) fn slow_cpu_delay(&self, endpoint: EndpointId, work: Span) -> Span {
         if self.machine_faults.is_empty() {
             Span::ZERO
         } else {
@@ -52,7 +52,7 @@ impl SharedState {
 
     /// The time that a slow processor adds to a message of the machine's etcd member.
     #[cold]
-    pub(crate) fn extra_message_work(&mut self, endpoint: EndpointId) -> Span {
+    pub(crate) fn slow_cpu_message_delay(&mut self, endpoint: EndpointId) -> Span {
         let now = self.now();
         let Some(machine) = self.machine_faults.0.get_mut(&endpoint) else {
             return Span::ZERO;
