@@ -1,8 +1,9 @@
 //! The agent of one machine: which machines it pings and queries, and which it considers lost. All times are in ticks.
 //!
-//! The kernel replies to pings, so a machine whose agent has exited is not lost. Witnesses ping all machines. Other
-//! agents ping one peer at a time, so that idle traffic grows only linearly with the number of machines. An agent that
-//! gets no reply from a machine queries the witnesses and relay nodes for their reports.
+//! The kernel replies to pings, so a machine whose agent has exited is not lost. Witnesses (the agents of control plane
+//! nodes) ping all machines. Other agents ping one peer at a time, so that idle traffic grows only linearly with the
+//! number of machines. An agent that gets no reply from a machine queries the witnesses and relay nodes for their
+//! reports.
 
 mod measurements;
 mod reachability;
@@ -28,7 +29,8 @@ const PING_INTERVAL: u64 = 2;
 /// After this many ticks without a reply from one peer, ping all peers: others may be unreachable too.
 const ALERT_AFTER: u32 = 5;
 
-/// After this many ticks without a reply, all decisions about the peer have been made, unless a path changes.
+/// After this many ticks without a reply, the agent has decided whether the peer is lost or needs a relay, so it
+/// queries other agents less often.
 const DECIDED_AFTER: u32 = 35;
 
 /// The interval between queries before [`DECIDED_AFTER`], and after it.
@@ -41,7 +43,8 @@ const ALERT_DURATION: u32 = 25;
 /// How long a report is valid. This tolerates one missing response.
 const REPORT_TTL: u32 = 45;
 
-/// After this many ticks without a reply, close connections. They survive shorter outages and the switch to a relay.
+/// After this many ticks without a reply, connections to the machine are closed. Open connections survive shorter
+/// outages and the switch to a relay.
 const GONE_AFTER: u32 = 25;
 
 /// The time until the witnesses agree that a machine is lost: the next ping, its timeout, and one query.
@@ -50,10 +53,10 @@ pub const DETECTION_TICKS: u64 = PING_INTERVAL + UNREACHABLE_AFTER as u64 + 1;
 /// An agent's response to a query from another agent.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct AgentReport {
-    /// The machines that it cannot reach, each with the number of ticks without a reply.
+    /// The machines that the responding agent cannot reach, each with the number of ticks without a reply.
     #[serde(rename = "silent")]
     pub unreachable: BTreeMap<Ipv4Addr, u32>,
-    /// The machines to which it can relay packets.
+    /// The machines to which the responding agent can relay packets.
     pub reaches: BTreeSet<Ipv4Addr>,
 }
 
@@ -83,7 +86,7 @@ pub enum PeerHealth {
     Responds,
     /// The machine is not lost, but traffic should avoid it: see [`Self::avoided_if`].
     Avoided,
-    /// The machine may be lost.
+    /// A reply from the machine is overdue, but no majority of the witnesses considers the machine lost.
     Unknown,
     /// Neither this agent nor a majority of the witnesses can reach the machine. New connections should avoid it.
     Lost,
@@ -109,6 +112,7 @@ impl PeerHealth {
     }
 }
 
+/// What the agent knows about another machine.
 #[derive(Debug, Clone, Default)]
 struct Peer {
     /// False if the peer and this machine are behind different NATs.
@@ -125,8 +129,9 @@ struct Peer {
     relay_ended_at: Option<u64>,
     /// Whether the peer has failed to follow a witness's current order to use a relay.
     ignores_order: bool,
-    /// Only witnesses use this field and the following ones.
+    /// The measured loss and delay of the path. Only witnesses use this field and the following ones.
     quality: PathQuality,
+    /// The address of the pod that is pinged to check the pod network of the peer's node.
     probe_pod: Option<Ipv4Addr>,
     /// The peer's agent is known to poll ballots until this tick.
     polls_until: u64,
@@ -137,6 +142,7 @@ struct Peer {
 }
 
 impl Peer {
+    /// The kind of ping from which the quality of the path is measured.
     fn measured_kind(&self) -> PingKind {
         if self.relay.is_some() && self.has_tunnel {
             PingKind::Direct
@@ -168,6 +174,7 @@ pub struct FailoverAgent {
     /// The ticks that a simulation has skipped.
     skipped_ticks: u64,
     witness: Witness,
+    /// The number of ready pods on each node.
     ready_pods: BTreeMap<Ipv4Addr, u32>,
     /// The ballot of each other witness, with the tick at which it arrived.
     ballots: BTreeMap<Ipv4Addr, (Ballot, u64)>,
@@ -214,10 +221,11 @@ impl FailoverAgent {
         }
         let own = self.settings.address;
         self.ping_order = self.peers.keys().copied().collect();
-        self.ping_order.sort_by_key(|peer| rank([own, *peer]));
+        self.ping_order
+            .sort_by_key(|peer| address_hash([own, *peer]));
     }
 
-    /// Whether its machine is a witness.
+    /// Whether this agent is a witness.
     #[must_use]
     pub fn is_witness(&self) -> bool {
         self.settings.witnesses.contains(&self.settings.address)
@@ -303,12 +311,12 @@ impl FailoverAgent {
     pub fn handle_query(&mut self) -> AgentReport {
         self.alert_ticks = ALERT_DURATION;
         let unreachable = self.peers.iter().filter(|(_, it)| it.path.is_unreachable());
-        let reached = self.peers.iter().filter(|(_, it)| it.can_be_relayed_to());
+        let relay_targets = self.peers.iter().filter(|(_, it)| it.can_be_relayed_to());
         AgentReport {
             unreachable: unreachable
                 .map(|(at, it)| (*at, it.path.unreachable_for()))
                 .collect(),
-            reaches: reached.map(|(address, _)| *address).collect(),
+            reaches: relay_targets.map(|(address, _)| *address).collect(),
         }
     }
 
@@ -330,17 +338,17 @@ impl FailoverAgent {
         unreachable.map(|(address, _)| *address)
     }
 
-    /// Returns the witnesses that can share the witnesses' tasks: those that are reachable and not avoided. While a
-    /// machine is lost, witnesses query each other, so those whose agents are not running are also excluded.
+    /// Returns the witnesses among which work can be divided: those that are reachable and not avoided. While a machine
+    /// is lost, witnesses query each other, so a witness without a report has no running agent and is excluded.
     #[must_use]
     pub fn working_witnesses(&self) -> Vec<Ipv4Addr> {
         let has_loss = self.lost().next().is_some();
-        let works =
+        let is_working =
             |peer: &Peer| !peer.path.is_unreachable() && (!has_loss || peer.report.is_some());
         let witnesses = self.settings.witnesses.iter().copied();
         witnesses
             .filter(|it| !self.avoidance.machines.contains_key(it))
-            .filter(|it| *it == self.settings.address || self.peers.get(it).is_some_and(works))
+            .filter(|it| *it == self.settings.address || self.peers.get(it).is_some_and(is_working))
             .collect()
     }
 
@@ -354,8 +362,8 @@ impl FailoverAgent {
             && self.avoidance.machines.is_empty()
     }
 
-    /// If no path changes and the agent makes no new decision for this many ticks, its decisions are final, except for
-    /// those that [`Self::ticks_until_return`] announces.
+    /// Returns how many ticks must pass without a path change or a new decision before the agent's decisions are
+    /// stable. Only the timed decisions of [`Self::ticks_until_return`] can follow after that.
     #[must_use]
     pub fn settling_ticks(&self) -> u64 {
         let voting = if self.witness.is_at_rest() && self.avoidance.machines.is_empty() {
@@ -367,8 +375,9 @@ impl FailoverAgent {
     }
 }
 
-/// Returns a hash to shuffle by. Agents of different releases must compute the same value.
-fn rank<const N: usize>(addresses: [Ipv4Addr; N]) -> u64 {
+/// Returns a hash of the addresses, used as a pseudorandom sort key or time offset. Agents of different releases must
+/// compute the same value.
+fn address_hash<const N: usize>(addresses: [Ipv4Addr; N]) -> u64 {
     addresses.iter().fold(0, |hash: u64, address| {
         let hash = (hash ^ u64::from(address.to_bits())).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         hash ^ hash >> 29

@@ -54,14 +54,17 @@ pub struct Ballot {
     pub(crate) tick: Option<u64>,
 }
 
+/// A vote to avoid all machines of a provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProviderVote {
     pub(crate) name: String,
     pub(crate) symptom: Symptom,
+    /// Whether clients may still connect to the provider's load balancers.
     pub(crate) is_draining: bool,
 }
 
+/// The health of the paths from a witness to the machines of one provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum LinkHealth {
@@ -99,7 +102,8 @@ pub struct Avoidance {
     pub provider: Option<String>,
     /// All avoided machines, including those of the provider.
     pub machines: BTreeMap<Ipv4Addr, Symptom>,
-    /// The provider's machines, while clients may still connect to its load balancers and its pods can serve them.
+    /// The machines of the avoided provider during the drain period, in which clients may still connect to its load
+    /// balancers. Empty at other times, and if the provider's pods are unreachable.
     pub draining: BTreeSet<Ipv4Addr>,
 }
 

@@ -15,9 +15,10 @@ pub const TRANSFER_WAIT_MS: u64 = 500;
 pub struct EtcdVoter<M> {
     /// The member.
     pub member: M,
-    /// The state of its machine, or `Unknown` if the member does not respond. The manifest's avoidance does not count.
+    /// The state of its machine, or `Unknown` if the member does not respond. A machine that only the manifest avoids
+    /// does not count as `Avoided`.
     pub state: PeerHealth,
-    /// Its commit index, or 0 if that is not known.
+    /// The member's commit index, or 0 if that is not known.
     pub index: u64,
 }
 

@@ -9,9 +9,9 @@ pub struct ObservedNode<N> {
     pub node: N,
     /// The witnesses' assessment of the node.
     pub state: PeerHealth,
-    /// Whether its lease has expired, so that Kubernetes schedules no new pods there.
+    /// Whether the node's lease has expired, so that Kubernetes schedules no new pods there.
     pub is_unreachable: bool,
-    /// Whether it accepts pods without tolerations.
+    /// Whether the node accepts pods without tolerations.
     pub takes_pods: bool,
 }
 

@@ -2,11 +2,11 @@
 //!
 //! [`FailoverAgent`] detects which machines are lost or degraded, and which are reachable only through a relay.
 //! [`endpoints_to_remove`] decides which pods of lost nodes are removed from their Services' endpoints, and
-//! [`nodes_to_evict`] when those pods are evicted. Real machines and the simulated world run this same code. It
-//! identifies machines by their mesh addresses, and knows neither sockets nor Kubernetes objects.
+//! [`nodes_to_evict`] when those pods are evicted. Real machines and the simulated world run this same code. The crate
+//! identifies machines by their mesh addresses, and depends neither on sockets nor on Kubernetes objects.
 //!
-//! It has no clock, and counts ticks instead. An agent that was paused or starved of CPU therefore does not conclude
-//! that the other machines are unreachable.
+//! The agent has no clock, and counts ticks instead. An agent that was paused or starved of CPU therefore does not
+//! conclude that the other machines are unreachable.
 
 mod agent;
 mod backends;

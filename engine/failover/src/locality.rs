@@ -16,7 +16,8 @@ const MAX_LOAD: u64 = 2;
 pub struct Locality<P> {
     /// The providers whose callers use only the endpoints at their own provider.
     pub local: BTreeSet<P>,
-    /// The draining provider (see [`Self::of`]), if it keeps its endpoints for its own callers, so that they must stay.
+    /// The draining provider (see [`Self::of`]), if its endpoints are reserved for its own callers. Those endpoints
+    /// must not be removed from the Service.
     pub reserved: Option<P>,
 }
 
@@ -61,9 +62,9 @@ pub fn shares_without<P: Ord + Copy>(
     is_excluded: impl Fn(P) -> bool,
 ) -> BTreeMap<P, u32> {
     let shares = shares.iter().map(|(it, share)| (*it, u64::from(*share)));
-    let (out, staying): (Vec<_>, Vec<_>) = shares.partition(|(it, _)| is_excluded(*it));
-    let moved: u64 = out.iter().map(|(_, share)| share).sum();
-    let remaining = FULL_SHARE.saturating_sub(moved).max(1);
+    let (excluded, staying): (Vec<_>, Vec<_>) = shares.partition(|(it, _)| is_excluded(*it));
+    let excluded_share: u64 = excluded.iter().map(|(_, share)| share).sum();
+    let remaining = FULL_SHARE.saturating_sub(excluded_share).max(1);
     let rescale =
         |(it, share): (P, u64)| (it, (share * FULL_SHARE / remaining).min(FULL_SHARE) as u32);
     staying.into_iter().map(rescale).collect()
@@ -79,12 +80,12 @@ fn local_providers<P: Ord + Copy>(
     let mut local: BTreeSet<P> = counts.keys().copied().collect();
     loop {
         let others = shares.keys().filter(|it| !local.contains(it));
-        let (nonlocal, count_before) = (others.map(share).sum::<u64>(), local.len());
+        let (nonlocal_share, count_before) = (others.map(share).sum::<u64>(), local.len());
         local.retain(|provider| {
-            let (own, count) = (share(provider), counts[provider]);
-            let nonlocal = nonlocal.min(FULL_SHARE.saturating_sub(own));
-            // Each endpoint gets `own / count + nonlocal / total` of the calls.
-            own * total + nonlocal * count <= MAX_LOAD * FULL_SHARE * count
+            let (own_share, count) = (share(provider), counts[provider]);
+            let nonlocal_share = nonlocal_share.min(FULL_SHARE.saturating_sub(own_share));
+            // Each endpoint gets `own_share / count + nonlocal_share / total` of the calls.
+            own_share * total + nonlocal_share * count <= MAX_LOAD * FULL_SHARE * count
         });
         if local.len() == count_before {
             return local;

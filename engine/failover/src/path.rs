@@ -30,6 +30,7 @@ pub(crate) fn seconds(ticks: u64) -> u64 {
     ticks / TICKS_PER_SECOND
 }
 
+/// Tracks the pings and replies on one path, to tell whether the peer is reachable.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PathWatch {
     /// The age of the first ping that was sent after the last reply, if any.
@@ -37,8 +38,9 @@ pub(crate) struct PathWatch {
     ticks_since_reply: u32,
     /// The time since the first reply after the peer was last unreachable.
     ticks_reachable: Option<u32>,
-    /// One bit for each of the last 16 ticks, which is set if a ping was sent, or if a reply arrived.
+    /// One bit for each of the last 16 ticks, set if a ping was sent in that tick.
     pings: u16,
+    /// One bit for each of the last 16 ticks, set if a reply arrived in that tick.
     replies: u16,
 }
 

@@ -35,6 +35,7 @@ const MAX_PENDING: usize = 64;
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Replies {
     pub(crate) count: f32,
+    /// The number of replies that followed one or more lost pings.
     pub(crate) gaps: f32,
 }
 
@@ -46,17 +47,19 @@ impl Replies {
 }
 
 impl Sum for Replies {
-    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
-        all.fold(Self::default(), |sum, it| Self {
+    fn sum<I: Iterator<Item = Self>>(replies: I) -> Self {
+        replies.fold(Self::default(), |sum, it| Self {
             count: sum.count + it.count,
             gaps: sum.gaps + it.gaps,
         })
     }
 }
 
-/// A check by large or pod pings, each sent just before an ordinary ping. It misses if only the latter gets a reply.
+/// A check with large pings or pod pings, each of which is sent just before an ordinary ping. The check counts a *miss*
+/// if only the ordinary ping gets a reply.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PairedCheck {
+    /// The sequence number of the check's oldest ping that awaits a reply.
     pending: Option<u16>,
     misses: u32,
     pub(crate) has_succeeded: bool,
@@ -90,6 +93,7 @@ impl PairedCheck {
 #[derive(Debug, Clone, Copy, Default)]
 struct Interval {
     replies: Replies,
+    /// The fastest round trip of the interval, in microseconds.
     fastest: Option<u32>,
 }
 
@@ -101,6 +105,7 @@ pub(crate) struct PathQuality {
     window: [Interval; LOSS_WINDOW],
     /// The sum of the window.
     recent: Replies,
+    /// The replies since the agent started, with older ones weighted less: see [`DECAY`].
     pub(crate) long_term: Replies,
     /// The fastest round trip so far, in microseconds.
     pub(crate) baseline_round_trip: Option<u32>,

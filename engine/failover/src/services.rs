@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 pub struct ServiceEndpoint<P> {
     /// The pod.
     pub pod: P,
-    /// Whether Kubernetes considers it ready, even if a witness has removed it from the endpoints.
+    /// Whether Kubernetes considers the pod ready, even if a witness has removed it from the endpoints.
     pub ready: bool,
-    /// The state of its node.
+    /// The state of the pod's node.
     pub node: PeerHealth,
-    /// Whether a witness has removed it from the endpoints because its node was lost.
+    /// Whether a witness has removed the pod from the endpoints because its node was lost.
     pub was_lost: bool,
 }
 

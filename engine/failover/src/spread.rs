@@ -30,13 +30,14 @@ pub fn has_lost_spread<P: Copy + Ord>(pods: &BTreeMap<P, usize>, usable: &[P]) -
     !crowded_providers(pods, &empty).is_empty()
 }
 
-/// Returns a measure that decreases exactly when a pod moves to a provider that had at least two fewer pods.
+/// Returns how concentrated the pods are: the sum of the squared pod counts. It decreases exactly when a pod moves to a
+/// provider that had at least two fewer pods.
 #[must_use]
 pub fn concentration<P>(pods: &BTreeMap<P, usize>) -> usize {
     pods.values().map(|it| it * it).sum()
 }
 
-/// Limits the evictions of one workload after an outage. Agents store it, so new fields need defaults.
+/// Limits the evictions of one workload after an outage. Agents store this value, so new fields need defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct RespreadBudget {
     /// How many pods the outage displaced that have not moved back.

@@ -1,4 +1,5 @@
-//! What an agent reports to `quorate status`, to metrics and to its identity helper. Add fields only with a default.
+//! What an agent reports to `quorate status`, to metrics and to its `identity` helper process. Add fields only with a
+//! default.
 
 use crate::ballot::{Avoidance, RelayOrder, Symptom};
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,7 @@ pub const STATUS_FILE: &str = "/run/quorate-failover/status.json";
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct AgentStatus {
-    /// The provider of its own machine.
+    /// The provider of the agent's own machine.
     pub provider: Option<String>,
     /// The decision of a majority of the witnesses.
     pub avoidance: Avoidance,
@@ -20,7 +21,7 @@ pub struct AgentStatus {
     pub relays: Vec<RelayOrder>,
     /// The lost machines, with the seconds since their last reply.
     pub lost: BTreeMap<Ipv4Addr, u64>,
-    /// The direct paths to each provider, including its own.
+    /// The direct paths to each provider, including the agent's own provider.
     pub links: BTreeMap<String, LinkStatus>,
     /// The machines that this witness considers degraded, whatever the other witnesses measure.
     pub degraded_machines: BTreeMap<Ipv4Addr, Degradation>,
@@ -50,7 +51,7 @@ pub struct LinkStatus {
 pub struct Degradation {
     /// The symptom.
     pub symptom: Symptom,
-    /// The seconds since it was first measured.
+    /// The seconds since the symptom was first measured.
     pub age_seconds: u64,
     /// If the symptom has ended, the seconds until traffic may return.
     pub returns_in_seconds: Option<u64>,

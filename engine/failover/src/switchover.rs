@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::fmt;
 
-/// A database gets one attempt during an incident, and at most one in this number of seconds.
+/// A switchover of a database is attempted once during an incident, and at most once in this number of seconds.
 pub const SWITCHOVER_INTERVAL_SECONDS: u64 = 600;
 
 /// A replica that lags further behind the most advanced one would delay the new primary's commits.
@@ -18,9 +18,9 @@ const MAX_BYTES_BEHIND: u64 = 64 << 20;
 pub struct HealthyReplica<R> {
     /// The replica.
     pub replica: R,
-    /// The position up to which it has stored the log.
+    /// The position up to which the replica has stored the write-ahead log.
     pub received: u64,
-    /// The position up to which it has applied the log.
+    /// The position up to which the replica has applied the write-ahead log.
     pub replayed: u64,
 }
 

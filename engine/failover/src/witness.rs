@@ -19,10 +19,10 @@ use std::net::Ipv4Addr;
 use suspects::Suspects;
 
 /// How long a symptom must persist before the witness votes on it.
-const CONFIRMATION: u64 = 10;
+const CONFIRMATION_TICKS: u64 = 10;
 
-/// A path has to lose this many times as many packets as any other before it is avoided.
-const LOSS_CONTRAST: f32 = 5.0;
+/// A path is avoided only if its packet loss is at least this multiple of the loss on every other path.
+const MIN_LOSS_RATIO: f32 = 5.0;
 
 /// A healthy path loses at most this share of pings.
 const HEALTHY_LOSS: f32 = 0.02;
@@ -34,10 +34,13 @@ const MIN_REMAINING_PODS: f32 = 0.33;
 const MACHINES_PER_AVOIDED: usize = 4;
 const MAX_AVOIDED_MACHINES: usize = 10;
 
+/// The voting state of a witness.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Witness {
     pub(crate) ballot: Ballot,
+    /// The providers that have recently shown a symptom.
     providers: Suspects<String>,
+    /// The machines that have recently shown a symptom.
     machines: Suspects<Ipv4Addr>,
     /// When each vote to avoid a provider started, within the last [`RETURN_INTERVAL`].
     vote_starts: Vec<(String, u64)>,
@@ -45,6 +48,7 @@ pub(crate) struct Witness {
     drain_until: u64,
     /// When the last relay to each provider ended.
     relay_ended: BTreeMap<String, u64>,
+    /// Why the ballot does not name a provider that is degraded.
     obstacle: Option<Obstacle>,
 }
 
@@ -79,9 +83,9 @@ impl Witness {
         for provider in evidence.providers() {
             if let Some(symptom) = evidence.provider_symptom(provider) {
                 let returns = evidence.at(provider).filter_map(|it| it.returned_at);
-                let returned = returns.chain(self.relay_ended.get(provider).copied()).max();
+                let returned_at = returns.chain(self.relay_ended.get(provider).copied()).max();
                 self.providers
-                    .record(provider.to_owned(), symptom, now, returned);
+                    .record(provider.to_owned(), symptom, now, returned_at);
             }
         }
         let providers = &evidence.settings.degradation.providers;
@@ -99,10 +103,10 @@ impl Witness {
         let is_uncertain =
             |it: &MachineEvidence<'_>| it.quality.is_suspect() || it.quality.round_trip().is_none();
         if self.providers.is_active(provider, evidence.now)
-            || evidence.most_at(provider, |it| it.is_long_unreachable)
+            || evidence.is_true_for_most(provider, |it| it.is_long_unreachable)
         {
             LinkHealth::Unhealthy
-        } else if evidence.most_at(provider, is_uncertain)
+        } else if evidence.is_true_for_most(provider, is_uncertain)
             || self.background_loss(evidence, provider, None) > HEALTHY_LOSS
         {
             LinkHealth::Uncertain
@@ -132,9 +136,9 @@ impl Witness {
         candidate: Option<Ipv4Addr>,
     ) -> bool {
         !self.providers.is_active(provider, evidence.now)
-            && !evidence.most_at(provider, |it| it.quality.is_suspect())
+            && !evidence.is_true_for_most(provider, |it| it.quality.is_suspect())
             && self.background_loss(evidence, provider, candidate)
-                <= HEALTHY_LOSS.max(loss / LOSS_CONTRAST)
+                <= HEALTHY_LOSS.max(loss / MIN_LOSS_RATIO)
     }
 
     fn vote_on_providers(&mut self, evidence: &Evidence<'_>) {
@@ -147,7 +151,9 @@ impl Witness {
                 continue;
             }
             self.obstacle = self.obstacle_to_avoiding(evidence, name, is_new);
-            if self.obstacle.is_some() || (is_new && !suspicion.is_confirmed(now, CONFIRMATION)) {
+            if self.obstacle.is_some()
+                || (is_new && !suspicion.is_confirmed(now, CONFIRMATION_TICKS))
+            {
                 continue;
             }
             if is_new {
@@ -164,7 +170,8 @@ impl Witness {
         }
     }
 
-    /// Returns why a provider cannot be avoided. Starting a vote is stricter than keeping it, so noise ends no vote.
+    /// Returns why a provider cannot be avoided. The conditions for starting a vote (`is_new`) are stricter than those
+    /// for keeping it, so that noise in the measurements does not end a vote.
     fn obstacle_to_avoiding(
         &self,
         evidence: &Evidence<'_>,
@@ -180,8 +187,9 @@ impl Witness {
             self.ballot.link_to(other) == LinkHealth::Unhealthy
                 || (is_new && !self.is_clearly_better(evidence, other, loss, None))
         };
-        let pod_share = evidence
-            .remaining_pods(|it| machines.contains(&it) || self.ballot.machines.contains_key(&it));
+        let pod_share = evidence.remaining_pod_share(|it| {
+            machines.contains(&it) || self.ballot.machines.contains_key(&it)
+        });
         let earlier_votes = self
             .vote_starts
             .iter()
@@ -226,10 +234,10 @@ impl Witness {
                 && (self.machines.is_active(address, now) || it.quality.needs_comparison())
         });
         let is_widespread = affected.count() > limit;
-        // A machine that has recovered returns early if the cluster needs it.
+        // A machine that has recovered returns to service early if most machines of some provider are lost.
         let lacks_capacity = others
             .clone()
-            .any(|it| evidence.most_at(it, |it| it.is_lost && it.is_long_unreachable));
+            .any(|it| evidence.is_true_for_most(it, |it| it.is_lost && it.is_long_unreachable));
         let suspects = &self.machines.0;
         self.ballot.machines.retain(|it, _| {
             suspects
@@ -239,13 +247,17 @@ impl Witness {
         for (address, suspicion) in suspects {
             let is_avoided =
                 |it| at_provider.contains(&it) || self.ballot.machines.contains_key(&it);
-            if is_widespread || is_avoided(*address) || !suspicion.is_confirmed(now, CONFIRMATION) {
+            if is_widespread
+                || is_avoided(*address)
+                || !suspicion.is_confirmed(now, CONFIRMATION_TICKS)
+            {
                 continue;
             }
             let loss = evidence.machines[address].quality.recent().loss();
-            let by_manifest = &evidence.settings.degradation.avoided;
-            let pod_share = evidence
-                .remaining_pods(|it| it == *address || is_avoided(it) || by_manifest.contains(&it));
+            let avoided_by_manifest = &evidence.settings.degradation.avoided;
+            let pod_share = evidence.remaining_pod_share(|it| {
+                it == *address || is_avoided(it) || avoided_by_manifest.contains(&it)
+            });
             if (pod_share >= MIN_REMAINING_PODS || suspicion.symptom == Symptom::Pods)
                 && others
                     .clone()
@@ -263,6 +275,7 @@ impl Witness {
         });
     }
 
+    /// Whether no provider and no machine has recently shown a symptom.
     pub(crate) fn is_at_rest(&self) -> bool {
         self.providers.0.is_empty() && self.machines.0.is_empty()
     }

@@ -4,7 +4,7 @@
 //! measured, to find out when traffic can return to it.
 
 use super::reachability::Reports;
-use super::{AgentMessages, FailoverAgent, GONE_AFTER, PING_INTERVAL, rank};
+use super::{AgentMessages, FailoverAgent, GONE_AFTER, PING_INTERVAL, address_hash};
 use crate::quality::PairedCheck;
 use crate::witness::{Evidence, MachineEvidence};
 use std::collections::BTreeMap;
@@ -68,9 +68,9 @@ impl FailoverAgent {
         }
     }
 
-    /// Records the small pings of this tick, and adds the other kinds.
+    /// Records the small pings of this tick, and adds the large pings and pod pings that are due to `messages`.
     pub(super) fn measure(&mut self, messages: &mut AgentMessages) {
-        let (sequence, ticks, own) = (messages.sequence, self.ticks, self.settings.address);
+        let (sequence, ticks, own_address) = (messages.sequence, self.ticks, self.settings.address);
         let is_ping_tick = ticks.is_multiple_of(PING_INTERVAL);
         let checks_all =
             is_ping_tick && self.peers.values().any(|it| it.quality.needs_comparison());
@@ -92,8 +92,9 @@ impl FailoverAgent {
             }
             let is_due = |check: PairedCheck, interval| {
                 let is_new = !check.has_succeeded && !check.has_failed();
-                let is_own_slot =
-                    (ticks + rank([own, *address]) % interval) % interval < PING_INTERVAL;
+                let is_own_slot = (ticks + address_hash([own_address, *address]) % interval)
+                    % interval
+                    < PING_INTERVAL;
                 checks_all || check.is_undecided() || is_new || is_own_slot
             };
             if peer.has_tunnel && is_due(quality.large_packets, LARGE_PING_INTERVAL) {
@@ -110,6 +111,7 @@ impl FailoverAgent {
         }
     }
 
+    /// Collects the measurements from which the witness decides how to vote.
     pub(super) fn evidence(&self) -> Evidence<'_> {
         let reports = Reports::new();
         let machines = self.peers.iter().map(|(address, peer)| {

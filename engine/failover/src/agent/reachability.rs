@@ -6,7 +6,8 @@ use crate::path::UNREACHABLE_AFTER;
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 
-/// The reports of witnesses and relay nodes, each with its age. They are looked up once for all unreachable machines.
+/// The reports of witnesses and relay nodes, each with its age. The cell caches the two lists, so that they are
+/// collected only once for all unreachable machines.
 pub(super) type Reports<'a> = OnceCell<[Vec<&'a (AgentReport, u32)>; 2]>;
 
 impl FailoverAgent {
@@ -34,7 +35,7 @@ impl FailoverAgent {
 
     fn with_avoidance(&self, machine: Ipv4Addr, state: PeerHealth) -> PeerHealth {
         match (state, self.avoidance.machines.get(&machine)) {
-            // Heavy loss often leaves several pings in a row without a reply.
+            // Heavy packet loss often leaves several pings in a row without a reply, although the machine is running.
             (PeerHealth::Lost, Some(Symptom::Loss)) => PeerHealth::Avoided,
             (state, symptom) => state.avoided_if(symptom.is_some()),
         }
@@ -71,19 +72,19 @@ impl FailoverAgent {
         });
         // A report from before this agent's last reply describes an earlier outage.
         let if_current = |it: &&'a (AgentReport, u32)| (it.1 <= unreachable_for).then_some(&it.0);
-        let others = from_witnesses.iter().filter_map(if_current);
-        let durations = others.filter_map(|it| it.unreachable.get(&machine).copied());
+        let witness_reports = from_witnesses.iter().filter_map(if_current);
+        let durations = witness_reports.filter_map(|it| it.unreachable.get(&machine).copied());
         let (mut lost_votes, mut gone_votes) = (0, 0);
         for ticks in durations.chain(self.is_witness().then_some(unreachable_for)) {
             lost_votes += usize::from(ticks >= UNREACHABLE_AFTER);
             gone_votes += usize::from(ticks >= GONE_AFTER);
         }
         let majority = self.settings.majority();
-        let mut fresh = from_witnesses
+        let mut current_reports = from_witnesses
             .iter()
             .chain(from_relays)
             .filter_map(if_current);
-        if gone_votes >= majority && !fresh.any(|it| it.reaches.contains(&machine)) {
+        if gone_votes >= majority && !current_reports.any(|it| it.reaches.contains(&machine)) {
             PeerHealth::Gone
         } else if lost_votes >= majority {
             PeerHealth::Lost

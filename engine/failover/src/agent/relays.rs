@@ -7,7 +7,7 @@
 //! Two machines behind different NATs have no tunnel, but a default relay node. They return to that node when its
 //! reports show that it reaches both again.
 
-use super::{FailoverAgent, Peer, REPORT_TTL, SLOW_QUERY_INTERVAL, rank};
+use super::{FailoverAgent, Peer, REPORT_TTL, SLOW_QUERY_INTERVAL, address_hash};
 use crate::ballot::Symptom;
 use crate::path::{PathWatch, UNREACHABLE_AFTER, next_return};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,12 +17,14 @@ use std::net::Ipv4Addr;
 const RELAY_AFTER: u32 = 20;
 
 /// How long to try a relay that gets no replies. The default route is then tried for [`RELAY_AFTER`] ticks again,
-/// because the other end may have no agent. This period is the longer one, so that both ends' attempts overlap.
+/// because the other end may have no agent. An attempt is longer than that pause, so that the attempts of both ends
+/// overlap.
 const ATTEMPT_DURATION: u32 = 40;
 
 /// The direct tunnel must work for this long before traffic returns to it.
 const RETURN_AFTER: u32 = 50;
 
+/// The route of the traffic to one peer while that traffic is relayed.
 #[derive(Debug, Clone)]
 pub(super) struct RelayRoute {
     pub(super) relay_node: Ipv4Addr,
@@ -30,8 +32,8 @@ pub(super) struct RelayRoute {
     pub(super) direct: PathWatch,
     /// The tick at which the relay started, if a witness ordered it.
     ordered_at: Option<u64>,
-    /// When the default relay node was replaced, if its reports have shown no failure since. Such reports cannot show a
-    /// recovery either, so the return of traffic is delayed.
+    /// The tick at which this relay replaced the default relay node. It is cleared once that node's reports show the
+    /// failure. Reports that miss the failure cannot show the recovery either, so until then traffic returns late.
     unexplained_since: Option<u64>,
 }
 
@@ -64,8 +66,8 @@ impl Peer {
         self.default_relay.filter(|_| is_replaced)
     }
 
-    /// Whether others can use this machine as a relay to the peer. False if the peer has only just become reachable,
-    /// because the others are then about to reach the peer directly.
+    /// Whether other machines can use this machine as a relay to the peer. False if the peer has only just become
+    /// reachable, because the other machines are then about to reach the peer directly.
     pub(super) fn can_be_relayed_to(&self) -> bool {
         self.has_tunnel && self.relay.is_none() && self.path.has_worked_for(RELAY_AFTER)
     }
@@ -98,8 +100,8 @@ impl FailoverAgent {
 
     /// Whether a relay node has reported, within `max_age` ticks, that it reaches both this machine and `to`.
     fn reaches_both(&self, relay_node: Ipv4Addr, to: Ipv4Addr, max_age: u32) -> bool {
-        let (own, report) = (self.settings.address, self.report_of(relay_node, max_age));
-        report.is_some_and(|it| it.reaches.contains(&own) && it.reaches.contains(&to))
+        let (own_address, report) = (self.settings.address, self.report_of(relay_node, max_age));
+        report.is_some_and(|it| it.reaches.contains(&own_address) && it.reaches.contains(&to))
     }
 
     /// Treats the report of a default relay node like the reply to a ping through a direct tunnel.
@@ -122,11 +124,11 @@ impl FailoverAgent {
 
     /// The relay node for each machine to which a witness has ordered a relay.
     fn ordered_relays(&self) -> BTreeMap<Ipv4Addr, Ipv4Addr> {
-        let (own, mut relays) = (self.settings.address, BTreeMap::new());
+        let (own_address, mut relays) = (self.settings.address, BTreeMap::new());
         for order in self.relay_orders() {
             let remote = self
                 .settings
-                .provider_of(own)
+                .provider_of(own_address)
                 .and_then(|it| order.other_end(it));
             for to in remote
                 .into_iter()
@@ -135,7 +137,8 @@ impl FailoverAgent {
                 let relay_nodes = order.relay_nodes.iter().copied();
                 let relay_nodes = relay_nodes.filter(|it| self.peers.contains_key(it));
                 relays.extend(
-                    shared_choice(own, *to, relay_nodes).map(|relay_node| (*to, relay_node)),
+                    shared_choice(own_address, *to, relay_nodes)
+                        .map(|relay_node| (*to, relay_node)),
                 );
             }
         }
@@ -159,14 +162,15 @@ impl FailoverAgent {
         }
     }
 
-    /// Starts and stops relays. Returns their direct tunnels, to be pinged every tick so both ends return together.
+    /// Starts and stops relays. Returns the relayed peers whose direct tunnel is pinged in this tick. Pinging at every
+    /// tick lets both ends return to the tunnel at the same time.
     pub(super) fn update_relays(&mut self) -> Vec<Ipv4Addr> {
         self.follow_relay_orders();
-        let unordered = self
+        let without_order = self
             .peers
             .iter()
             .filter(|(_, it)| it.ordered_since().is_none());
-        let durations = unordered.map(|(at, it)| (*at, it.path.unreachable_for()));
+        let durations = without_order.map(|(at, it)| (*at, it.path.unreachable_for()));
         let unreachable = durations.filter(|(_, unreachable_for)| *unreachable_for >= RELAY_AFTER);
         let chosen =
             unreachable.map(|(to, unreachable_for)| (to, self.relay_node_for(to, unreachable_for)));
@@ -191,9 +195,9 @@ impl FailoverAgent {
                 peer_returned || is_stable || self.settings.relay_nodes.is_empty()
             });
             // A report does not prove that its relay node forwards packets, so such returns are always rate-limited.
-            let is_limited =
+            let is_rate_limited =
                 self.settings.degradation.avoids_degraded || peer.default_relay.is_some();
-            if ended.is_some() && is_limited {
+            if ended.is_some() && is_rate_limited {
                 peer.relay_ended_at = Some(now);
             }
             if let Some(relay) = peer.relay.as_mut().filter(|_| peer.has_tunnel) {
@@ -205,15 +209,17 @@ impl FailoverAgent {
         pings
     }
 
+    /// Chooses the relay node for an unreachable peer. Returns `None` if the default route should be used for now.
     fn relay_node_for(&self, to: Ipv4Addr, unreachable_for: u32) -> Option<Ipv4Addr> {
-        let own = self.settings.address;
+        let own_address = self.settings.address;
         // If either end loses packets on all its paths, a relay would be no better.
         let loses_packets = |it: &Ipv4Addr| self.avoidance.machines.get(it) == Some(&Symptom::Loss);
-        let is_futile = self.peers[&to].has_tunnel && (loses_packets(&own) || loses_packets(&to));
+        let is_futile =
+            self.peers[&to].has_tunnel && (loses_packets(&own_address) || loses_packets(&to));
         if is_futile || unreachable_for % (RELAY_AFTER + ATTEMPT_DURATION) < RELAY_AFTER {
             return None;
         }
-        // Under heavy loss, a path often misses replies by chance, but rarely until the second attempt.
+        // Under heavy packet loss, replies are often missing by chance, but rarely for long. So skip the first attempt.
         let is_lossy = |(address, peer): (_, &Peer)| {
             peer.path.is_lossy() && peer.relay.is_none() && !loses_packets(address)
         };
@@ -230,15 +236,17 @@ impl FailoverAgent {
             .iter()
             .copied()
             .filter(reaches_both);
-        shared_choice(own, to, relay_nodes)
+        shared_choice(own_address, to, relay_nodes)
     }
 }
 
 /// The relay node that both ends of a tunnel choose.
 fn shared_choice(
-    own: Ipv4Addr,
+    own_address: Ipv4Addr,
     to: Ipv4Addr,
     relay_nodes: impl Iterator<Item = Ipv4Addr>,
 ) -> Option<Ipv4Addr> {
-    relay_nodes.min_by_key(|relay_node| rank([own.min(to), own.max(to), *relay_node]))
+    relay_nodes.min_by_key(|relay_node| {
+        address_hash([own_address.min(to), own_address.max(to), *relay_node])
+    })
 }

@@ -1,7 +1,7 @@
 //! Every agent polls the witnesses' ballots (their votes on what to avoid) and counts them itself, so the result needs
 //! neither a leader nor etcd, and also reaches the machines of a degraded provider. All times are in ticks.
 
-use super::{FailoverAgent, PeerHealth, rank};
+use super::{FailoverAgent, PeerHealth, address_hash};
 use crate::ballot::{Avoidance, Ballot, RelayOrder, tally};
 use crate::path::{next_return, seconds};
 use crate::quality::INTERVAL;
@@ -72,7 +72,7 @@ impl FailoverAgent {
         } else {
             POLL_INTERVAL
         };
-        let is_own_slot = self.ticks % interval == rank([self.settings.address]) % interval;
+        let is_own_slot = self.ticks % interval == address_hash([self.settings.address]) % interval;
         let is_overdue = |witness| {
             self.ballots
                 .get(witness)
@@ -92,11 +92,11 @@ impl FailoverAgent {
             let mut witness = std::mem::take(&mut self.witness);
             let others: Vec<_> = self.ballots.iter().map(|(at, it)| (*at, &it.0)).collect();
             witness.update(&self.evidence(), &others);
-            let voted = witness
+            let voted_machines = witness
                 .ballot
                 .all_machines(&self.settings.degradation.providers);
-            witness.ballot.is_agreed =
-                !voted.is_empty() && voted.keys().eq(self.avoidance.machines.keys());
+            witness.ballot.is_agreed = !voted_machines.is_empty()
+                && voted_machines.keys().eq(self.avoidance.machines.keys());
             witness.ballot.tick = Some(self.ticks);
             self.witness = witness;
         }
@@ -139,9 +139,11 @@ impl FailoverAgent {
         });
         let has_vote = |it: &&Ballot| it.provider.is_some() || !it.machines.is_empty();
         let mut ballots: Vec<_> = self.all_ballots().filter(has_vote).collect();
-        // The other agents still count the ballot that a witness had before its restart.
+        // The other agents still count the ballot that a witness had before its restart. To reach the same result, the
+        // restarted witness counts one ballot that agrees with the majority twice.
         let has_restarted = self.is_witness() && self.own_ballot().is_none();
-        // While a control plane node is replaced, there is one more witness. A tie keeps the earlier decision.
+        // While a control plane node is replaced, there is one more witness. Counting such a ballot twice makes a tie
+        // keep the earlier decision.
         let can_tie = settings.witnesses.len() > 2 && settings.witnesses.len().is_multiple_of(2);
         if has_restarted || can_tie {
             ballots.extend(self.all_ballots().find(|it| it.is_agreed));
@@ -179,7 +181,7 @@ impl FailoverAgent {
     /// Returns the agent's measurements and decisions.
     #[must_use]
     pub fn status(&self) -> AgentStatus {
-        let measured = self
+        let witness_status = self
             .settings
             .measures()
             .then(|| self.witness.status(&self.evidence()));
@@ -192,7 +194,7 @@ impl FailoverAgent {
             avoidance: self.avoidance.clone(),
             relays: self.relay_orders().into_iter().cloned().collect(),
             lost: self.lost().map(|it| (it, unreachable_for(it))).collect(),
-            ..measured.unwrap_or_default()
+            ..witness_status.unwrap_or_default()
         }
     }
 }

@@ -17,9 +17,9 @@ pub(crate) struct MachineEvidence<'a> {
     pub(crate) is_lost: bool,
     /// Whether this witness has had no reply for several seconds.
     pub(crate) is_long_unreachable: bool,
-    /// Whether its agent polls the witnesses' ballots, and so follows their orders to use a relay.
+    /// Whether the machine's agent polls the witnesses' ballots, and so follows their orders to use a relay.
     pub(crate) polls: bool,
-    /// The time at which it last returned to service.
+    /// The time at which the machine last returned to service.
     pub(crate) returned_at: Option<u64>,
 }
 
@@ -48,7 +48,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Whether `test` is true for more than half of a provider's machines. The witness's own machine counts as false.
-    pub(super) fn most_at(
+    pub(super) fn is_true_for_most(
         &self,
         provider: &str,
         test: impl Fn(&MachineEvidence<'a>) -> bool,
@@ -77,7 +77,7 @@ impl<'a> Evidence<'a> {
         let replies = self.replies_from(provider);
         if replies.gaps >= PROVIDER_GAPS
             && replies.loss() >= PROVIDER_LOSS
-            && self.most_at(provider, |it| it.quality.has_repeated_gaps())
+            && self.is_true_for_most(provider, |it| it.quality.has_repeated_gaps())
         {
             return Some(Symptom::Loss);
         }
@@ -85,10 +85,10 @@ impl<'a> Evidence<'a> {
             .at(provider)
             .filter_map(|it| self.machine_symptom(it))
             .min();
-        symptom.filter(|_| self.most_at(provider, |it| self.machine_symptom(it).is_some()))
+        symptom.filter(|_| self.is_true_for_most(provider, |it| self.machine_symptom(it).is_some()))
     }
 
-    /// The higher of the recent and the long-term loss to a provider's machines, other than the excluded ones.
+    /// The higher of the recent and the long-term packet loss to a provider's machines, other than the excluded ones.
     pub(super) fn background_loss(
         &self,
         provider: &str,
@@ -104,7 +104,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// The share of ready pods that remains if traffic avoids some machines. It is 1 if no pod is known.
-    pub(super) fn remaining_pods(&self, is_avoided: impl Fn(Ipv4Addr) -> bool) -> f32 {
+    pub(super) fn remaining_pod_share(&self, is_avoided: impl Fn(Ipv4Addr) -> bool) -> f32 {
         let (mut avoided, mut total) = (0, 0);
         for (node, pods) in self.ready_pods {
             if is_avoided(*node) {

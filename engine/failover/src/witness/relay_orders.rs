@@ -8,7 +8,7 @@ use crate::ballot::{Ballot, LinkHealth, RelayOrder, Symptom};
 use std::net::Ipv4Addr;
 
 /// How long a symptom must persist before a relay is ordered, in ticks. By then all agents poll at the alert rate.
-const CONFIRMATION: u64 = 20;
+const CONFIRMATION_TICKS: u64 = 20;
 
 /// The maximum number of relay nodes in an order. The limit keeps ballots small.
 const MAX_RELAY_NODES: usize = 4;
@@ -30,21 +30,21 @@ impl Witness {
                     .insert(order.between[1].clone(), evidence.now);
             }
         }
-        let Some(own) = settings.provider_of(settings.address) else {
+        let Some(own_provider) = settings.provider_of(settings.address) else {
             return;
         };
-        for remote in evidence.providers().filter(|it| *it != own) {
-            if !self.needs_relay(evidence, [own, remote]) {
+        for remote in evidence.providers().filter(|it| *it != own_provider) {
+            if !self.needs_relay(evidence, [own_provider, remote]) {
                 continue;
             }
-            let thirds = evidence
+            let third_providers = evidence
                 .providers()
-                .filter(|it| ![own, remote].contains(it));
-            let mut orders = thirds.map(|through| {
+                .filter(|it| ![own_provider, remote].contains(it));
+            let mut orders = third_providers.map(|through| {
                 let machines = settings.machines_at(through).iter().copied();
                 let relay_nodes = machines.filter(|it| self.can_relay(evidence, *it));
                 RelayOrder {
-                    between: [own, remote].map(str::to_owned),
+                    between: [own_provider, remote].map(str::to_owned),
                     through: through.to_owned(),
                     relay_nodes: relay_nodes.take(MAX_RELAY_NODES).collect(),
                 }
@@ -57,13 +57,13 @@ impl Witness {
 
     /// Whether the traffic between this witness's provider and another one is relayed.
     pub(super) fn is_relayed(&self, evidence: &Evidence<'_>, remote: &str) -> bool {
-        let own = evidence.settings.provider_of(evidence.settings.address);
+        let own_provider = evidence.settings.provider_of(evidence.settings.address);
         let mut orders = self
             .ballot
             .relays
             .iter()
             .chain(&self.ballot.repeated_relays);
-        own.is_some() && orders.any(|it| it.other_end(remote) == own)
+        own_provider.is_some() && orders.any(|it| it.other_end(remote) == own_provider)
     }
 
     fn needs_relay(&self, evidence: &Evidence<'_>, ends @ [_, remote]: [&str; 2]) -> bool {
@@ -77,7 +77,7 @@ impl Witness {
         let all_follow = |end: &&str| evidence.at(end).all(|it| it.polls || it.is_lost);
         self.providers.0.get(remote).is_some_and(|it| {
             !matches!(it.symptom, Symptom::Pods | Symptom::Flapping)
-                && it.is_confirmed(evidence.now, CONFIRMATION)
+                && it.is_confirmed(evidence.now, CONFIRMATION_TICKS)
         }) && !self.is_relayed(evidence, remote)
             && settings.witnesses.iter().find(is_at_an_end) == Some(&settings.address)
             && ends.iter().all(all_follow)

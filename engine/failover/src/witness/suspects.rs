@@ -7,17 +7,19 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 /// A symptom must be absent for this long before traffic returns.
-const RECOVERY: u64 = 600;
+const RECOVERY_TICKS: u64 = 600;
 
 /// A symptom stays active for this long after it was last seen, because a measurement can miss it by chance.
 pub(crate) const ACTIVE_DURATION: u64 = 100;
 
+/// A symptom that one machine or provider has shown.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Suspicion {
     pub(super) symptom: Symptom,
     /// When the symptom last became active.
     since: u64,
     last_seen: u64,
+    /// When the suspicion ends and traffic may return, unless the symptom is seen again.
     pub(super) expires: u64,
 }
 
@@ -52,14 +54,14 @@ impl<K> Default for Suspects<K> {
 }
 
 impl<K: Ord> Suspects<K> {
-    /// Records a symptom of a machine or provider that last returned to service at `returned`.
-    pub(super) fn record(&mut self, key: K, symptom: Symptom, now: u64, returned: Option<u64>) {
+    /// Records a symptom of a machine or provider that last returned to service at `returned_at`.
+    pub(super) fn record(&mut self, key: K, symptom: Symptom, now: u64, returned_at: Option<u64>) {
         let earlier = self.0.get(&key).filter(|it| it.is_active(now));
         let suspicion = Suspicion {
             symptom: earlier.map_or(symptom, |it| it.symptom.min(symptom)),
             since: earlier.map_or(now, |it| it.since),
             last_seen: now,
-            expires: next_return(returned).max(now + RECOVERY),
+            expires: next_return(returned_at).max(now + RECOVERY_TICKS),
         };
         self.0.insert(key, suspicion);
     }
@@ -75,7 +77,7 @@ impl<K: Ord> Suspects<K> {
     pub(super) fn prolong(&mut self, now: u64, ticks: u64) {
         for suspicion in self.0.values_mut().filter(|it| it.is_active(now)) {
             suspicion.last_seen += ticks;
-            suspicion.expires = suspicion.expires.max(suspicion.last_seen + RECOVERY);
+            suspicion.expires = suspicion.expires.max(suspicion.last_seen + RECOVERY_TICKS);
         }
     }
 }
