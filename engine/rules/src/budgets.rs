@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 /// The status of a PodDisruptionBudget.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct BudgetStatus {
-    /// `expectedPods`.
+    /// The number of pods that the budget selects (`expectedPods`).
     pub expected: usize,
-    /// `currentHealthy`.
+    /// The number of healthy pods (`currentHealthy`).
     pub healthy: usize,
-    /// `desiredHealthy`.
+    /// The minimum number of healthy pods (`desiredHealthy`).
     pub needed: usize,
-    /// `disruptionsAllowed`.
+    /// The number of evictions that are allowed now (`disruptionsAllowed`).
     pub allowed: usize,
     /// Whether the `unhealthyPodEvictionPolicy` is `AlwaysAllow`.
     pub always_evicts_unhealthy: bool,
@@ -55,7 +55,7 @@ pub enum PodHealth {
 /// Why the API server refuses an eviction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EvictionRefusal {
-    /// The budget requires all its pods.
+    /// The budget requires all its pods to be healthy, so it never allows an eviction.
     Never,
     /// Too few of the budget's pods are healthy now.
     Unhealthy,
@@ -87,9 +87,9 @@ pub fn eviction_refusal(pod: PodHealth, budgets: &[BudgetStatus]) -> Option<Evic
 pub struct DesignBudget {
     /// The budget.
     pub budget: WorkloadBudget,
-    /// The indexes of its workloads.
+    /// The indexes of the selected workloads in the manifest.
     pub workloads: Vec<usize>,
-    /// The sum of their replicas.
+    /// The total number of replicas of those workloads.
     pub expected: usize,
 }
 

@@ -1,7 +1,7 @@
 //! Kubernetes' own rules for lost nodes, evictions, drains and admission webhooks, as plain functions.
 //!
 //! Validation, the failure analysis, the simulated world and the adapter for real clusters all use
-//! them. Must not know how objects are read, or where pods are.
+//! them. This crate does not depend on how objects are read, or on where pods are scheduled.
 
 mod budgets;
 mod drain;

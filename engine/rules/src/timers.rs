@@ -14,11 +14,11 @@ const MIN_PERIOD: Span = Span::from_ms(100);
 /// Timers and thresholds of the controller manager and the API server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timers {
-    /// `--node-monitor-period`.
+    /// How often the node controller checks the nodes (`--node-monitor-period`).
     pub monitor: Span,
-    /// `--node-monitor-grace-period`.
+    /// How long a node may be unresponsive before it is not ready (`--node-monitor-grace-period`).
     pub grace: Span,
-    /// `--default-unreachable-toleration-seconds`.
+    /// How long pods stay on an unreachable node by default (`--default-unreachable-toleration-seconds`).
     pub toleration: Span,
     /// The time between two NoExecute taints in a zone: the inverse of `--node-eviction-rate`.
     pub eviction: Span,
@@ -34,9 +34,9 @@ pub struct Timers {
     pub pod_gc: Span,
     /// How long pod garbage collection waits before it deletes the pods of a missing Node.
     pub pod_gc_quarantine: Span,
-    /// `--large-cluster-size-threshold`.
+    /// A zone with more nodes than this counts as large (`--large-cluster-size-threshold`).
     pub large_zone: usize,
-    /// `--unhealthy-zone-threshold`, in percent.
+    /// The percentage of nodes that are not ready at which a zone is partly disrupted (`--unhealthy-zone-threshold`).
     pub unhealthy_percent: usize,
 }
 
@@ -90,7 +90,7 @@ impl Timers {
         let mut timers = Self::default();
         for (flag, value) in kubernetes.controller_manager.extra_args.pairs() {
             if !flag.starts_with("leader-elect") {
-                // A component does not start with an invalid value, and so keeps its old settings.
+                // Invalid values are ignored: a component does not start with one, and so keeps its old settings.
                 let _ = timers.set(flag, value);
             }
         }

@@ -28,20 +28,21 @@ impl WebhookRule {
     /// Whether the rule matches an operation on `pods`, `nodes`, or a subresource such as `pods/binding`.
     #[must_use]
     pub fn matches(&self, operation: &str, resource: &str) -> bool {
-        let fits = |pattern: &str, value: &str| pattern == "*" || pattern == value;
-        let has = |list: &[String], value| list.iter().any(|pattern| fits(pattern, value));
+        let matches_pattern = |pattern: &str, value: &str| pattern == "*" || pattern == value;
+        let list_matches =
+            |list: &[String], value| list.iter().any(|pattern| matches_pattern(pattern, value));
         let (main, sub) = resource.split_once('/').unwrap_or((resource, ""));
         let has_resource = self.resources.iter().any(|pattern| {
             let pattern = pattern.split_once('/').unwrap_or((pattern, ""));
-            fits(pattern.0, main) && fits(pattern.1, sub)
+            matches_pattern(pattern.0, main) && matches_pattern(pattern.1, sub)
         });
         let other_scope = match main {
             "nodes" => "Namespaced",
             _ => "Cluster",
         };
-        has(&self.api_groups, "")
-            && (self.api_versions.is_empty() || has(&self.api_versions, "v1"))
-            && has(&self.operations, operation)
+        list_matches(&self.api_groups, "")
+            && (self.api_versions.is_empty() || list_matches(&self.api_versions, "v1"))
+            && list_matches(&self.operations, operation)
             && has_resource
             && self.scope != other_scope
     }
@@ -85,17 +86,19 @@ impl WebhookScope {
         selects_namespace: impl FnOnce(&LabelSelector) -> Option<bool>,
     ) -> Option<bool> {
         self.unless_exempt(
-            self.admits_pods && self.guards(labels) && selects_namespace(&self.namespace_selector)?,
+            self.admits_pods
+                && self.rejects_while_down(labels)
+                && selects_namespace(&self.namespace_selector)?,
         )
     }
 
     /// Whether a node cannot be tainted while the webhook is down, or `None` if that is unknown.
     #[must_use]
     pub fn blocks_node(&self, labels: &Labels) -> Option<bool> {
-        self.unless_exempt(self.admits_nodes && self.guards(labels))
+        self.unless_exempt(self.admits_nodes && self.rejects_while_down(labels))
     }
 
-    fn guards(&self, labels: &Labels) -> bool {
+    fn rejects_while_down(&self, labels: &Labels) -> bool {
         self.fails_closed && self.object_selector.matches(labels)
     }
 

@@ -21,7 +21,7 @@ pub struct ZoneHealth {
 pub enum ZoneDisruption {
     /// Enough nodes are ready.
     Normal,
-    /// At least three nodes and, by default, 55% are not ready, but not all.
+    /// At least three nodes, and by default at least 55% of the nodes, are not ready. Some nodes are still ready.
     Partial,
     /// No node is ready.
     Full,
