@@ -86,6 +86,7 @@ pub fn check(
     check.problems
 }
 
+/// The indices of the steps for each resource.
 type StepIndex<'a> = BTreeMap<&'a ResourceId, Vec<usize>>;
 
 fn index_steps(plan: &Plan) -> StepIndex<'_> {
@@ -107,8 +108,9 @@ struct PlanCheck<'a> {
     plan: &'a Plan,
     observed: &'a Observation,
     by_resource: StepIndex<'a>,
-    /// Resources that any provider lists.
+    /// The resources that any provider lists.
     listed: BTreeSet<&'a ResourceId>,
+    /// The resources whose changes the plan blocks.
     blocked: BTreeSet<&'a ResourceId>,
     ready_nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
     problems: Vec<Problem>,
@@ -124,12 +126,12 @@ impl PlanCheck<'_> {
 
     /// A step may depend only on earlier steps.
     fn order(&mut self, at: usize, step: &Step) {
-        let late = step
+        let later_dependency = step
             .after
             .iter()
             .chain(&step.settled)
             .find(|dep| **dep as usize >= at);
-        if let Some(dep) = late {
+        if let Some(dep) = later_dependency {
             self.report(at, format!("waits for step {}, which comes later", dep + 1));
         }
     }
@@ -263,6 +265,7 @@ impl PlanCheck<'_> {
         }
     }
 
+    /// Reports a problem unless the step at `at` depends on a step with this verb for the resource `id`.
     fn must_follow(&mut self, at: usize, verb: Verb, id: &ResourceId) {
         let steps = self.by_resource.get(id).cloned().unwrap_or_default();
         // A drain with a spec is partial: it does not evict the pods that tolerate the spec's taints.
@@ -290,9 +293,9 @@ impl PlanCheck<'_> {
             );
         }
         let machine = step.resource.machine();
-        let changes = step.adapter == AdapterId::Machines
+        let changes_machine = step.adapter == AdapterId::Machines
             && !matches!(step.kind, Kind::Links | Kind::ApiProxy);
-        if changes && self.blocked.contains(&machine) {
+        if changes_machine && self.blocked.contains(&machine) {
             self.report(
                 at,
                 format!("{} changes {machine}, which is blocked", step.title()),

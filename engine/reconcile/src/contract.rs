@@ -1,7 +1,8 @@
 //! The contract of [`crate::seam`] as assertions. Every driver puts a [`Contract`] between itself and the engine, so
 //! that simulated and real runs follow the same rules.
 //!
-//! The contract sees only events and effects, and knows neither the engine's state nor how a driver executes effects.
+//! The contract sees only events and effects, and depends neither on the engine's state nor on how a driver executes
+//! effects.
 
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event, Notice};
@@ -39,8 +40,9 @@ pub struct Contract {
     pending_calls: BTreeSet<CallId>,
     /// For each resource, the call that its latest journal entry announces, or `None` if that call has finished.
     announced: BTreeMap<ResourceId, Option<(Verb, IdempotencyKey)>>,
+    /// The maximum number of events between two renewals.
     budget: u64,
-    /// Events since the budget was renewed.
+    /// The number of events since the budget was renewed.
     events: u64,
     renewed_at: Time,
 }

@@ -1,8 +1,8 @@
 //! The data guard: decides whether a machine may be drained, rebooted or destroyed now.
 //!
-//! It is one pure rule, [`DataGuard::allow`]. The planner and the check apply it to each intermediate state of a plan,
-//! and the executor applies it to a new observation before each such step. It knows neither Longhorn nor Ceph, only
-//! volumes with replicas ([`DataView`]), and does not know why a step exists.
+//! The guard is one pure function, [`DataGuard::allow`]. The planner and the check apply it to each intermediate state
+//! of a plan, and the executor applies it to a new observation before each such step. The guard sees storage systems
+//! only as volumes with replicas ([`DataView`]), and does not depend on why a step exists.
 
 pub(crate) mod databases;
 mod refusal;
@@ -41,7 +41,7 @@ pub enum Disruption {
     Retire,
 }
 
-/// The availability of the replicas on a machine.
+/// Whether the volume replicas on a machine can serve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Availability {
     /// The machine is running.
@@ -165,18 +165,18 @@ impl<'a> DataGuard<'a> {
             (Disruption::Evacuate, _) => {
                 let movable = self.indexed_volumes_on(machine);
                 let movable = movable.filter(|(_, volume)| volume.system != VolumeSystem::Local);
-                let rebuilt: Vec<_> = movable
+                let rebuilt_replicas: Vec<_> = movable
                     .map(|(index, volume)| {
-                        let good =
+                        let healthy_count =
                             self.count_replicas(index, Some(machine), VolumeReplicaState::Good);
                         let has_source = self.has_source(index, machine);
                         (
                             index,
-                            volume.desired.saturating_sub(good) * u32::from(has_source),
+                            volume.desired.saturating_sub(healthy_count) * u32::from(has_source),
                         )
                     })
                     .collect();
-                for (index, replicas) in rebuilt {
+                for (index, replicas) in rebuilt_replicas {
                     self.new_replicas[index] += replicas;
                 }
                 return;
@@ -206,7 +206,8 @@ impl<'a> DataGuard<'a> {
             .unwrap_or(Availability::Up)
     }
 
-    /// Whether the storage could not be read, and so may have any replica on this machine.
+    /// Whether this machine belongs to a replicated storage that could not be read, so that it may have a replica of
+    /// any volume.
     fn may_hide_replicas(&self, machine: &ResourceId) -> bool {
         self.data.unread.is_some() && self.data.node(machine).is_some()
     }
@@ -278,7 +279,7 @@ impl<'a> DataGuard<'a> {
             };
             works && replica.state == state && Some(&replica.machine) != except
         });
-        let moved = self.new_replicas[index] * u32::from(state == VolumeReplicaState::Good);
-        counted.count() as u32 + moved
+        let new_count = self.new_replicas[index] * u32::from(state == VolumeReplicaState::Good);
+        counted.count() as u32 + new_count
     }
 }

@@ -1,7 +1,8 @@
-//! The engine as a value: it observes, plans, checks the plan, executes it, and observes again.
+//! The engine, a state machine without I/O: it observes, plans, checks the plan, executes it, and observes again.
 //!
 //! Its interface is `handle(now, event) -> effects`, under the contract of [`crate::seam`]. The same code runs in
-//! simulations and against real machines. A crash loses only this value, and a new engine continues from the journal.
+//! simulations and against real machines. A crash loses only the engine's memory, and a new engine continues from the
+//! journal.
 //!
 //! Reading order: `task` (the engine's job), this file (the loop), `observe` (from responses to an observation),
 //! `decide` (from an observation to a plan), `rounds` (what follows a plan), `journal_updates` (journal entries derived
@@ -94,6 +95,7 @@ pub struct Engine {
     failed_rounds: u32,
     /// The work that the last round left undone, with the errors.
     undone: Vec<(String, ApiError)>,
+    /// Whether [`Event::Cancel`] was received.
     cancelled: bool,
     /// Resources that should exist at providers, as last resolved.
     expected: BTreeSet<ResourceId>,
@@ -116,6 +118,7 @@ pub struct Engine {
     surge_counts: BTreeMap<String, u32>,
 }
 
+/// The engine's position in its loop. It is `Resting` between two rounds, and `Changing` while it executes a plan.
 #[derive(Debug, Clone)]
 enum EnginePhase {
     New,
@@ -218,7 +221,7 @@ impl Engine {
                 self.record(JournalEntry::Initialised { uid: self.task.uid }, out);
             }
         }
-        // A resource created just before a crash may not be listed yet.
+        // A resource that was created just before a crash may not be in its provider's list yet, so wait first.
         let was_creating = self
             .journal
             .in_flight

@@ -1,8 +1,8 @@
-//! The executor runs one plan. It is a value with the interface `handle(now, input) -> effects`.
+//! The executor runs one plan. It is a state machine with the interface `handle(now, input) -> effects`.
 //!
 //! It starts each step as soon as its dependencies allow, keeps every adapter within its limits, retries by error
 //! class, consults the guards before each membership change and before it takes a machine down, and records each change
-//! before it makes the call. It does not decide what should be done, and knows no provider.
+//! before it makes the call. It does not decide what should be done, and does not depend on any specific provider.
 //!
 //! Reading order: `stage` (the stages of a step), `schedule` (when a step starts), `launch` (from the queue to a call),
 //! `response` (from a response to the next stage) with `retry`, `confirm` and `data`, and `finish` (how steps and the
@@ -105,10 +105,13 @@ pub struct Executor {
     adapters: Vec<AdapterQueue>,
     /// Index of the adapter through which the guards read the cluster.
     cluster_adapter: u32,
+    /// The step of each call that awaits its response.
     in_flight: BTreeMap<CallId, u32>,
+    /// The pending timers, each with its due time and its step.
     timers: BTreeSet<(Time, u32, StepTimer)>,
     /// The step that holds the membership slot: the lock that lets one step at a time change etcd's membership.
     slot_holder: Option<u32>,
+    /// The steps that wait for the membership slot.
     slot_queue: BTreeSet<QueuePosition>,
     disrupted: DisruptedMachines,
     /// Whether a wait for data ends early while a machine is broken, so that the next plan can repair the machine.
@@ -117,12 +120,13 @@ pub struct Executor {
     optional_machines: BTreeSet<ResourceId>,
     /// Steps that fail without a call, because a policy has recently denied that call.
     denied: BTreeMap<u32, ApiError>,
-    /// When a cluster step first timed out. The plan is stale from then on.
+    /// When a step of the cluster adapter first timed out. Later steps of that adapter then give up sooner.
     stale_since: Option<Time>,
     /// The next wake-up that was requested.
     next_wake: Option<Time>,
     /// The number of steps that have not finished.
     unfinished: u32,
+    /// The replies to read-only steps, by step index.
     replies: BTreeMap<u32, Reply>,
     summary: PlanSummary,
     is_finished: bool,
@@ -171,7 +175,7 @@ impl Executor {
             steps.push(StepState::new(dep_count, adapter));
             link_dependencies(&mut steps, index, step);
         }
-        measure_remaining(&mut steps, &setup.plan);
+        compute_remaining_times(&mut steps, &setup.plan);
         let indices = 0..steps.len() as u32;
         let is_link_step = |step: &u32| setup.plan.steps[*step as usize].kind == Kind::Links;
         Self {
@@ -298,7 +302,7 @@ fn link_dependencies(steps: &mut [StepState], index: usize, step: &Step) {
 }
 
 /// Computes for each step the longest expected time from its start to the end of the plan.
-fn measure_remaining(steps: &mut [StepState], plan: &Plan) {
+fn compute_remaining_times(steps: &mut [StepState], plan: &Plan) {
     for (index, step) in plan.steps.iter().enumerate().rev() {
         let state = &steps[index];
         let next = state.dependants.iter().chain(&state.followers);

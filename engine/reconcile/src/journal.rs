@@ -1,8 +1,8 @@
 //! The journal: the only data that must survive a crash.
 //!
 //! A change is written here before it is made. [`JournalState`] is the result of applying all entries: a running engine
-//! updates it entry by entry, and a restarted engine replays the whole journal. This module knows neither how entries
-//! are stored nor what a run is for.
+//! updates it entry by entry, and a restarted engine replays the whole journal. This module depends neither on how
+//! entries are stored nor on what a plan does.
 
 mod protection;
 mod state;
@@ -35,7 +35,7 @@ pub enum JournalEntry {
         run: u32,
         /// The fingerprint of the plan.
         plan: u64,
-        /// The number of its steps.
+        /// The number of steps in the plan.
         steps: u32,
     },
     /// A machine got its mesh address, which it keeps forever.

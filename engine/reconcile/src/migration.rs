@@ -1,7 +1,8 @@
 //! The procedure that moves data and traffic between an existing cluster and this one.
 //!
-//! Its whole state is the journal and the traffic share, and all its actions go through a [`MigrationWorld`]. So real
-//! migrations and simulated rehearsals run the same code. It knows neither databases nor HAProxy.
+//! The procedure's whole state is its journal and the traffic share (the percentage of new connections that go to the
+//! new cluster), and all its actions go through a [`MigrationWorld`]. So real migrations and simulated rehearsals run
+//! the same code. The procedure depends neither on a specific database nor on HAProxy.
 //!
 //! Reading order: `world`, `record` (the phases), `switchover` (their transitions), `data_set`, `shift`.
 
@@ -41,7 +42,7 @@ pub fn migrate(
         MigrationGoal::Share(0) => shift::roll_back(world, settings),
         MigrationGoal::Share(percent) => {
             let started = world.now();
-            // Writes may be paused, so this does not wait for the load balancers.
+            // An unfinished switchover may have paused writes, so it is resumed before any load balancer is called.
             switchover::resume(world, settings, ClusterSide::New, accept_changes)?;
             shift::shift(world, settings, percent, started)
         }

@@ -1,8 +1,8 @@
 //! The quorum guard: decides whether a change of etcd's membership may be made now.
 //!
 //! [`allow_change`] applies etcd's own rules first, then Quorate's stricter policy. The plan check and the executor
-//! call it; the simulated etcd uses only [`etcd_rules_allow`]. The guard knows neither how the membership was read nor
-//! how the caller handles a refusal.
+//! call it; the simulated etcd uses only [`etcd_rules_allow`]. The guard depends neither on how the membership was read
+//! nor on how the caller handles a refusal.
 
 mod change;
 mod refusal;

@@ -1,4 +1,4 @@
-//! The seam between the engine and a world, simulated or real: plain data, no trait.
+//! The interface between the engine and a world, simulated or real. It consists of plain data types, and has no trait.
 //!
 //! # The contract
 //!
@@ -75,17 +75,17 @@ pub enum Notice {
     },
     /// A step has started.
     Started {
-        /// Its title, such as `create shop/htz-cp/1`.
+        /// The step's title, such as `create shop/htz-cp/1`.
         step: String,
-        /// Its index in the plan, because titles can repeat. Not stored in traces.
+        /// The step's index in the plan, because titles can repeat. Not stored in traces.
         #[serde(skip)]
         index: u32,
     },
     /// A step has succeeded.
     Finished {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// Its index in the plan.
+        /// The step's index in the plan.
         #[serde(skip)]
         index: u32,
         /// The time since the step started.
@@ -93,9 +93,9 @@ pub enum Notice {
     },
     /// A step will be retried.
     Retrying {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// Its index in the plan.
+        /// The step's index in the plan.
         #[serde(skip)]
         index: u32,
         /// The cause.
@@ -106,20 +106,20 @@ pub enum Notice {
     },
     /// A step is waiting for volume replicas to move or be rebuilt, or for the storage system to become usable.
     Waiting {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// Its index in the plan.
+        /// The step's index in the plan.
         #[serde(skip)]
         index: u32,
-        /// What it waits for, and how much is left.
+        /// What the step waits for, and how much is left.
         reason: String,
     },
     /// A step is left to the next plan, which continues from a new observation. This is not a failure: the step timed
     /// out while data was moving, a machine is broken, an etcd member has returned, or an add-on is not ready yet.
     Postponed {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// Its index in the plan.
+        /// The step's index in the plan.
         #[serde(skip)]
         index: u32,
     },
@@ -132,9 +132,9 @@ pub enum Notice {
     },
     /// A step has failed permanently.
     Failed {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// Its index in the plan.
+        /// The step's index in the plan.
         #[serde(skip)]
         index: u32,
         /// The cause.
@@ -145,7 +145,7 @@ pub enum Notice {
     Converged,
     /// An autoscaled pool is resized.
     Scaled {
-        /// Its name.
+        /// The pool's name.
         pool: String,
         /// The new number of nodes.
         size: u32,

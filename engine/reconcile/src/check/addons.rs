@@ -9,9 +9,9 @@ impl PlanCheck<'_> {
     pub(super) fn addons(&mut self, at: usize, step: &Step) {
         let plan = self.plan;
         if step.kind != Kind::Addon {
-            let awaited = step.after.iter().chain(&step.settled);
-            let mut awaited = awaited.filter_map(|it| plan.steps.get(*it as usize));
-            if awaited.any(|it| it.kind == Kind::Addon) {
+            let dependencies = step.after.iter().chain(&step.settled);
+            let mut dependencies = dependencies.filter_map(|it| plan.steps.get(*it as usize));
+            if dependencies.any(|it| it.kind == Kind::Addon) {
                 self.report(at, format!("{} waits for an add-on", step.title()));
             }
             return;

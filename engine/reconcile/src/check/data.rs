@@ -12,11 +12,11 @@ impl PlanCheck<'_> {
     /// Replays the plan against the data guard. Steps on machines with volume replicas must depend on each other, so
     /// the order in the plan is the only order in which they can run.
     pub(super) fn data_safety(&mut self) {
-        let Some(initial) = DataGuard::observed(self.observed) else {
+        let Some(initial_guard) = DataGuard::observed(self.observed) else {
             return self.unobserved_replicas();
         };
         self.volume_moves();
-        let mut guard = initial.clone();
+        let mut guard = initial_guard.clone();
         let mut last_serialized: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
             if step.moves_volumes() {
@@ -27,15 +27,17 @@ impl PlanCheck<'_> {
             let disruption = least_disruption(step);
             if let Some(disruption) = disruption {
                 let is_node = self.ready_nodes.contains_key(&machine);
-                if is_node || initial.must_serialize(&machine, Disruption::Destroy) {
+                if is_node || initial_guard.must_serialize(&machine, Disruption::Destroy) {
                     self.consult_guard(at, disruption, &guard);
                 }
             }
-            self.database_replicas(at, &initial);
-            let awaited = step.until.and_then(WaitCondition::completed_disruption);
+            self.database_replicas(at, &initial_guard);
+            let awaited_disruption = step.until.and_then(WaitCondition::completed_disruption);
             let must_serialize = match disruption {
-                Some(disruption) => initial.must_serialize(&machine, disruption),
-                None if awaited.is_some() => initial.must_serialize(&machine, Disruption::Evacuate),
+                Some(disruption) => initial_guard.must_serialize(&machine, disruption),
+                None if awaited_disruption.is_some() => {
+                    initial_guard.must_serialize(&machine, Disruption::Evacuate)
+                }
                 None => {
                     step.ends_drain()
                         && last_serialized
@@ -51,11 +53,11 @@ impl PlanCheck<'_> {
                     format!("{title} affects volume replicas, but does not wait for {other}");
                 self.report(at, text);
             }
-            // Replicas count as moved only after a step has waited for the move.
-            let immediate =
+            // An evacuation or a retirement takes effect only at the step that waits for it to finish.
+            let immediate_disruption =
                 disruption.filter(|it| !matches!(it, Disruption::Evacuate | Disruption::Retire));
-            if let Some(immediate) = immediate.or(awaited) {
-                guard.disrupt(&machine, immediate);
+            if let Some(immediate_disruption) = immediate_disruption.or(awaited_disruption) {
+                guard.disrupt(&machine, immediate_disruption);
             }
             if step.ends_drain() {
                 guard.resume(&machine);
@@ -63,9 +65,9 @@ impl PlanCheck<'_> {
         }
     }
 
-    /// A switchover precedes the interruption or removal of a database's primary, and the wait for replacement replicas
-    /// follows the removal.
-    fn database_replicas(&mut self, at: usize, initial: &DataGuard<'_>) {
+    /// Checks that a database's primary is interrupted or removed only after a switchover, and that the wait for
+    /// replacement replicas depends on the removal of the old ones.
+    fn database_replicas(&mut self, at: usize, initial_guard: &DataGuard<'_>) {
         let step = &self.plan.steps[at];
         let machine = step.resource.machine();
         let replicas = machine.child("replicas");
@@ -74,7 +76,7 @@ impl PlanCheck<'_> {
         }
         let declared = step.data.as_ref().map(|data| data.disruption);
         let stops_replicas = matches!(declared, Some(Disruption::Interrupt | Disruption::Retire));
-        if stops_replicas && initial.needs_switchover(&machine, &self.plan.permissions) {
+        if stops_replicas && initial_guard.needs_switchover(&machine, &self.plan.permissions) {
             self.must_follow(at, Verb::SwitchOver, &replicas);
         }
     }
@@ -103,8 +105,9 @@ impl PlanCheck<'_> {
         }
     }
 
-    /// While the cluster is unreachable, any worker node may have the last replica of a volume. If the machine is
-    /// unreachable too, only the spec of its planned replacement shows that it is a worker node.
+    /// Reports the removal of worker nodes while the cluster is unreachable, because any of them may have the last
+    /// replica of a volume. If the machine is unreachable too, only the spec of its planned replacement shows that it
+    /// is a worker node.
     fn unobserved_replicas(&mut self) {
         let history = &self.observed.history;
         if !history.initialised {

@@ -6,7 +6,7 @@ use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, ResourceSpec};
 
 impl PlanCheck<'_> {
-    /// An update starts only after the previous one has succeeded.
+    /// Each update must depend on the success of the previous update.
     pub(super) fn rollouts(&mut self, at: usize, step: &Step) {
         if !self.reconfigures_peer(step) {
             return;
@@ -20,6 +20,7 @@ impl PlanCheck<'_> {
         }
     }
 
+    /// Whether a step updates agents, or changes the host settings of a machine that is already in the mesh.
     fn reconfigures_peer(&self, step: &Step) -> bool {
         if step.resource.is_agents() {
             return true;

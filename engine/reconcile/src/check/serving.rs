@@ -48,25 +48,29 @@ impl PlanCheck<'_> {
         (has_api && !machines.any(works)).then(|| "points to no working API server".to_owned())
     }
 
-    /// Once the last existing API server is removed, nodes rely on the proxy backends that this plan gives them.
+    /// Checks the removal of the last existing API server: a new API server must exist by then, and the API proxy of
+    /// every node must already point to it.
     fn last_api_server_impact(&self, at: usize, machine: &ResourceId) -> Option<String> {
         if !self.api_servers_at(at).eq([machine]) {
             return None;
         }
         let steps = || self.plan.steps.iter().enumerate();
-        let required = self.dependencies(at);
+        let dependencies_of_step = self.dependencies(at);
         let creates_server =
             |step: &Step| (step.verb, step.kind) == (Verb::Create, Kind::ControlPlane);
-        if !steps().any(|(other, step)| creates_server(step) && required.contains(&other)) {
+        if !steps()
+            .any(|(other, step)| creates_server(step) && dependencies_of_step.contains(&other))
+        {
             return Some("takes the last API server away".to_owned());
         }
         let updates_proxy = |step: &Step| (step.verb, step.kind) == (Verb::Update, Kind::ApiProxy);
-        let late = steps().find(|(other, step)| updates_proxy(step) && !required.contains(other));
-        let late = late.map(|(_, step)| step.resource.machine());
+        let late_proxy = steps()
+            .find(|(other, step)| updates_proxy(step) && !dependencies_of_step.contains(other));
+        let late_proxy = late_proxy.map(|(_, step)| step.resource.machine());
         let mut nodes = self.ready_nodes.values().filter(|node| !node.control_plane);
         let unreachable =
             nodes.find(|node| self.is_running(node) && !self.observed.responds(&node.machine));
-        let node = late.or_else(|| Some(unreachable?.machine.clone()))?;
+        let node = late_proxy.or_else(|| Some(unreachable?.machine.clone()))?;
         Some(format!(
             "may leave the proxy of {node} without an API server"
         ))
@@ -112,7 +116,8 @@ impl PlanCheck<'_> {
         is_broken.then(|| "may leave the DNS record without a load balancer that works".to_owned())
     }
 
-    /// While no machine at a provider responds, any open firewall port may be the only one on which SSH reaches them.
+    /// Checks that a firewall closes no port while no machine at its provider responds. That port may be the only one
+    /// on which the machines accept SSH.
     fn login_impact(&self, step: &Step, spec: &ResourceSpec) -> Option<String> {
         let mut listed = self.observed.listed();
         let (provider, firewall) = listed.find(|(_, it)| it.id == step.resource)?;
@@ -124,6 +129,8 @@ impl PlanCheck<'_> {
             .then_some(impact)
     }
 
+    /// Checks that the pods of a drained node have another worker node: one that stays in service, or one that an
+    /// earlier step joins or uncordons.
     fn drain_impact(&self, at: usize, step: &Step) -> Option<String> {
         let machine = step.resource.machine();
         self.ready_nodes
@@ -153,13 +160,14 @@ impl PlanCheck<'_> {
             |(_, step): &(usize, &Step)| (step.verb, step.kind) == (Verb::Create, Kind::Worker);
         let joins = self.plan.steps.iter().enumerate().filter(is_join);
         let capacity_steps: Vec<_> = joins.map(|(join, _)| join).chain(uncordons).collect();
-        // A permanent removal waits for the other workers' updates anyway, and is not blocked if those updates fail.
+        // The drain for a permanent removal only waits until the other workers' updates have finished, and need not
+        // depend on their success.
         let is_upgrade = self.by_resource[&step.resource]
             .iter()
             .any(|it| self.plan.steps[*it].verb == Verb::Update);
-        let required = self.dependencies(at);
+        let dependencies_of_step = self.dependencies(at);
         let has_capacity = capacity_steps.iter().any(|index| {
-            required.contains(index)
+            dependencies_of_step.contains(index)
                 || (!is_upgrade && self.plan.steps[*index].verb == Verb::Update)
         });
         (!has_capacity && !capacity_steps.is_empty())

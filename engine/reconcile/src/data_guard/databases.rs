@@ -71,8 +71,9 @@ impl<'a> DataGuard<'a> {
         machines.filter(move |other| *other != machine && self.is_drained(other))
     }
 
-    /// Finds a drained machine that must finish before this one is drained: its replica may still be evicted, and
-    /// cannot return to a cordoned node. Of two drained machines, the one whose replica is unavailable goes first.
+    /// Finds a drained machine with a replica of the same database. That machine must be uncordoned or removed before
+    /// this one is drained, because its replica may still be evicted, and cannot return to a cordoned node. Of two
+    /// drained machines, the one whose replica is unavailable goes first.
     #[must_use]
     pub fn drained_earlier(&self, machine: &ResourceId) -> Option<&'a ResourceId> {
         if self.is_drained(machine) {
@@ -131,7 +132,8 @@ impl<'a> DataGuard<'a> {
         for database in self.databases_on(machine) {
             let may_interrupt = self.may_interrupt(database, machine, approval);
             if let Some(left) = self.too_few_left(database, machine, disruption) {
-                // With an invalid declaration, the database needs all its replicas, so the refusal names that cause.
+                // A database with an invalid declaration needs all its replicas. `unsettled` then has that cause, so
+                // the refusal includes it.
                 let label = match &database.unsettled {
                     Some(why) => format!("{} ({why})", database.name),
                     None => database.name.clone(),
@@ -168,16 +170,18 @@ impl<'a> DataGuard<'a> {
         disruption: Disruption,
     ) -> Result<(), DatabaseRefusal> {
         let works = &|it: &ResourceId| self.is_available(it);
-        let local = || database.replicas.iter().filter(|it| it.machine == *machine);
+        let local_replicas = || database.replicas.iter().filter(|it| it.machine == *machine);
         match disruption {
             Disruption::Forget => Ok(()),
-            Disruption::Retire if !works(machine) && local().any(|it| !self.is_retired(it)) => {
+            Disruption::Retire
+                if !works(machine) && local_replicas().any(|it| !self.is_retired(it)) =>
+            {
                 Err(DatabaseRefusal::Down(machine.clone()))
             }
             Disruption::Retire => database.allow_retirement(machine, works),
             Disruption::Evacuate | Disruption::Destroy => {
                 // A retired replica may still be needed until its replacement has all the data.
-                if local().any(|it| it.state == ReplicaState::Retired) {
+                if local_replicas().any(|it| it.state == ReplicaState::Retired) {
                     database.require_current(0, |_| true, works)
                 } else {
                     Ok(())
@@ -192,13 +196,13 @@ impl<'a> DataGuard<'a> {
                     }
                     _ => {}
                 }
-                let active = local().filter(|it| it.state != ReplicaState::Retired);
+                let active = local_replicas().filter(|it| it.state != ReplicaState::Retired);
                 database.require_current(
                     active.count() as u32,
                     |it| it.machine != *machine,
                     works,
                 )?;
-                let has_primary = local().any(|it| it.state == ReplicaState::Primary);
+                let has_primary = local_replicas().any(|it| it.state == ReplicaState::Primary);
                 if has_primary && disruption == Disruption::Interrupt {
                     Err(DatabaseRefusal::Primary)
                 } else {
@@ -216,21 +220,21 @@ impl<'a> DataGuard<'a> {
         disruption: Disruption,
     ) -> Option<u32> {
         let serving = self.serving_count(database, machine);
-        let stopped = match disruption {
+        let stopped_count = match disruption {
             Disruption::Interrupt => serving,
             Disruption::Retire => serving.min(1),
             _ => 0,
         };
-        let left = database.desired.saturating_sub(stopped);
-        (stopped > 0 && left < database.needed).then_some(left)
+        let left = database.desired.saturating_sub(stopped_count);
+        (stopped_count > 0 && left < database.needed).then_some(left)
     }
 
     /// The number of replicas on a machine that are serving their database now, or may be.
     fn serving_count(&self, database: &DatabaseView, machine: &ResourceId) -> u32 {
-        let local = database
+        let local_replicas = database
             .remaining_replicas()
             .filter(|it| it.machine == *machine);
-        let serving = local.filter(|replica| match self.availability(machine) {
+        let serving = local_replicas.filter(|replica| match self.availability(machine) {
             _ if self.is_retired(replica) || replica.state == ReplicaState::Retiring => false,
             Availability::Up => true,
             Availability::Drained => replica.state.is_current(),
@@ -239,7 +243,8 @@ impl<'a> DataGuard<'a> {
         serving.count() as u32
     }
 
-    /// Whether a machine's replicas count. A replaced machine stands in for the new replicas, even after it is gone.
+    /// Whether a machine's database replicas count as available. If they were replaced, they represent their
+    /// replacements, and so count even after the machine is gone.
     fn is_available(&self, machine: &ResourceId) -> bool {
         matches!(
             self.availability(machine),

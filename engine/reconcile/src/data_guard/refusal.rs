@@ -13,7 +13,7 @@ pub enum DataRefusal {
     Unreadable(String),
     /// The machine has, or may have, the last replica of these volumes.
     LastReplica(BTreeSet<String>),
-    /// The machine has these local volumes, which cannot be copied now.
+    /// The machine has the only copy of these local volumes, and they cannot be moved now.
     OnlyReplica(BTreeSet<String>),
     /// The machine has these local volumes, whose move has not started or has not finished.
     AwaitsMove(BTreeSet<String>),

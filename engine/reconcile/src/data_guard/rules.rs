@@ -22,6 +22,7 @@ pub struct AcceptedImpact {
 /// The impact that a step would have on one volume, ordered from worst to mildest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Impact {
+    /// The step may destroy the volume's last healthy replica.
     LastReplica,
     /// Like `LastReplica`, but for a local volume that is not known to belong to a database replica.
     OnlyReplica,
@@ -29,10 +30,9 @@ enum Impact {
     DatabaseReplica,
     /// The volume is local and movable, but its move has not finished.
     AwaitsMove,
-    Unwritable {
-        left: u32,
-        needed: u32,
-    },
+    /// The volume would have `left` healthy replicas, but needs `needed` to accept writes.
+    Unwritable { left: u32, needed: u32 },
+    /// Another replica of the volume is being rebuilt.
     Rebuilding,
 }
 
@@ -96,22 +96,22 @@ impl DataGuard<'_> {
             let Some(impact) = self.impact(index, machine, disruption) else {
                 continue;
             };
-            let loss_ok = may_lose || names_volume(&approval.may_lose, volume);
-            let outage_ok =
-                loss_ok || may_interrupt || names_volume(&approval.may_interrupt, volume);
+            let allows_loss = may_lose || names_volume(&approval.may_lose, volume);
+            let allows_outage =
+                allows_loss || may_interrupt || names_volume(&approval.may_interrupt, volume);
             match impact {
                 Impact::LastReplica
                 | Impact::OnlyReplica
                 | Impact::DatabaseReplica
                 | Impact::AwaitsMove
-                    if loss_ok =>
+                    if allows_loss =>
                 {
                     accepted.lost.extend(describe_volume(volume));
                 }
-                Impact::Unwritable { .. } if outage_ok => {
+                Impact::Unwritable { .. } if allows_outage => {
                     accepted.interrupted.extend(describe_volume(volume));
                 }
-                Impact::Rebuilding if loss_ok => {}
+                Impact::Rebuilding if allows_loss => {}
                 _ => refused.push((impact, volume)),
             }
         }
@@ -147,8 +147,8 @@ impl DataGuard<'_> {
             (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
                 return (!self.has_source(index, machine)).then_some(Impact::LastReplica);
             }
-            // A provider can wrongly report a machine as gone, and a replica that the storage forgets is lost. If a
-            // volume has no known use, this risk does not justify leaving the cluster a machine short.
+            // A provider can wrongly report a machine as gone, and a replica that the storage forgets is lost. So the
+            // last replica is not forgotten, unless its volume is unused and not worth blocking the machine's repair.
             (Disruption::Forget, _) => {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
                 return (is_last && !volume.unused).then_some(Impact::LastReplica);

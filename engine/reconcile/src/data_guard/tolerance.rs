@@ -73,10 +73,10 @@ impl DataGuard<'_> {
             )
         };
         let (writable, good, weakest) = *margins.iter().min_by_key(rank)?;
-        let fewest = margins.iter().map(|(_, good, _)| *good).min()?;
+        let fewest_replicas = margins.iter().map(|(_, good, _)| *good).min()?;
         self.data.unread.is_none().then(|| DataTolerance {
             writable,
-            durable: fewest as i32 - 1,
+            durable: fewest_replicas as i32 - 1,
             weakest: describe_volume(weakest).swap_remove(0),
             good,
             desired: weakest.desired,

@@ -1,4 +1,5 @@
-//! Finds the last run whose manifest was accepted, that is, whose plan was allowed to start. Standbys use it.
+//! Finds the last run whose manifest was accepted, that is, whose plan was allowed to start. A standby that takes over
+//! uses that run's manifest.
 //!
 //! A one-off command records its run only after a user has approved the plan. The service (`quorate run`) records its
 //! run first, and none of its plans may ever be approved. So the service's manifest is accepted only after a plan has

@@ -2,7 +2,8 @@
 //!
 //! A running cluster's journal needs more than its identity: the mesh addresses, because etcd members and certificates
 //! are bound to them; what was created and prepared; which machines are control plane nodes; and that etcd was
-//! initialised. How often a resource was created cannot be observed, so a salt keeps idempotency keys from repeating.
+//! initialised. Idempotency keys depend on how often a resource was changed, which cannot be observed. So a random salt
+//! keeps the new keys from repeating those of the lost journal.
 
 use super::Engine;
 use crate::journal::{JournalEntry, JournalState};
@@ -33,12 +34,12 @@ impl Engine {
             .expect("an engine that has observed has an identity");
         let mut journal = vec![JournalEntry::Initialised { uid }];
         journal.extend(observed_entries(observed, key_salt));
-        let mut successor = self.clone();
-        successor.journal = JournalState::replay(&journal);
+        let mut adopting_engine = self.clone();
+        adopting_engine.journal = JournalState::replay(&journal);
         let mut out = Vec::new();
         // If the mesh has no address left, the next plan reports it.
-        if let Ok(desired) = successor.desired(observed, &mut out) {
-            successor.update_peers(&desired, observed, true, &mut out);
+        if let Ok(desired) = adopting_engine.desired(observed, &mut out) {
+            adopting_engine.update_peers(&desired, observed, true, &mut out);
             let surplus = surplus_peers(&desired, observed);
             out.extend(surplus.map(|peer| Effect::Record(JournalEntry::PeerUpdated { peer })));
         }
@@ -57,7 +58,7 @@ fn surplus_peers<'a>(
     observed: &'a Observation,
 ) -> impl Iterator<Item = MeshPeer> + 'a {
     let spec = &desired.topology.manifest.spec;
-    let bridge = spec
+    let bridge_cni = spec
         .kubernetes
         .as_ref()
         .filter(|it| it.cni.name == CniName::Bridge);
@@ -69,7 +70,7 @@ fn surplus_peers<'a>(
         let (address, region) = (report.mesh_address?, machine.fields.get("region"));
         let mut kinds = report.installed.iter();
         let is_node = kinds.any(|(kind, _)| matches!(kind, Kind::ControlPlane | Kind::Worker));
-        let node_bridge = bridge.filter(|_| is_node);
+        let node_bridge = bridge_cni.filter(|_| is_node);
         Some(MeshPeer {
             machine: machine.id.clone(),
             key: report.mesh_key?,

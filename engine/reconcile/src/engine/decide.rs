@@ -1,7 +1,7 @@
 //! Turns an observation into a plan, and starts its execution.
 //!
-//! This module makes the plan, asks `safeguards` whether it may start, and runs the plan check. It knows neither how
-//! the observation was made nor how steps are executed.
+//! This module makes the plan, asks `safeguards` whether it may start, and runs the plan check. It depends neither on
+//! how the observation was made nor on how steps are executed.
 
 use super::candidate::PlanCandidate;
 use super::unreachable_providers::block_unreachable_providers;
@@ -52,7 +52,9 @@ impl Engine {
         }
         let candidate = match self.make_plan(now, &mut observed, out) {
             Ok(candidate) => candidate,
-            Err(full) => return self.fail_round("resolve the mesh", &full.to_string(), now, out),
+            Err(mesh_full) => {
+                return self.fail_round("resolve the mesh", &mesh_full.to_string(), now, out);
+            }
         };
         let plan = &candidate.plan;
         let blocked = plan
@@ -156,19 +158,21 @@ impl Engine {
         observed: &Observation,
         out: &mut Vec<Effect>,
     ) -> Result<Desired, MeshFull> {
-        let given_up = self.scaling.observe(now, observed, &self.task.manifest);
-        out.extend(given_up.into_iter().map(Effect::Notify));
+        let cancellations = self.scaling.observe(now, observed, &self.task.manifest);
+        out.extend(cancellations.into_iter().map(Effect::Notify));
         let desired = self.desired(observed, out)?;
         let notices = self.scaling.adjust(now, observed, &desired);
         if notices.is_empty() {
             return Ok(desired);
         }
         out.extend(notices.into_iter().map(Effect::Notify));
-        self.desired(observed, out).or_else(|full| {
+        self.desired(observed, out).or_else(|mesh_full| {
             // The mesh is full. Cancel the new nodes, so that repairs can continue.
             for machine in self.scaling.ordered() {
                 if desired.topology.node(&machine).is_none() {
-                    let notice = self.scaling.cancel_order(now, machine, &full.to_string());
+                    let notice = self
+                        .scaling
+                        .cancel_order(now, machine, &mesh_full.to_string());
                     out.extend(notice.map(Effect::Notify));
                 }
             }
@@ -226,7 +230,7 @@ impl Engine {
         TopologyInputs {
             addresses: self.journal.addresses.clone(),
             sizes: self.scaling.sizes(),
-            // These three are filled in from the observation.
+            // `ResolvedCluster::desired` fills in the next three fields from the observation.
             gone: BTreeSet::new(),
             surge: BTreeMap::new(),
             networks: BTreeMap::new(),

@@ -19,6 +19,7 @@ type Request = (ResourceId, Verb, Option<u64>);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Denials {
+    /// The denied requests, each with the time and the error of the denial.
     requests: BTreeMap<Request, (Time, ApiError)>,
     /// The steps of the current plan, by index, that fail without a call because they match a denied request.
     predicted: BTreeMap<u32, ApiError>,
@@ -68,7 +69,7 @@ impl Denials {
         for (index, step) in (0_u32..).zip(&plan.steps) {
             if let Some(&error) = denied.get(&step.title())
                 && !self.predicted.contains_key(&index)
-                // The wait for a deleted machine has the same title as the wait for its replacement.
+                // Skip the wait for a deleted machine, which has the same title as the wait for its replacement.
                 && (step.verb.mutates() || step.desired.is_some())
             {
                 self.requests.insert(request(step), (now, error.clone()));
@@ -77,7 +78,8 @@ impl Denials {
     }
 }
 
-/// A provider can accept a machine and deny it while it starts. That counts as a denied creation.
+/// Returns the request that a step makes. The wait for a new machine counts as its creation, because a provider can
+/// accept the creation and then deny the machine while it starts.
 fn request(step: &Step) -> Request {
     let fingerprint = step.desired.as_ref().map(|it| it.spec.fingerprint());
     let verb = if step.verb == Verb::Await && fingerprint.is_some() {

@@ -16,10 +16,10 @@ impl Engine {
         if is_declared || !matches!(self.task.mode, Mode::Keep { .. }) {
             return BTreeSet::new();
         }
-        let open = observed.machines.iter().filter_map(|(machine, report)| {
+        let without_firewall = observed.machines.iter().filter_map(|(machine, report)| {
             let unfiltered = report.as_ref().ok()?.unfiltered;
             unfiltered.then(|| machine.clone())
         });
-        open.collect()
+        without_firewall.collect()
     }
 }

@@ -1,7 +1,7 @@
 //! Forgetting a machine that will never return, so that plans stop waiting for it.
 //!
-//! This module decides from the journal and the last observation whether a machine may be forgotten. It does not know
-//! what else is stored about the machine.
+//! This module decides from the journal and the last observation whether a machine may be forgotten. It does not depend
+//! on what else is stored about the machine.
 
 use crate::journal::{JournalEntry, JournalState};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -48,7 +48,7 @@ pub enum ForgetRefusal {
         machine: ResourceId,
         /// The provider.
         provider: String,
-        /// Its error.
+        /// The error that the provider returned.
         error: ApiError,
     },
 }

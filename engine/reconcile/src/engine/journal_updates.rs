@@ -93,8 +93,8 @@ impl Engine {
     }
 
     /// Records the mesh peers whose key or address has changed, and those that are gone. A peer whose settings differ
-    /// from its spec is recorded only after its update. With `is_adopting` it is recorded now, because without an entry
-    /// the other machines would drop it until the update.
+    /// from its spec is recorded only after its update. With `is_adopting`, such a peer is recorded at once, because
+    /// without an entry the other machines would drop it until the update.
     pub(super) fn update_peers(
         &mut self,
         desired: &Desired,
@@ -108,7 +108,7 @@ impl Engine {
             let Some(Ok(report)) = observed.machines.get(&node.id) else {
                 continue;
             };
-            // The journal knows the static host at this address under a different machine ID, which the host keeps.
+            // Skip a static host whose address the journal records under a different machine ID. It keeps that ID.
             let existing = node.existing.as_deref();
             if existing.is_some_and(|at| hosts.other_at(&node.id, at).is_some()) {
                 continue;
@@ -116,9 +116,11 @@ impl Engine {
             let peer = desired.with_fingerprint(&node.id.child("peer"));
             let (peer, fingerprint) = peer.expect("every node is a peer");
             let installed = observed.installed(&node.id, Kind::Peer);
-            let interim = || with_api_port(&desired.topology.manifest, &node.provider, &peer.spec);
+            let interim_spec =
+                || with_api_port(&desired.topology.manifest, &node.provider, &peer.spec);
             let is_current = is_adopting
-                || installed.is_some_and(|it| it == fingerprint || it == interim().fingerprint());
+                || installed
+                    .is_some_and(|it| it == fingerprint || it == interim_spec().fingerprint());
             let Some(key) = report.mesh_key.filter(|_| is_current) else {
                 continue;
             };

@@ -50,8 +50,8 @@ impl Engine {
             .filter(|id| self.unreachable.contains(id));
         let mut suspects: Vec<_> = unreachable.collect();
         if !suspects.is_empty() {
-            let working = observed.healthy_machines();
-            suspects.retain(|id| !working.contains(id));
+            let healthy = observed.healthy_machines();
+            suspects.retain(|id| !healthy.contains(id));
         }
         suspects
     }

@@ -142,8 +142,9 @@ impl Engine {
         }
     }
 
-    /// Providers that list nothing, each with the networks and firewalls that it should have. Those resources outlive
-    /// all machines at the provider, and are the only ones whose IDs contain the provider's name.
+    /// Providers that list nothing, each with the networks and firewalls that it should have. Only networks and
+    /// firewalls are considered, because they outlive all machines at the provider, and only their IDs contain the
+    /// provider's name.
     fn empty_providers(&self, observed: &Observation) -> Vec<(String, BTreeSet<ResourceId>)> {
         let lists = observed.providers.iter();
         let empty = lists.filter(|(_, list)| list.as_ref().is_ok_and(Vec::is_empty));
@@ -179,8 +180,9 @@ impl Engine {
         let reports = observed.machines.iter();
         let serials = reports
             .filter_map(|(id, report)| Some((id, *report.as_ref().ok()?.serial.as_deref()?)));
-        let foreign = serials.filter(|(_, serial)| !self.journal.has_run(*serial));
-        let Some((machine, StateSerial { run, .. })) = foreign.max_by_key(|(_, it)| it.run) else {
+        let unknown_serials = serials.filter(|(_, serial)| !self.journal.has_run(*serial));
+        let Some((machine, StateSerial { run, .. })) = unknown_serials.max_by_key(|(_, it)| it.run)
+        else {
             return (self.other_address(observed)).or_else(|| self.unknown_machine(observed));
         };
         let (machine, last_run) = (machine.clone(), self.journal.runs);
@@ -195,8 +197,8 @@ impl Engine {
         })
     }
 
-    /// Finds a listed machine that the journal does not know. This works without SSH. Otherwise, while SSH is broken,
-    /// an outdated state would treat such machines as new and empty.
+    /// Finds a listed machine that the journal does not know. This is the only check that works without SSH. Without
+    /// it, an outdated state would, while SSH is broken, treat such machines as new and empty.
     fn unknown_machine(&self, observed: &Observation) -> Option<StateMismatch> {
         let journal = &self.journal;
         let mut unreachable = observed.machines.iter().filter(|(_, it)| it.is_err());
@@ -228,7 +230,8 @@ impl Engine {
     }
 }
 
-/// Adds the serial number that identifies the current run to calls that change machines, so that they record it.
+/// Adds the serial number that identifies the current run to calls that change machines, so that the machines store
+/// that number.
 pub(super) fn add_serial(effects: &mut [Effect], journal: &JournalState) {
     for effect in effects {
         if let Effect::Call { call, .. } = effect

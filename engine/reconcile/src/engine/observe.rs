@@ -145,7 +145,7 @@ impl Engine {
         let mut addresses: BTreeMap<_, _> = machines
             .map(|(_, observed)| (observed.id.clone(), pair(observed)))
             .collect();
-        // Static hosts that are no longer in the manifest.
+        // The journal has the addresses of static hosts that are no longer in the manifest.
         for peer in self.journal.peers.values() {
             addresses
                 .entry(peer.machine.clone())
@@ -182,7 +182,7 @@ impl Engine {
             return self.complete_observation(now, observed, out);
         }
         if !self.journal.initialised && matches!(observed.cluster, Some(Err(_))) {
-            // `kubeadm init` was started and may have failed, so the plan repeats it.
+            // `kubeadm init` was started but may have failed. Treat the cluster as absent, so that the plan repeats it.
             observed.cluster = None;
         }
         if self.task.mode == Mode::Destroy {
@@ -201,8 +201,8 @@ impl Engine {
         // The address that a stopped machine has released may belong to someone else by now.
         let listed = observed.listed().map(|(_, listed)| listed);
         let stopped = listed.filter(|it| it.state == MachineState::Stopped && it.address.is_none());
-        let released: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
-        machines.retain(|machine| !released.contains(machine));
+        let without_address: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
+        machines.retain(|machine| !without_address.contains(machine));
         machines.sort_unstable();
         machines.dedup();
         let mut steps: Vec<_> = machines.into_iter().map(probe).collect();

@@ -18,7 +18,7 @@ use quorate_model::topology::TopologyInputs;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of resources that one sentence names.
-const NAMED_MAX: usize = 8;
+const MAX_LISTED_NAMES: usize = 8;
 
 /// The removals of a plan, and of the plans that will follow it for the same manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -32,7 +32,7 @@ pub struct Removals {
     /// The confirmation code. It differs for each plan, cluster and machine, even for a later machine with the same
     /// name, so a code that is left in a manifest confirms nothing else.
     pub code: u64,
-    /// Whether the task or its manifest has this code.
+    /// Whether the task or the manifest confirms the removals with this code.
     pub is_confirmed: bool,
 }
 
@@ -56,9 +56,12 @@ impl Removals {
 
 /// Lists the first few resources, and how many more there are.
 pub(super) fn list_resources(resources: &BTreeSet<ResourceId>) -> String {
-    let names = resources.iter().take(NAMED_MAX).map(ResourceId::as_str);
+    let names = resources
+        .iter()
+        .take(MAX_LISTED_NAMES)
+        .map(ResourceId::as_str);
     let names = names.collect::<Vec<_>>().join(", ");
-    match resources.len().saturating_sub(NAMED_MAX) {
+    match resources.len().saturating_sub(MAX_LISTED_NAMES) {
         0 => names,
         more => format!("{names} and {more} more"),
     }
@@ -153,8 +156,9 @@ impl Engine {
         machine.state == MachineState::Error || (machine.state == MachineState::Stopped && is_spot)
     }
 
-    /// The machines of pools that exceed the manifest's size, at providers whose list is unavailable. Otherwise a
-    /// manifest that omits a pool would pass unannounced during an outage, and standbys would treat it as accepted.
+    /// The machines of pools that exceed the manifest's size, at providers whose list is unavailable. These count as
+    /// removals too. Otherwise a manifest that omits a pool would need no notice period during an outage, and standbys
+    /// would treat it as accepted.
     fn unlisted_surplus(&self, observed: &Observation) -> Vec<&ResourceId> {
         let unreachable: BTreeSet<_> = observed.unreachable_providers().map(|it| it.0).collect();
         if unreachable.is_empty() {

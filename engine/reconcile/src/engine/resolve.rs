@@ -90,7 +90,8 @@ fn runnable_machines(observed: &Observation) -> impl Iterator<Item = &ProviderRe
     listed.filter(|listed| listed.kind == Kind::Machine && listed.state != MachineState::Error)
 }
 
-/// Machines whose spec or provider is not the desired one. Stopped ones count, so that no replacement has their ID.
+/// Machines whose spec or provider is not the desired one. Stopped machines are included, so that no replacement gets
+/// their ID.
 fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceId> {
     let differs = |machine: &&ProviderResource| {
         let expected = desired.with_fingerprint(&machine.id);
@@ -105,7 +106,7 @@ fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceI
     let moved = observed
         .listed()
         .filter(|it| at_provider(it) == Some(false));
-    // Two providers may be the same account, and list the same machines.
+    // Two providers may be the same account. A machine has not moved if its desired provider lists it too.
     let moved = moved.map(|(_, machine)| machine).filter(|machine| {
         let mut listed = observed.listed();
         !listed.any(|it| it.1.id == machine.id && at_provider(&it) == Some(true))

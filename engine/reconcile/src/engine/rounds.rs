@@ -29,7 +29,7 @@ impl Engine {
         self.unreachable
             .plan_ended(now, executor.plan(), summary, &self.task);
         self.scaling.plan_ended(now, summary);
-        // A denied update of a firewall's tags must not stop an update of its rules.
+        // Denials of tag updates are not recorded. They would also stop an update of the same firewall's rules.
         if !(self.tags).plan_ended(now, executor.plan(), summary, self.task.mode) {
             self.denials.plan_ended(now, executor.plan(), summary);
         }

@@ -14,7 +14,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 
 impl Engine {
-    /// Compares the plan with the approved one, and applies the safeguards. If it returns false, the round has ended.
+    /// Compares the plan with the approved one, and applies the safeguards. Returns false if that has ended the round.
     pub(super) fn may_plan(
         &mut self,
         now: Time,
@@ -48,7 +48,7 @@ impl Engine {
         !self.awaits_approval(now, &candidate.plan, removals, is_approved, out)
     }
 
-    /// Ends the round if machines were changed from a different state.
+    /// Ends the round and returns true if machines were changed by an orchestrator with a different Quorate state.
     fn stops_for_other_state(&mut self, now: Time, out: &mut Vec<Effect>) -> bool {
         let Some(mismatch) = self.mismatches.iter().find(|it| it.is_other_state()) else {
             return false;
@@ -124,7 +124,7 @@ impl Engine {
         Some((WaitReason::Confirmation, why))
     }
 
-    /// Makes a service wait out the notice period. `since` is when these removals were first announced.
+    /// Makes `quorate run` wait until the notice period is over. `since` is when these removals were first announced.
     fn wait_for_notice(
         &mut self,
         now: Time,

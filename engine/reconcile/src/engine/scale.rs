@@ -30,7 +30,7 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_model::topology::{Topology, TopologyInputs};
 use serde::Serialize;
-use shapes::Shapes;
+use shapes::NodeShapes;
 use shrink::IdleNodes;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,8 +55,10 @@ pub(super) struct Scaling {
     restored: bool,
     /// Machines that are to be removed, with the time of that decision.
     retired: BTreeMap<ResourceId, Time>,
+    /// The machines that were requested for a scale-up.
     orders: Orders,
-    shapes: Shapes,
+    /// What a new node of each pool is expected to look like.
+    shapes: NodeShapes,
     idle: IdleNodes,
     status: ScalingStatus,
 }
@@ -65,7 +67,7 @@ impl Scaling {
     /// Forgets the node shapes, and has the next observation restore the pool sizes. Both depend on the manifest.
     pub(super) fn manifest_changed(&mut self) {
         self.restored = false;
-        self.shapes = Shapes::default();
+        self.shapes = NodeShapes::default();
     }
 
     pub(super) fn sizes(&self) -> BTreeMap<String, u32> {
@@ -89,7 +91,7 @@ impl Scaling {
         self.orders.plan_ended(now, summary);
     }
 
-    /// Updates the sizes: a pool shrinks again by each machine that it could not get.
+    /// Updates the pool sizes from an observation. For each failed order, the pool's size is reduced by one again.
     pub(super) fn observe(
         &mut self,
         now: Time,
@@ -99,7 +101,8 @@ impl Scaling {
         if !std::mem::replace(&mut self.restored, true) {
             self.restore_sizes(observed, manifest);
         }
-        // A provider's list may lag, or be unavailable.
+        // Remember a retired machine for a while even if it is not listed: its provider's list may lag, or be
+        // unavailable.
         self.retired.retain(|id, since| {
             now.since(*since) < JOIN_TIMEOUT
                 || observed.history.created.contains(id)
@@ -150,17 +153,17 @@ impl Scaling {
         };
         let shrinkable = scaled_pools(&topology.manifest).filter(|(_, pool)| can_shrink(pool));
         let shrinkable: BTreeSet<usize> = shrinkable.map(|(index, _)| index).collect();
-        let tainted = observed.new_taints(desired);
+        let new_taints = observed.new_taints(desired);
         let candidates = shrink::candidates(cluster, topology, &shrinkable);
-        if pods.pending.is_empty() && candidates.is_empty() && tainted.is_empty() {
+        if pods.pending.is_empty() && candidates.is_empty() && new_taints.is_empty() {
             (self.idle, self.status) = Default::default();
             return Vec::new();
         }
-        let mut forecast = Forecast::of(pods, topology, observed, &self.shapes, &tainted);
+        let mut forecast = Forecast::of(pods, topology, observed, &self.shapes, &new_taints);
         let growth = grow::grow(&mut forecast, self, topology, observed, now);
         let mut notices = self.order(now, growth, topology);
         // Pods are about to move, so it is too early to say which nodes are idle.
-        if forecast.awaits_nodes() || !tainted.is_empty() {
+        if forecast.awaits_nodes() || !new_taints.is_empty() {
             (self.idle, self.status.kept) = Default::default();
             return notices;
         }
@@ -179,18 +182,19 @@ impl Scaling {
         notices
     }
 
+    /// Enlarges the pools by the machines of a scale-up, and reports pods that have started to wait.
     fn order(&mut self, now: Time, growth: ScaleUp, topology: &Topology) -> Vec<Notice> {
         let mut notices = Vec::new();
-        for (pool, purchase) in growth.purchases {
+        for (pool, pool_growth) in growth.pool_growths {
             let pool = &topology.manifest.spec.node_pools[pool];
             let size = self.sizes.entry(pool.name.clone()).or_default();
-            *size += purchase.sites.len() as u32;
+            *size += pool_growth.sites.len() as u32;
             notices.push(Notice::Scaled {
                 pool: pool.name.clone(),
                 size: *size,
-                reason: purchase.reason(),
+                reason: pool_growth.reason(),
             });
-            for site in purchase.sites {
+            for site in pool_growth.sites {
                 self.orders.place(now, site, &pool.provider);
             }
         }
@@ -206,6 +210,7 @@ impl Scaling {
         notices
     }
 
+    /// Marks a machine for removal, and reduces the size of its pool by one.
     fn retire(&mut self, now: Time, machine: ResourceId, reason: String) -> Option<Notice> {
         let pool = machine.pool().to_owned();
         let size = self.sizes.get_mut(&pool)?;
@@ -216,8 +221,8 @@ impl Scaling {
     }
 
     /// Restores the sizes that an earlier engine had reached. Surge nodes of an upgrade do not
-    /// count. If the upgrade had not created them yet, a pool may come out too small, and grows
-    /// again later.
+    /// count. If the upgrade has not created its surge nodes yet, the restored size may be too small, and the pool
+    /// grows again later.
     fn restore_sizes(&mut self, observed: &Observation, manifest: &Manifest) {
         let surge_count = surge(manifest, &TopologyInputs::default(), observed);
         let size_of = |pool: &NodePool| {

@@ -1,13 +1,14 @@
 //! Debounces a manifest file: `quorate run` loads a changed file only after it has stopped changing, because the first
 //! lines of a manifest are often a valid manifest too.
 //!
-//! This module knows neither where the file is nor what it means.
+//! This module depends neither on the file's location nor on its format.
 
 use quorate_manifest::time::{Span, Time};
 
 /// The recent contents of one file.
 #[derive(Debug, Clone)]
 pub struct SettlingFile {
+    /// The content that is currently in use.
     loaded: Option<Vec<u8>>,
     /// The last content that was read, and since when every read has returned it.
     last: Option<(Vec<u8>, Time)>,

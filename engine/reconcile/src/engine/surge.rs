@@ -1,8 +1,8 @@
 //! Surge nodes: extra nodes of a pool while its workers are upgraded to another Kubernetes version.
 //!
-//! An upgrade is not stored. A pool is being upgraded as long as one of its nodes runs a version other than the
-//! manifest's. So a restarted engine continues the upgrade, and the extra nodes are removed once the last node has the
-//! new version.
+//! The state has no record of an upgrade in progress. A pool is being upgraded as long as one of its nodes runs a
+//! version other than the manifest's. So a restarted engine continues the upgrade, and the extra nodes are removed once
+//! the last node has the new version.
 
 use crate::plan::{same_version, upgrade_refusal};
 use quorate_manifest::manifest::{Manifest, NodePool, Role};

@@ -15,10 +15,10 @@ pub struct Task {
     pub manifest: Arc<Manifest>,
     /// What to do, and when to exit.
     pub mode: Mode,
-    /// How long a prepared machine may stay unreachable before it is replaced. After half of this time it is
+    /// How long a prepared machine may stay unreachable before it is replaced. After half of this time, the machine is
     /// restarted.
     pub repair_timeout: Span,
-    /// Limits and retries. The engine overwrites their quorum rules for each plan, except for `force`.
+    /// Limits and retries. The engine overwrites the quorum rules in these limits for each plan, except for `force`.
     pub limits: RunLimits,
     /// The seed for the jitter of retries.
     pub seed: Seed,
@@ -27,8 +27,8 @@ pub struct Task {
     /// The fingerprint of the plan that the user approved. If the first plan differs, the engine exits without changing
     /// anything.
     pub approved: Option<u64>,
-    /// `None` if the state, accounts and manifest are correct by construction, as in a scenario. Nothing then waits for
-    /// a user, and `protect` and `paused` have no effect.
+    /// The guards against human error. `None` if the state, accounts and manifest are correct by construction, as in a
+    /// scenario. Nothing then waits for a user, and `protect` and `paused` have no effect.
     pub safeguards: Option<Safeguards>,
 }
 

@@ -56,11 +56,11 @@ impl UnreachableMachines {
     ) {
         let is_unreachable = |id: &ResourceId| prepared.contains(id) && !observed.responds(id);
         self.0.retain(|id, _| is_unreachable(id));
-        let working = LazyCell::new(|| observed.healthy_machines());
+        let healthy = LazyCell::new(|| observed.healthy_machines());
         for id in prepared.iter().filter(|id| is_unreachable(id)) {
             let unreachability = self.0.entry(id.clone()).or_insert(Unreachability::new(now));
             let sign = observed.life_signs.get(id);
-            let is_alive = working.contains(id)
+            let is_alive = healthy.contains(id)
                 || observed.login_error(id).is_some()
                 || matches!(sign, Some(LifeSign::HealthCheck | LifeSign::Unknown(_)));
             if std::mem::replace(&mut unreachability.was_alive, is_alive) || is_alive {

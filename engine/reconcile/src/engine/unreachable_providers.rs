@@ -1,6 +1,6 @@
 //! Distinguishes a provider with a wrong address or wrong credentials from a provider with an outage.
 //!
-//! This module knows only whether a provider listed its resources.
+//! This module uses only the result of listing a provider's resources.
 
 use super::{Engine, Preview};
 use crate::plan::{BlockCause, BlockedResource, Plan};

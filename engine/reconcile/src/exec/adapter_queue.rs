@@ -1,7 +1,7 @@
 //! The queue of one adapter: waiting steps, calls in flight, and a token bucket for its rate limit.
 //!
 //! The bucket is stored as a single instant (the generic cell rate algorithm), so it is exact in integers and needs no
-//! periodic timer. The queue does not know what the calls are.
+//! periodic timer. The queue does not depend on the content of the calls.
 
 use super::limits::RunLimits;
 use quorate_manifest::time::{Span, Time};
@@ -19,7 +19,7 @@ pub(super) struct AdapterQueue {
     pub(super) limit: AdapterLimits,
     pub(super) waiting: BTreeSet<QueuePosition>,
     in_flight: u32,
-    /// When the bucket would be full again.
+    /// When the token bucket will be full again if no further call starts.
     full_at: Time,
     /// The server asked for no calls until this time.
     paused_until: Time,
@@ -47,8 +47,8 @@ impl AdapterQueue {
         if self.waiting.is_empty() || self.in_flight >= self.limit.in_flight {
             return None;
         }
-        let credit = self.limit.refill.times(u64::from(self.limit.burst - 1));
-        let token_at = Time(self.full_at.0.saturating_sub(credit.0));
+        let burst_allowance = self.limit.refill.times(u64::from(self.limit.burst - 1));
+        let token_at = Time(self.full_at.0.saturating_sub(burst_allowance.0));
         Some(token_at.max(self.paused_until))
     }
 

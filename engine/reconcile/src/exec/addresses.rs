@@ -45,7 +45,8 @@ impl AddressBook {
         self.0.remove(machine);
     }
 
-    /// The SSH addresses of all machines, because any control plane node may respond for the cluster.
+    /// The SSH addresses of all machines. A call to the cluster gets them all, because it may use any control plane
+    /// node.
     pub(super) fn all(&self) -> Vec<(ResourceId, Ipv4Addr)> {
         let known = self.0.iter();
         known

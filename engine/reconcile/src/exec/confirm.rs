@@ -1,6 +1,6 @@
 //! The queries around a step's own call: whether the guards allow it now, and whether a resource was created.
 //!
-//! The journal gets a result only when it is certain.
+//! The result of a call is written to the journal only when that result is certain.
 
 use super::stage::{StepRequest, Uncertainty};
 use super::{EventContext, Executor};
@@ -23,8 +23,8 @@ impl Executor {
         if change.is_some_and(|change| change.is_applied(&view.members)) {
             return self.confirm_done(step, context);
         }
-        // The unhealthy member that this step removes has recovered, and the quorum may need it after the next loss. A
-        // new plan lets its replacement join first.
+        // If the unhealthy member that this step removes has recovered, the quorum may need it after the next failure.
+        // So postpone the step: a new plan lets the member's replacement join first.
         let lowers_tolerance = change.is_some_and(|change| change.lowers_tolerance(&view.members));
         if lowers_tolerance && plan.removes_unhealthy_voter(step as usize) {
             return self.postpone(step, context);
@@ -106,6 +106,7 @@ impl Executor {
         }
     }
 
+    /// Fails a step because a resource that does not belong to this cluster has the desired name.
     fn fail_as_foreign(
         &mut self,
         step: u32,

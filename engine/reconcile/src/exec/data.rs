@@ -1,6 +1,6 @@
 //! Steps that affect the cluster's data: consulting the data guard before a step, and waiting while replicas move.
 //!
-//! This module does not know the guard's rule, only when to consult it and how long it makes sense to wait.
+//! This module does not depend on the guard's rule. It only decides when to consult the guard, and how long to wait.
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
@@ -47,7 +47,7 @@ impl DisruptedMachines {
 
 impl Executor {
     /// Lets waits for data end early while a node or an etcd member is broken: nothing is repaired while a plan runs,
-    /// and the data may not move until the repair is done. Only for an engine that runs as a service.
+    /// and the data may not move until the repair is done. Only `quorate run` enables this.
     pub fn yield_to_repairs(&mut self) {
         self.yields_to_repairs = true;
     }
@@ -62,8 +62,8 @@ impl Executor {
             && now.since(started) >= MAX_REPAIR_DELAY
     }
 
-    /// Whether a step reads the cluster and consults the data guard before its call. A step on a machine that `mayLose`
-    /// lists does not.
+    /// Whether a step reads the cluster and consults the data guard before its call. The guard is skipped for a machine
+    /// that `mayLose` lists.
     pub(super) fn needs_data_guard(&self, step: &Step) -> bool {
         step.data.is_some()
             && !DataGuard::may_lose_all(&step.resource.machine(), &self.plan.permissions)

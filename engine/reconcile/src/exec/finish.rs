@@ -1,6 +1,6 @@
 //! How steps finish, what that means for the steps that wait for them, and how the plan finishes.
 //!
-//! This module does not know why a step failed.
+//! This module does not depend on why a step failed.
 
 use super::stage::StepStage;
 use super::{EventContext, Executor, StepTimer};

@@ -1,6 +1,6 @@
 //! Turns queued steps into calls: the membership slot, adapter limits, calls and wake-ups.
 //!
-//! This module does not know what the responses will mean.
+//! The `response` module handles the responses.
 
 use super::adapter_queue::AdapterQueue;
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};

@@ -1,6 +1,6 @@
 //! Limits of a run (one execution of a plan): rates, retries and timeouts.
 //!
-//! This module does not know the limits that a provider publishes. The provider's adapter supplies them.
+//! The rate limits that a provider publishes are not defined here. The provider's adapter supplies them.
 
 use crate::quorum::Policy;
 use quorate_manifest::time::Span;

@@ -1,6 +1,6 @@
 //! Handles the response to a call, and moves the call's step to its next stage.
 //!
-//! This module does not know when a call starts. It only queues the step, lets it wait, or finishes it.
+//! This module starts no calls. It only queues the step, lets it wait, or finishes it.
 
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
 use super::stage::Uncertainty::{NameTaken, ResponseLost};
@@ -16,10 +16,10 @@ use std::collections::BTreeSet;
 
 /// How long a new machine may be reported as stopped, as some providers do before its first start. After that it counts
 /// as failed.
-const OFF_BEFORE_FIRST_START: Span = Span::from_secs(30);
+const FIRST_START_GRACE_PERIOD: Span = Span::from_secs(30);
 
 /// The grace period after a stopped machine is started. DigitalOcean and Azure may show the start only minutes later.
-const OFF_AFTER_START: Span = Span::from_secs(300);
+const START_GRACE_PERIOD: Span = Span::from_secs(300);
 
 enum WaitProgress {
     Reached,
@@ -60,7 +60,8 @@ impl Executor {
             (Confirm(uncertainty), Err(error)) if error.class == ErrorClass::NotFound => {
                 self.resource_missing(step, uncertainty, context);
             }
-            // An account setting terminated the machine that the earlier call created. The setting may be fixed by now.
+            // A policy of the cloud account terminated the machine that the earlier call created. The policy may have
+            // changed since, so create the machine again.
             (Confirm(ResponseLost), Err(error))
                 if error.class == ErrorClass::Policy
                     && self.planned(step).kind == Kind::Machine =>
@@ -110,9 +111,9 @@ impl Executor {
         let started = self.steps[step as usize].started_at.unwrap_or(context.now);
         let mut deps = planned.after.iter();
         let grace_period = if deps.any(|deps| self.planned(*deps).verb == Verb::Start) {
-            OFF_AFTER_START
+            START_GRACE_PERIOD
         } else {
-            OFF_BEFORE_FIRST_START
+            FIRST_START_GRACE_PERIOD
         };
         match wait_progress(planned, &reply, context.now.since(started) >= grace_period) {
             WaitProgress::Reached => {
@@ -165,7 +166,8 @@ impl Executor {
         self.handle_error(step, creates, error, context);
     }
 
-    /// Marks machines that are not waited for if their provider is out of capacity, because others can replace them.
+    /// Sets the machines whose creation fails at once if their provider is out of capacity, because the autoscaler can
+    /// order other machines instead.
     pub fn set_optional_machines(&mut self, machines: BTreeSet<ResourceId>) {
         self.optional_machines = machines;
     }

@@ -1,6 +1,6 @@
 //! Waiting and retrying after an error.
 //!
-//! This module knows how long to wait, but not what an error means. `response` and `confirm` decide that.
+//! This module decides how long to wait. The modules `response` and `confirm` decide what an error means.
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
@@ -145,7 +145,8 @@ impl Executor {
         (prepares && elapsed < self.limits.boot).then_some(elapsed)
     }
 
-    /// A quarter of the time waited so far, up to the normal poll interval, so that an early success is noticed early.
+    /// Returns the delay until the next poll: a quarter of the time waited so far, up to the normal poll interval, so
+    /// that an early success is noticed early.
     pub(super) fn early_poll_delay(&self, waited: Span) -> Span {
         let max = self.limits.poll;
         Span(waited.0 / 4).max(Span::from_secs(1)).min(max)
@@ -173,7 +174,7 @@ impl Executor {
     }
 
     /// Handles the provider's response about an unreachable machine. The step fails only if the machine is off or gone.
-    /// If the provider does not know, the step tries again.
+    /// If the provider's response is inconclusive, the step tries again.
     pub(super) fn machine_checked(
         &mut self,
         step: u32,

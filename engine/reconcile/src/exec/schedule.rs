@@ -1,6 +1,6 @@
 //! When a step starts, waits and resumes.
 //!
-//! This module knows neither what a call is nor what an error means.
+//! This module depends neither on the content of calls nor on the meaning of errors.
 
 use super::adapter_queue::QueuePosition;
 use super::stage::{StepRequest, StepStage, Uncertainty};
@@ -110,7 +110,7 @@ impl Executor {
         self.adapters[adapter].waiting.insert(position);
     }
 
-    /// Lets the step continue with `request` after `span`, or stops it if the run is cancelled.
+    /// Lets the step continue with `request` after `delay`, or stops it if the run is cancelled.
     pub(super) fn wait(
         &mut self,
         step: u32,

@@ -1,6 +1,6 @@
 //! The stages of a step, and the allowed transitions between them.
 //!
-//! This module does not know why a stage changes. The executor decides that, and these rules constrain it.
+//! The executor decides when a stage changes. This module only asserts that each transition is allowed.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ApiError;
@@ -125,6 +125,7 @@ pub(super) struct StepState {
     pub(super) last_error: Option<ApiError>,
     /// When the step last queried the cluster for the guards.
     pub(super) queried_at: Time,
+    /// The observed progress, once the step has started to wait for data.
     pub(super) data_wait: Option<DataWait>,
     /// When the guards last allowed the step.
     pub(super) allowed_at: Time,
@@ -179,9 +180,10 @@ impl StepState {
 pub(super) struct DataWait {
     /// The largest number of bytes that were left to copy.
     pub(super) max_bytes: u64,
-    /// Whether fewer bytes were left later.
+    /// Whether a later poll showed fewer than `max_bytes` left to copy.
     pub(super) has_progressed: bool,
-    /// Whether a database on the step's machine had a replica catching up at the last poll. It may not report bytes.
+    /// Whether a database on the step's machine had a replica catching up at the last poll. Such a replica counts as
+    /// progress, because a database may not report how many bytes are left.
     pub(super) is_catching_up: bool,
 }
 

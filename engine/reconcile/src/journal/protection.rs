@@ -16,14 +16,15 @@ pub struct Protection {
 }
 
 impl Protection {
-    /// Returns the protection after one more manifest. A pool that the manifest omits is remembered for as long as it
-    /// `has_machines`.
+    /// Returns the protection after one more manifest. The setting of a pool that the manifest omits is kept for as
+    /// long as `has_machines` is true for that pool.
     #[must_use]
     pub fn after(&self, manifest: &Manifest, has_machines: impl Fn(&str) -> bool) -> Self {
         let listed = &manifest.spec.node_pools;
         let mut pools = self.pools.clone();
         pools.retain(|name, protected| {
-            // `protect: false` is forgotten once the pool omits the field, because that can only protect more.
+            // `protect: false` is forgotten once the pool omits the field. The pool then follows the cluster's setting,
+            // which cannot protect less.
             if listed.iter().any(|pool| pool.name == *name) {
                 *protected
             } else {

@@ -30,11 +30,12 @@ pub struct JournalState {
     /// The number of changes of each resource that are known to have succeeded. The resource's next idempotency key
     /// depends on it.
     pub incarnations: BTreeMap<ResourceId, u32>,
-    /// The part of idempotency keys that is unique to an adopted state, in which incarnations count from zero again.
+    /// A random input of the idempotency keys of an adopted state. Without it, keys of the lost state would repeat,
+    /// because `incarnations` counts from zero again.
     pub key_salt: Option<u64>,
     /// Resources whose creation was ever started, whatever the outcome.
     pub attempted: BTreeSet<ResourceId>,
-    /// Mutating calls whose result is not known.
+    /// The mutating calls whose result is not known, by resource.
     pub in_flight: BTreeMap<ResourceId, Verb>,
     /// Machines that were prepared after their creation: their `host` resource was created.
     pub prepared: BTreeSet<ResourceId>,

@@ -1,13 +1,13 @@
 //! Runs the commands of one data set (a migrated database), and parses their output. Unknown output is an error.
 
 use super::world::MigrationError::Failed;
-use super::world::{DataCommand, MigrationResult, MigrationWorld, caught};
+use super::world::{DataCommand, MigrationResult, MigrationWorld, catch_failure};
 use quorate_manifest::manifest::{MigratedDataSet, Migration};
 use quorate_manifest::time::Span;
 use quorate_model::traffic::ClusterSide;
 
 /// The time between two attempts of a check.
-const POLL: Span = Span::from_ms(50);
+const POLL_INTERVAL: Span = Span::from_ms(50);
 /// A read-only command gets `catchUpTimeout`, but at least this time.
 const MIN_READ_TIMEOUT: Span = Span::from_secs(3);
 
@@ -71,7 +71,7 @@ impl<'a> DataSetCommands<'a> {
         } else {
             self.settings.command_timeout.0
         };
-        caught(self.world.run(self.set, command, side, timeout))?.or_else(|why| {
+        catch_failure(self.world.run(self.set, command, side, timeout))?.or_else(|why| {
             self.unsettled |= !command.is_read_only();
             self.fail(&format!(
                 "`{}` failed for the {} cluster: {why}",
@@ -107,7 +107,7 @@ impl<'a> DataSetCommands<'a> {
         let deadline = self.world.now() + self.settings.catch_up_timeout.0;
         loop {
             match check(self) {
-                Err(Failed(_)) if self.world.now() < deadline => self.world.sleep(POLL),
+                Err(Failed(_)) if self.world.now() < deadline => self.world.sleep(POLL_INTERVAL),
                 result => return result,
             }
         }
@@ -167,7 +167,7 @@ impl<'a> DataSetCommands<'a> {
         loop {
             let result = self.run(DataCommand::Promote, side);
             match result.and_then(|_| self.require_writable(side, true)) {
-                Err(Failed(_)) if attempt < 3 => self.world.sleep(POLL.times(4 * attempt)),
+                Err(Failed(_)) if attempt < 3 => self.world.sleep(POLL_INTERVAL.times(4 * attempt)),
                 result => return result,
             }
             self.unsettled = true;

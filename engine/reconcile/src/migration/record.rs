@@ -28,7 +28,7 @@ pub struct ShiftGoal {
     pub percent: u8,
 }
 
-/// A phase of a switchover from a source to a target. It is durable before its commands run.
+/// A phase of a switchover from a source to a target. Each phase is stored durably before its commands run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum SwitchoverPhase {
@@ -36,13 +36,14 @@ pub enum SwitchoverPhase {
     Stopping,
     /// The target catches up.
     Comparing,
-    /// The target becomes writable. From here on, the source is never reopened.
+    /// The target becomes writable. Once this phase has started, Quorate never makes the source writable again in this
+    /// switchover.
     Promoting,
     /// The source becomes a replica.
     Following,
     /// The target is the writer.
     Done,
-    /// The source becomes writable again.
+    /// The switchover is being abandoned, and the source becomes writable again.
     Reopening,
     /// The switchover has finished without success.
     Abandoned,

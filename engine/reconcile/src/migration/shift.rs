@@ -3,14 +3,16 @@
 
 use super::switchover::switch_all;
 use super::world::MigrationError::{Failed, Interrupted};
-use super::world::{BalancerCall, BalancerResponses, MigrationResult, MigrationWorld, caught};
+use super::world::{
+    BalancerCall, BalancerResponses, MigrationResult, MigrationWorld, catch_failure,
+};
 use quorate_manifest::manifest::Migration;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::traffic::ClusterSide::{self, New, Old};
 use quorate_model::traffic::{BalancerTraffic, TrafficShare};
 
 /// The time between two reads of the load balancers.
-const POLL: Span = Span::from_secs(1);
+const POLL_INTERVAL: Span = Span::from_secs(1);
 
 /// Shifts to a share above 0. A rollback that happens after `started` supersedes this shift.
 pub(super) fn shift(
@@ -21,7 +23,7 @@ pub(super) fn shift(
 ) -> MigrationResult<()> {
     let unchanged = "the share was not changed: see `quorate traffic status`";
     let responses = call(world, BalancerCall::Read)?;
-    require_all(&responses).map_err(|it| it.with_note(unchanged))?;
+    require_all_responses(&responses).map_err(|it| it.with_note(unchanged))?;
     let current = responding(&responses)
         .map(|it| it.share)
         .max()
@@ -45,7 +47,7 @@ pub(super) fn shift(
     }
     // Send the epoch to the load balancers first, so that a rollback uses a higher one whatever its clock says.
     set_share(world, share).map_err(|it| it.with_note(unchanged))?;
-    if let Err(why) = caught(require_healthy(&responses, New))? {
+    if let Err(why) = catch_failure(require_healthy(&responses, New))? {
         return abort_shift(world, settings, why);
     }
     if !lowers {
@@ -57,15 +59,15 @@ pub(super) fn shift(
             step: share.step + 1,
             percent,
         };
-        if let Err(why) = caught(run_step(world, settings, share))? {
+        if let Err(why) = catch_failure(run_step(world, settings, share))? {
             return abort_shift(world, settings, why);
         }
     }
     if percent < 100 {
         return Ok(());
     }
-    match caught(drain(world, settings, Old, &|responses| {
-        evaluate(responses, share)
+    match catch_failure(drain(world, settings, Old, &|responses| {
+        require_share_and_health(responses, share)
     }))? {
         Ok(responses) => require_drained(&responses, Old),
         Err(why) => abort_shift(world, settings, why),
@@ -102,11 +104,11 @@ pub(super) fn roll_back(
             percent: 0,
         };
         world.record_share(out_of_service)?;
-        require_all(&call(world, BalancerCall::Set(out_of_service))?)
+        require_all_responses(&call(world, BalancerCall::Set(out_of_service))?)
             .map_err(|it| it.with_note(advice))?;
     }
-    require_all(&acks).map_err(|it| it.with_note(advice))?;
-    require_all(&responses)
+    require_all_responses(&acks).map_err(|it| it.with_note(advice))?;
+    require_all_responses(&responses)
         .map_err(|it| it.with_note("the share is 0%, but its connections are unknown"))?;
     require_drained(&responses, New)
 }
@@ -123,7 +125,7 @@ fn abort_shift(
         Ok(()) if responding(&responses).next().is_none() => {
             "the share was not taken back, because no load balancer responds".to_owned()
         }
-        Ok(()) => match caught(roll_back(world, settings))? {
+        Ok(()) => match catch_failure(roll_back(world, settings))? {
             Ok(()) => {
                 "all traffic is back at the old cluster, and no data was switched back".to_owned()
             }
@@ -146,9 +148,9 @@ fn run_step(
     ));
     let deadline = world.now() + settings.interval.0;
     loop {
-        world.sleep(POLL);
+        world.sleep(POLL_INTERVAL);
         let responses = call(world, BalancerCall::Read)?;
-        evaluate(&responses, share)?;
+        require_share_and_health(&responses, share)?;
         world.check_stop()?;
         if world.now() >= deadline {
             let (old, new) = (connections(&responses, Old), connections(&responses, New));
@@ -197,7 +199,7 @@ fn drain(
                 "waiting up to {limit} for connections to the {name} cluster to end ({left} left)"
             ));
         }
-        world.sleep(POLL);
+        world.sleep(POLL_INTERVAL);
     }
 }
 
@@ -207,7 +209,7 @@ fn call(
     request: BalancerCall,
 ) -> MigrationResult<BalancerResponses> {
     let responses = world.call(request)?;
-    if require_all(&responses).is_ok() {
+    if require_all_responses(&responses).is_ok() {
         Ok(responses)
     } else {
         world.call(request)
@@ -223,7 +225,10 @@ fn connections(responses: &BalancerResponses, side: ClusterSide) -> u32 {
     listeners.map(|it| it.side(side).connections).sum()
 }
 
-fn evaluate(responses: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
+fn require_share_and_health(
+    responses: &BalancerResponses,
+    share: TrafficShare,
+) -> MigrationResult<()> {
     require_share(responses, share)?;
     require_healthy(responses, New)
 }
@@ -247,7 +252,7 @@ fn require_newest(share: TrafficShare, other: TrafficShare) -> MigrationResult<(
 
 fn require_share(responses: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
     responding(responses).try_for_each(|it| require_newest(share, it.share))?;
-    require_all(responses)?;
+    require_all_responses(responses)?;
     match responding(responses).find(|it| it.share.percent != share.percent) {
         Some(other) => Err(Failed(format!(
             "a load balancer has a share of {}% instead of {}%",
@@ -257,7 +262,7 @@ fn require_share(responses: &BalancerResponses, share: TrafficShare) -> Migratio
     }
 }
 
-fn require_all(responses: &BalancerResponses) -> MigrationResult<()> {
+fn require_all_responses(responses: &BalancerResponses) -> MigrationResult<()> {
     responses
         .iter()
         .try_for_each(|(name, response)| match response {

@@ -11,12 +11,12 @@ use super::record::SwitchoverPhase::{
 };
 use super::record::{SwitchoverEntry, unfinished};
 use super::world::MigrationError::Failed;
-use super::world::{DataCommand, MigrationResult, MigrationWorld, caught};
+use super::world::{DataCommand, MigrationResult, MigrationWorld, catch_failure};
 use quorate_manifest::manifest::Migration;
 use quorate_manifest::time::Time;
 use quorate_model::traffic::ClusterSide;
 
-const PAUSED: &str = "writes may be paused: fix the cause, and run this command again";
+const WRITES_PAUSED_NOTE: &str = "writes may be paused: fix the cause, and run this command again";
 
 /// Finishes the switchovers that earlier processes have left. A switchover that leads away from `desired` is abandoned
 /// if that is still safe, and completed otherwise.
@@ -56,7 +56,7 @@ pub(super) fn resume(
         let phase = match entry.phase {
             Stopping | Comparing if entry.to != desired => Reopening,
             Promoting | Following => {
-                recheck(&mut data, &entry).map_err(|it| it.with_note(PAUSED))?
+                recheck(&mut data, &entry).map_err(|it| it.with_note(WRITES_PAUSED_NOTE))?
             }
             phase => phase,
         };
@@ -104,6 +104,7 @@ fn prepare(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<b
     Ok(true)
 }
 
+/// Returns the side that accepts writes. Fails unless exactly one side does.
 fn writer(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<ClusterSide> {
     match (data.is_writable(to.other())?, data.is_writable(to)?) {
         (true, false) => Ok(to.other()),
@@ -120,7 +121,7 @@ fn recheck(
     entry: &SwitchoverEntry,
 ) -> MigrationResult<SwitchoverPhase> {
     let to = entry.to;
-    let source = caught(data.is_writable(to.other()))?;
+    let source = catch_failure(data.is_writable(to.other()))?;
     if source == Ok(true) {
         data.require_writable(to, false)
             .map_err(|it| it.with_note("the other cluster is writable, and only one may be"))?;
@@ -128,12 +129,12 @@ fn recheck(
     }
     if entry.phase == Following {
         data.require_writable(to, true)?;
-    } else if caught(data.is_writable(to))? != Ok(true) {
+    } else if catch_failure(data.is_writable(to))? != Ok(true) {
         source.map_err(Failed)?;
         // The positions were equal earlier, and a partly promoted target may not report its position.
         if let (Ok(target), Ok(source)) = (
-            caught(data.position(to))?,
-            caught(data.position(to.other()))?,
+            catch_failure(data.position(to))?,
+            catch_failure(data.position(to.other()))?,
         ) && target < source
         {
             data.require_equal(to)?;
@@ -161,7 +162,7 @@ fn run_from(
         let text = entry.text();
         data.world.append(entry)?;
         data.world.announce(&text);
-        phase = match (caught(execute(data, to, phase))?, phase) {
+        phase = match (catch_failure(execute(data, to, phase))?, phase) {
             (Ok(Some(next)), _) => next,
             (Ok(None), _) => return failure.map_or(Ok(()), Err),
             (Err(why), Stopping | Comparing) => {
@@ -176,7 +177,7 @@ fn run_from(
                      command again",
                 ));
             }
-            (Err(why), _) => return Err(Failed(why).with_note(PAUSED)),
+            (Err(why), _) => return Err(Failed(why).with_note(WRITES_PAUSED_NOTE)),
         };
     }
 }
@@ -217,7 +218,7 @@ fn execute(
         Reopening => {
             reopen(data, from)?;
             if data.unsettled {
-                data.settle(|it| match caught(it.is_writable(from))? {
+                data.settle(|it| match catch_failure(it.is_writable(from))? {
                     Ok(true) => Ok(()),
                     Ok(false) | Err(_) => reopen(it, from),
                 })?;
@@ -231,7 +232,7 @@ fn execute(
 /// Makes the source writable again, unless somebody else has promoted the target. An unreachable target prevents this
 /// only in a resumed switchover, because a user may have promoted the target in the meantime to resume writes.
 fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<()> {
-    let to_writable = caught(data.is_writable(from.other()))?;
+    let to_writable = catch_failure(data.is_writable(from.other()))?;
     if to_writable == Ok(true) {
         data.world.announce(
             "writes are not resumed there, because the other cluster has become writable",
@@ -240,7 +241,7 @@ fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<
     }
     if let Err(why) = to_writable
         && data.is_resumed
-        && caught(data.is_writable(from))? != Ok(true)
+        && catch_failure(data.is_writable(from))? != Ok(true)
     {
         return Err(Failed(why).with_note(&format!(
             "if you are sure that it is read-only, run `promote` for the {} cluster yourself",

@@ -11,7 +11,7 @@ pub enum MigrationError {
     /// A command or a check has failed. The procedure can react to that.
     #[error("{0}")]
     Failed(String),
-    /// This process must not act any more, for example because it no longer holds the state.
+    /// This process must not act any more, for example because it no longer holds the lock on the state.
     #[error("{0}")]
     Interrupted(String),
     /// The user has asked to stop.
@@ -32,8 +32,9 @@ impl MigrationError {
 /// The result of a step.
 pub type MigrationResult<T> = Result<T, MigrationError>;
 
-/// Separates a failure, which the caller handles, from errors that end the procedure.
-pub(super) fn caught<T>(result: MigrationResult<T>) -> MigrationResult<Result<T, String>> {
+/// Moves a [`MigrationError::Failed`] into the inner result, for the caller to handle. The other errors stay in the
+/// outer result, and end the procedure.
+pub(super) fn catch_failure<T>(result: MigrationResult<T>) -> MigrationResult<Result<T, String>> {
     match result {
         Err(MigrationError::Failed(why)) => Ok(Err(why)),
         other => other.map(Ok),
@@ -94,7 +95,7 @@ pub enum BalancerCall {
     Read,
     /// Sets the share unless a newer one is in force. The response need not list the listeners.
     Set(TrafficShare),
-    /// Sets the share to 0, with at least this epoch. The response need not list the listeners.
+    /// Sets the new cluster's share to 0, with at least this epoch. The response need not list the listeners.
     TakeBack(u64),
     /// Closes the connections to a side that has no share.
     Close(ClusterSide),

@@ -1,7 +1,7 @@
 //! The planner: makes the steps that lead from the observed state to the desired state.
 //!
 //! [`plan`] is a list of rules. Each rule adds its steps to the draft, and is passed whatever it needs from earlier
-//! rules. The planner is pure: it knows neither the time nor how steps are executed.
+//! rules. The planner is pure: it depends neither on the time nor on how steps are executed.
 
 mod addons;
 mod agent_updates;
@@ -185,7 +185,8 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Finds the old machines that must stay. Their replacements are not created, which can keep further machines.
+    /// Finds the old machines that must stay. The replacements of those machines are not created, which can force
+    /// further old machines to stay, so the search repeats.
     fn find_needed_machines(&mut self) {
         loop {
             self.find_needed_members();
@@ -246,7 +247,7 @@ impl<'a> PlanBuilder<'a> {
         self.observed.cluster()
     }
 
-    /// Whether etcd can change its membership, which requires a healthy quorum.
+    /// Whether etcd has a healthy quorum, which a membership change requires. Also true if no member was observed.
     fn has_quorum(&self) -> bool {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         members.is_empty() || FailureTolerance::of(members).spare_voters() >= 0

@@ -198,8 +198,8 @@ fn address_conflict_message(
     host: &Node,
     other: &ResourceId,
 ) -> String {
-    // If two hosts share an address, in the manifest or in the state, then no host has merely changed its ID. Such
-    // hosts cannot work, because the address is also their mesh endpoint.
+    // If two hosts share an address, in the manifest or in the state, the conflict is not just a host whose ID has
+    // changed. Such hosts cannot work, because the address is also their mesh endpoint.
     let declared = desired.topology.node(other);
     let recorded = |id: &ResourceId| observed.history.peers.get(id).and_then(|peer| peer.public);
     if declared.is_some_and(|it| it.existing == host.existing)

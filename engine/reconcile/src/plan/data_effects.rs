@@ -34,7 +34,7 @@ pub(super) fn predict(
         if let Some(completed) = step.until.and_then(WaitCondition::completed_disruption) {
             data_guard.disrupt(&machine, completed);
         }
-        // A node may get a volume at any time.
+        // A node without volumes counts too, because it may get a volume before the step runs.
         let may_have_data = index.node(&machine).is_some()
             || initial_guard.must_serialize(&machine, Disruption::Destroy);
         let disruption = disruption_of(step, removed.contains(&machine));

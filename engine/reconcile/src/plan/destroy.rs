@@ -1,7 +1,7 @@
 //! The plan that destroys a cluster.
 //!
 //! The plan needs neither a running cluster nor the manifest's pools: it deletes every resource that providers list
-//! with our labels, and resets existing hosts.
+//! with the cluster's labels, and resets existing hosts.
 
 use super::draft::{PlanDraft, StepRef};
 use super::reasons::{BlockCause, BlockReason};
@@ -11,7 +11,7 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
-const WHY: &str = "the cluster is being destroyed";
+const DESTROY_REASON: &str = "the cluster is being destroyed";
 
 /// Plans the removal of everything that was observed. `hosts` are the existing hosts on which Quorate may have
 /// installed something.
@@ -52,14 +52,17 @@ fn remove_at_provider(
         .map(|(_, resource)| resource.clone())
         .collect();
     for record in resources.iter().filter(|r| r.kind == Kind::RecordSet) {
-        let delete =
-            draft.step_without_spec(Verb::Delete, (&record.id, record.kind, provider), WHY);
+        let delete = draft.step_without_spec(
+            Verb::Delete,
+            (&record.id, record.kind, provider),
+            DESTROY_REASON,
+        );
         after_other_provider(draft, last_steps, &record.id, delete, delete);
     }
     let mut deletion_waits: Vec<StepRef> = Vec::new();
     for machine in resources.iter().filter(|r| r.kind == Kind::Machine) {
         let target = (&machine.id, machine.kind, provider);
-        let delete = draft.step_without_spec(Verb::Delete, target, WHY);
+        let delete = draft.step_without_spec(Verb::Delete, target, DESTROY_REASON);
         let why = "the provider deletes it in the background";
         let wait = draft.step_without_spec(Verb::Await, target, why);
         draft.wait_until(wait, WaitCondition::Absent);
@@ -69,8 +72,11 @@ fn remove_at_provider(
     }
     let is_shared = |kind: Kind| !matches!(kind, Kind::RecordSet | Kind::Machine);
     for resource in resources.iter().filter(|r| is_shared(r.kind)) {
-        let delete =
-            draft.step_without_spec(Verb::Delete, (&resource.id, resource.kind, provider), WHY);
+        let delete = draft.step_without_spec(
+            Verb::Delete,
+            (&resource.id, resource.kind, provider),
+            DESTROY_REASON,
+        );
         for wait in &deletion_waits {
             draft.after(delete, *wait);
         }
@@ -97,7 +103,11 @@ fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceI
     match observed.machines.get(machine) {
         Some(Ok(report)) if report.installed.is_empty() && !report.marked => {}
         Some(Ok(_)) => {
-            draft.step_without_spec(Verb::Delete, (&machine.child("host"), Kind::Host, ""), WHY);
+            draft.step_without_spec(
+                Verb::Delete,
+                (&machine.child("host"), Kind::Host, ""),
+                DESTROY_REASON,
+            );
         }
         Some(Err(error)) if observed.history.prepared.contains(machine) => {
             draft.block(

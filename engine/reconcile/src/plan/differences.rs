@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_FIELDS: usize = 4;
 
 /// The fields that identify a list item.
-const KEYS: [&str; 5] = ["role", "provider", "key", "port", "of"];
+const ITEM_KEYS: [&str; 5] = ["role", "provider", "key", "port", "of"];
 
 /// Adds the changed fields to the reason of each update, and the warnings that depend on old values. The old values
 /// come from the `earlier` desired state that matches the observed fingerprint; if none matches, the reason is
@@ -153,13 +153,13 @@ impl Fields {
         }
     }
 
-    /// Adds an item's name to its list. If the item has one of the `KEYS`, also adds its fields.
+    /// Adds an item's name to its list. If the item has one of the `ITEM_KEYS`, also adds its fields.
     fn add_item(&mut self, path: &str, item: &Value) {
-        // A label or an annotation.
+        // A pair of a name and a value is a label or an annotation.
         if let Some([Value::String(name), value]) = item.as_array().map(Vec::as_slice) {
             return self.add(&format!("{path}.{name}"), value);
         }
-        let key = KEYS.iter().find_map(|key| item.get(key));
+        let key = ITEM_KEYS.iter().find_map(|key| item.get(key));
         let name = text(key.or(item.get("machine")).unwrap_or(item));
         if key.is_some() {
             self.add(&format!("{path}[{name}]"), item);

@@ -25,7 +25,7 @@ const CA_SWITCH_DEADLINE: Span = Span::from_secs(30 * 60);
 
 /// How long a step waits for the storage system. If data has moved in this time, the next plan continues to wait. It
 /// exceeds the 10 minutes after which Ceph and Longhorn give up on an unreachable replica and rebuild it.
-const DATA_WAIT: Span = Span::from_secs(15 * 60);
+const DATA_WAIT_DEADLINE: Span = Span::from_secs(15 * 60);
 
 /// How one step waits for another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +64,7 @@ pub(super) struct PlanDraft {
     /// The last membership change, which the next one must wait for.
     last_member_change: Option<StepRef>,
     pub(super) blocked: Vec<BlockedResource>,
+    /// The firewalls that were made stricter outside Quorate, each with the difference.
     pub(super) stricter: Vec<BlockedResource>,
     postponed: Vec<BlockedResource>,
 }
@@ -226,7 +227,7 @@ impl PlanDraft {
     /// Makes a step that reads the cluster wait for a condition of the storage system.
     pub(super) fn wait_for_data(&mut self, step: StepRef, until: WaitCondition, expected: Span) {
         let step = &mut self.graph[step];
-        (step.until, step.expected, step.deadline) = (Some(until), expected, DATA_WAIT);
+        (step.until, step.expected, step.deadline) = (Some(until), expected, DATA_WAIT_DEADLINE);
     }
 
     /// Adds a step that succeeds only if the provider reports the machine as powered off or deleted.

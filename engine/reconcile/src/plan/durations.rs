@@ -56,7 +56,7 @@ pub fn copy_duration(bytes: u64) -> Span {
 pub fn deadline(verb: Verb, kind: Kind) -> Span {
     let minutes = match (verb, kind) {
         (Verb::List | Verb::Read | Verb::Probe, _) => 1,
-        // A powered-off machine is started only after these steps have finished.
+        // These deadlines are short, because a powered-off machine is started only after these steps have finished.
         (Verb::Evict | Verb::Detach, _) => 1,
         // Later plans continue to wait for the add-on.
         (_, Kind::Addon) => 3,

@@ -1,6 +1,6 @@
 //! An observation indexed by id, because a plan looks up every resource and providers' lists are long.
 //!
-//! Does not know the desired state.
+//! This module does not depend on the desired state.
 
 use super::reasons::{BlockCause, BlockReason};
 use quorate_model::call::{ApiError, NodeView, ProviderResource};
@@ -47,7 +47,8 @@ impl<'a> ObservationIndex<'a> {
         }
     }
 
-    /// Returns a provider's view of a resource. A provider that was not queried is assumed to have none of ours.
+    /// Returns a provider's view of a resource. A provider that was not queried is assumed to have none of the
+    /// cluster's resources.
     pub(super) fn provider_view(&self, provider: &str, id: &ResourceId) -> ProviderView<'a> {
         match self.providers.get(provider) {
             Some(Err(error)) => ProviderView::Unreachable(error),

@@ -64,7 +64,7 @@ fn remedy(claims: &BTreeSet<&str>, scheduled: &BTreeSet<String>) -> String {
     format!("{restore}; for the others, {REMEDY}")
 }
 
-/// A machine that is only unreachable or powered off still has its disks.
+/// Whether a machine no longer exists. A machine that is only unreachable or powered off still has its disks.
 fn is_gone(observed: &Observation, cluster: &ClusterView, machine: &ResourceId) -> bool {
     if observed.responds(machine)
         || observed.providers.values().any(Result::is_err)

@@ -36,10 +36,10 @@ pub struct Plan {
     /// The losses and outages that the steps can cause, each with a remedy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// etcd's failure tolerance before the first step; none without a cluster.
+    /// etcd's failure tolerance before the first step; `None` without a cluster.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,
-    /// The failure tolerance of the data before the first step; none without replicated volumes.
+    /// The failure tolerance of the data before the first step; `None` without replicated volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_tolerance: Option<DataTolerance>,
     /// The manifest's exceptions to the data guard.
@@ -268,7 +268,8 @@ pub enum WaitCondition {
     Absent,
     /// This time has passed since the step started. No call is made.
     Elapsed(Span),
-    /// Another step has changed the mesh. Used only for links that are correct until then, so no call is made earlier.
+    /// Another step has changed the mesh. This is used for mesh links that are correct until then, so the step makes no
+    /// call unless the mesh changes.
     #[serde(rename = "outdated")]
     MeshChanged,
     /// All volume replicas have moved off the machine. The step reads the cluster.
@@ -292,7 +293,7 @@ impl WaitCondition {
         }
     }
 
-    /// Never 0, which stands for a step that waits for nothing.
+    /// Returns a hash of the condition. It is never 0, which stands for a step that waits for nothing.
     fn fingerprint(self) -> u64 {
         match self {
             Self::Running => 1,

@@ -49,7 +49,7 @@ pub enum MembershipRefusal {
         /// The version of etcd.
         version: EtcdVersion,
     },
-    /// A new voter that has not joined yet would use up the failure tolerance.
+    /// The healthy voters would be no quorum while the new member counts as a voter but has not joined yet.
     #[error(
         "with the new member there are {voters_after} voters and a quorum is {needed}, but only \
          {healthy} are healthy until it has joined: wait for the others, or remove a failed \
@@ -134,7 +134,8 @@ pub enum MembershipRefusal {
         /// Healthy voters.
         healthy: u32,
     },
-    /// The removal would leave two or more voters fewer than the manifest declares. A replacement leaves one fewer.
+    /// The removal would leave the cluster at least two voters short of the number that the manifest declares. Being
+    /// one voter short is allowed, because that is normal during a replacement.
     #[error(
         "removing {machine} leaves {voters_after} of the {declared} voters that the manifest \
          declares: add a member first, or ask for a scale-down"

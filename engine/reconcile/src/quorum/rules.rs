@@ -33,7 +33,7 @@ pub struct MemberConnection<'a> {
     pub learner: bool,
     /// Whether the member has started at least once.
     pub started: bool,
-    /// The connection.
+    /// The state of the connection to the member.
     pub link: ConnectionState,
 }
 
@@ -150,7 +150,7 @@ fn may_add(
     }
 }
 
-/// The promoted learner counts as started.
+/// A promotion requires that a quorum of the voters has started. The promoted learner counts as started.
 fn may_promote(members: &[MemberConnection<'_>], voters: u32) -> Result<(), MembershipRefusal> {
     let started = count(members, |m| !m.learner && m.started) + 1;
     let needed = quorum(voters + 1);

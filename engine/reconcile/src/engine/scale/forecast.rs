@@ -1,7 +1,7 @@
 //! The cluster as it will be once new machines have joined, in the scheduler's terms.
 
 use super::is_provider_down;
-use super::shapes::Shapes;
+use super::shapes::NodeShapes;
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use quorate_model::call::{NodePods, PodGroup, PodsView};
 use quorate_model::observation::{NewTaints, Observation};
@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The scheduler's seed for breaking ties. Any of several equally good nodes will do.
 pub(super) const SEED: u64 = 0;
 
+/// The scheduler's model of the cluster, including the nodes that are expected to join.
 pub(super) struct Forecast<'a> {
     pub(super) cluster: Cluster,
     pub(super) view: &'a PodsView,
@@ -25,6 +26,7 @@ pub(super) struct Forecast<'a> {
     pub(super) displaced: Vec<&'a PodGroup>,
     /// The group of each pod, by pod ID.
     groups: BTreeMap<usize, &'a PodGroup>,
+    /// Whether the forecast includes a node that is not ready yet.
     awaits_nodes: bool,
 }
 
@@ -33,7 +35,7 @@ impl<'a> Forecast<'a> {
         view: &'a PodsView,
         topology: &Topology,
         observed: &Observation,
-        shapes: &Shapes,
+        shapes: &NodeShapes,
         tainted: &NewTaints,
     ) -> Self {
         let mut forecast = Self {
@@ -123,13 +125,13 @@ impl<'a> Forecast<'a> {
     /// Adds the node that a new machine will become, with its DaemonSet pods.
     pub(super) fn add_new(
         &mut self,
-        shapes: &Shapes,
+        shapes: &NodeShapes,
         manifest: &Manifest,
         pool: &NodePool,
         site: &NodeSite<'_>,
     ) -> NodeId {
         let templates = &self.view.templates;
-        // A node size taken from the manifest already reserves capacity for the system's pods.
+        // A node size from the manifest, unlike an observed one, already excludes the requests of `kube-system` pods.
         let is_counted =
             |template: &PodTemplate| shapes.is_learned(pool) || template.namespace != "kube-system";
         let daemons = self.view.daemons.iter().copied();
@@ -160,7 +162,7 @@ impl<'a> Forecast<'a> {
         self.nodes.get(machine).copied()
     }
 
-    /// Records that a pool is growing.
+    /// Records that the forecast now includes a node that is not ready yet.
     pub(super) fn await_node(&mut self) {
         self.awaits_nodes = true;
     }
@@ -172,13 +174,13 @@ impl<'a> Forecast<'a> {
 
     /// Moves the pods that will lose their node to other nodes, as far as they fit.
     pub(super) fn reschedule_pods(&mut self) {
-        let mut unplaced = BTreeSet::new();
+        let mut unschedulable_templates = BTreeSet::new();
         for (pod, node) in std::mem::take(&mut self.pods_to_move) {
             self.cluster.unbind(pod, node);
-            let is_hopeless = unplaced.contains(&pod.template);
-            match (!is_hopeless).then(|| self.cluster.best_node(pod, SEED)) {
+            let is_unschedulable = unschedulable_templates.contains(&pod.template);
+            match (!is_unschedulable).then(|| self.cluster.best_node(pod, SEED)) {
                 Some(Some(to)) => self.cluster.bind(pod, to),
-                _ => drop(unplaced.insert(pod.template)),
+                _ => drop(unschedulable_templates.insert(pod.template)),
             }
         }
     }

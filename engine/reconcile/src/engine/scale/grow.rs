@@ -39,23 +39,24 @@ impl fmt::Display for WaitingPods {
     }
 }
 
+/// The result of one scale-up decision.
 #[derive(Default)]
 pub(super) struct ScaleUp {
     /// The new machines, by pool index.
-    pub(super) purchases: BTreeMap<usize, Purchase>,
+    pub(super) pool_growths: BTreeMap<usize, PoolGrowth>,
     pub(super) waiting: Vec<WaitingPods>,
 }
 
 /// The new machines of one pool.
 #[derive(Default)]
-pub(super) struct Purchase {
+pub(super) struct PoolGrowth {
     /// The ID and location of each new machine.
     pub(super) sites: Vec<FreeSite>,
     /// The number of pods that need these machines, by workload.
     pods: BTreeMap<String, u32>,
 }
 
-impl Purchase {
+impl PoolGrowth {
     pub(super) fn reason(&self) -> String {
         let count = self.pods.values().sum::<u32>() as usize;
         let owner = match Vec::from_iter(self.pods.keys()).as_slice() {
@@ -69,23 +70,23 @@ impl Purchase {
     }
 }
 
-/// A machine that a pool could add. Its node counts as deleted in the forecast until the machine is bought (ordered).
-struct Offer {
+/// A machine that a pool could add. Its node counts as deleted in the forecast until the candidate is chosen.
+struct NodeCandidate {
     pool: usize,
     site: FreeSite,
     node: NodeId,
 }
 
-/// The state of one scale-up decision, which chooses among the offers of all pools.
-struct Market<'a, 'view> {
+/// The state of one scale-up decision, which chooses among the node candidates of all pools.
+struct ScaleUpPlanner<'a, 'view> {
     forecast: &'a mut Forecast<'view>,
     scaling: &'a Scaling,
     topology: &'a Topology,
     observed: &'a Observation,
     now: Time,
-    offers: Vec<Offer>,
-    /// The pool of each node that was bought.
-    bought: BTreeMap<NodeId, usize>,
+    candidates: Vec<NodeCandidate>,
+    /// The pool index of each candidate that was chosen.
+    new_nodes: BTreeMap<NodeId, usize>,
     growth: ScaleUp,
 }
 
@@ -110,50 +111,50 @@ pub(super) fn grow(
         let size = [ResourceList::CPU, ResourceList::MEMORY].map(|it| template.requests.get(it));
         Reverse((template.priority, size))
     });
-    let mut market = Market {
+    let mut planner = ScaleUpPlanner {
         forecast,
         scaling,
         topology,
         observed,
         now,
-        offers: Vec::new(),
-        bought: BTreeMap::new(),
+        candidates: Vec::new(),
+        new_nodes: BTreeMap::new(),
         growth: ScaleUp::default(),
     };
     for (pool, _) in scaled_pools(&topology.manifest) {
-        market.make_offers(pool);
+        planner.add_candidates(pool);
     }
     // Repeat while pods get placed: a pod may need another pod near it, or in another zone.
     while waiting
         .iter_mut()
-        .fold(false, |any, (group, pods)| market.place(group, pods) | any)
+        .fold(false, |any, (group, pods)| planner.place(group, pods) | any)
     {}
     for (group, pods) in waiting {
         if let Some(pod) = pods.first() {
-            let why = market.why_pending(group, *pod);
-            market.note_waiting(group, pods.len() as u32, why);
+            let why = planner.why_pending(group, *pod);
+            planner.note_waiting(group, pods.len() as u32, why);
         }
     }
-    market.growth
+    planner.growth
 }
 
-impl Market<'_, '_> {
+impl ScaleUpPlanner<'_, '_> {
     fn pool(&self, index: usize) -> &NodePool {
         &self.topology.manifest.spec.node_pools[index]
     }
 
-    fn purchased(&self, pool: usize) -> &[FreeSite] {
-        let purchase = self.growth.purchases.get(&pool);
-        purchase.map_or(&[], |purchase| &purchase.sites)
+    fn new_sites(&self, pool: usize) -> &[FreeSite] {
+        let pool_growth = self.growth.pool_growths.get(&pool);
+        pool_growth.map_or(&[], |pool_growth| &pool_growth.sites)
     }
 
-    /// Adds an offer for each of a pool's zones that has none.
-    fn make_offers(&mut self, index: usize) {
+    /// Adds a node candidate for each of a pool's zones that has none.
+    fn add_candidates(&mut self, index: usize) {
         let manifest = &*self.topology.manifest;
         let history = &self.observed.history;
         let is_taken = |id: &ResourceId| {
             self.topology.node(id).is_some()
-                || self.purchased(index).iter().any(|it| it.machine == *id)
+                || self.new_sites(index).iter().any(|it| it.machine == *id)
                 || self.scaling.retired.contains_key(id)
                 || history.prepared.contains(id)
                 || history.created.contains(id)
@@ -161,7 +162,11 @@ impl Market<'_, '_> {
                 || self.observed.listed().any(|(_, listed)| listed.id == *id)
         };
         let mut sites = free_sites(manifest, index, is_taken);
-        sites.retain(|site| self.offers.iter().all(|offer| offer.site != *site));
+        sites.retain(|site| {
+            self.candidates
+                .iter()
+                .all(|candidate| candidate.site != *site)
+        });
         for site in sites {
             let pool = &manifest.spec.node_pools[index];
             let node_site = NodeSite {
@@ -175,7 +180,7 @@ impl Market<'_, '_> {
                 .add_new(&self.scaling.shapes, manifest, pool, &node_site);
             self.forecast.cluster.set_state(node, NodeState::Deleted);
             let pool = index;
-            self.offers.push(Offer { pool, site, node });
+            self.candidates.push(NodeCandidate { pool, site, node });
         }
     }
 
@@ -188,78 +193,80 @@ impl Market<'_, '_> {
             .filter(|_| group.unknown_rule.is_none())
         {
             let node = self.forecast.cluster.best_node(pod, SEED);
-            let Some(node) = node.or_else(|| self.buy(pod)) else {
+            let Some(node) = node.or_else(|| self.add_node_for(pod)) else {
                 break;
             };
             self.forecast.cluster.bind(pod, node);
-            if let Some(pool) = self.bought.get(&node) {
-                let purchase = self.growth.purchases.entry(*pool).or_default();
-                *purchase.pods.entry(group.workload.clone()).or_default() += 1;
+            if let Some(pool) = self.new_nodes.get(&node) {
+                let pool_growth = self.growth.pool_growths.entry(*pool).or_default();
+                *pool_growth.pods.entry(group.workload.clone()).or_default() += 1;
             }
             pods.pop();
         }
         pods.len() < count
     }
 
-    fn buy(&mut self, pod: Pod) -> Option<NodeId> {
+    /// Chooses the best candidate that the pod fits on, and adds its node to the forecast.
+    fn add_node_for(&mut self, pod: Pod) -> Option<NodeId> {
         if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY_TO_GROW {
             return None;
         }
-        let mut ranked: Vec<usize> = (0..self.offers.len()).collect();
-        ranked.sort_by_cached_key(|at| self.rank(&self.offers[*at], pod));
+        let mut ranked: Vec<usize> = (0..self.candidates.len()).collect();
+        ranked.sort_by_cached_key(|at| self.rank(&self.candidates[*at], pod));
         let at = ranked
             .into_iter()
             .find(|at| self.refusal(*at, pod).is_none())?;
-        let Offer { pool, site, node } = self.offers.remove(at);
+        let NodeCandidate { pool, site, node } = self.candidates.remove(at);
         self.forecast.cluster.set_state(node, NodeState::Present);
         self.forecast.await_node();
-        self.bought.insert(node, pool);
-        let purchase = self.growth.purchases.entry(pool).or_default();
-        purchase.sites.push(site);
-        self.make_offers(pool);
+        self.new_nodes.insert(node, pool);
+        let pool_growth = self.growth.pool_growths.entry(pool).or_default();
+        pool_growth.sites.push(site);
+        self.add_candidates(pool);
         Some(node)
     }
 
-    /// An offer's sort key, lowest first: the pod's preferences, then the manifest's order, then the emptiest zone.
-    fn rank(&self, offer: &Offer, pod: Pod) -> impl Ord + use<> {
+    /// A candidate's sort key, lowest first: zones without a recent failure, then the pod's preferences, then the order
+    /// of the pools in the manifest, then the zone with the fewest nodes.
+    fn rank(&self, candidate: &NodeCandidate, pod: Pod) -> impl Ord + use<> {
         let cluster = &self.forecast.cluster;
-        let (node, template) = (cluster.node(offer.node), cluster.template(pod.template));
+        let (node, template) = (cluster.node(candidate.node), cluster.template(pod.template));
         let preferred = template.preferred_nodes.iter();
         let preferred = preferred.filter(|it| it.term.matches(&node.name, &node.labels));
         let is_avoided = node.taints.iter().any(|taint| {
             taint.effect == TaintEffect::PreferNoSchedule
                 && !taint.is_tolerated(&template.tolerations)
         });
-        let mut devices = self.pool(offer.pool).extended_resources.keys();
+        let mut devices = self.pool(candidate.pool).extended_resources.keys();
         let wastes_devices = devices.any(|name| template.requests.get(name) == 0);
         let nodes = self.topology.nodes.iter();
-        let nodes = nodes.filter(|it| it.pool == offer.pool && it.zone == offer.site.zone);
+        let nodes = nodes.filter(|it| it.pool == candidate.pool && it.zone == candidate.site.zone);
         let is_down = |id| self.forecast.node_of(id).is_some_and(|(_, it)| !it.ready);
-        let bought = self.purchased(offer.pool).iter();
-        let bought = bought.filter(|it| it.zone == offer.site.zone);
+        let new_nodes = self.new_sites(candidate.pool).iter();
+        let new_nodes = new_nodes.filter(|it| it.zone == candidate.site.zone);
         (
-            self.scaling.orders.failure(&offer.site).is_some(),
+            self.scaling.orders.failure(&candidate.site).is_some(),
             Reverse(preferred.map(|it| it.weight).sum::<u32>()),
             (is_avoided, wastes_devices),
-            offer.pool,
+            candidate.pool,
             nodes.clone().any(|node| is_down(&node.id)),
-            nodes.count() + bought.count(),
-            offer.site.number,
+            nodes.count() + new_nodes.count(),
+            candidate.site.number,
         )
     }
 
-    /// Explains why the offer with index `at` does not suit this pod, in a sentence that names the pool.
+    /// Explains why the candidate with index `at` does not suit this pod, in a sentence that names the pool.
     fn refusal(&mut self, at: usize, pod: Pod) -> Option<String> {
-        let node = self.offers[at].node;
+        let node = self.candidates[at].node;
         let cluster = &mut self.forecast.cluster;
         cluster.set_state(node, NodeState::Present);
-        let misfit = cluster.fits(pod.template, node).err();
+        let fit_error = cluster.fits(pod.template, node).err();
         cluster.set_state(node, NodeState::Deleted);
-        let offer = &self.offers[at];
-        let pool = self.pool(offer.pool);
+        let candidate = &self.candidates[at];
+        let pool = self.pool(candidate.pool);
         let (name, manifest) = (&pool.name, &self.topology.manifest);
         let size = self.scaling.sizes.get(name).copied().unwrap_or(0) as usize;
-        let size = size + self.purchased(offer.pool).len();
+        let size = size + self.new_sites(candidate.pool).len();
         let requests = &self.forecast.cluster.template(pod.template).requests;
         let unknown = self
             .scaling
@@ -267,7 +274,8 @@ impl Market<'_, '_> {
             .unknown_amounts(manifest, pool, requests);
         // Only the pool's first machine can show how much of the `unknown` resources a node has.
         let may_be_larger = |reason: &Reason| matches!(reason, Reason::Insufficient(it) if unknown.contains(&it.as_str()));
-        if let Some(why) = misfit.filter(|it| !it.reasons.iter().all(|it| may_be_larger(&it.0))) {
+        if let Some(why) = fit_error.filter(|it| !it.reasons.iter().all(|it| may_be_larger(&it.0)))
+        {
             return Some(format!("a new node of {name} {}", why.describe_one_node()));
         }
         if !unknown.is_empty() && size > 0 {
@@ -281,7 +289,7 @@ impl Market<'_, '_> {
         if is_provider_down(self.observed, &pool.provider) {
             return Some(format!("the provider of {name} is unreachable"));
         }
-        let failure = self.scaling.orders.failure(&offer.site);
+        let failure = self.scaling.orders.failure(&candidate.site);
         let failure = failure.filter(|it| it.is_backing_off(self.now));
         failure.map(|it| format!("{name} will be retried later ({})", it.why))
     }
@@ -294,8 +302,11 @@ impl Market<'_, '_> {
             return format!("the pod's priority is below {LOWEST_PRIORITY_TO_GROW}");
         }
         let mut reasons = BTreeSet::new();
-        for at in 0..self.offers.len() {
-            reasons.extend(self.refusal(at, pod).map(|why| (self.offers[at].pool, why)));
+        for at in 0..self.candidates.len() {
+            reasons.extend(
+                self.refusal(at, pod)
+                    .map(|why| (self.candidates[at].pool, why)),
+            );
         }
         let reasons: Vec<_> = reasons.into_iter().map(|(_, why)| why).collect();
         reasons.join("; ")

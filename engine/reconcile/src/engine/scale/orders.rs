@@ -18,11 +18,13 @@ const BACKOFF_RESET: Span = Span::from_secs(3 * 3_600);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Orders {
+    /// The orders whose machine is not a ready node yet.
     open: BTreeMap<ResourceId, Order>,
     /// The last failure, by pool and zone.
     failures: BTreeMap<(String, String), ZoneFailure>,
 }
 
+/// The request for one new machine.
 #[derive(Debug, Clone)]
 struct Order {
     provider: String,
@@ -75,9 +77,10 @@ impl Orders {
                 order.since = now;
             }
             let mut failed = summary.failed.iter();
-            let own = failed.find(|(step, _)| step.split(' ').any(|it| it == machine.as_str()));
+            let own_failure =
+                failed.find(|(step, _)| step.split(' ').any(|it| it == machine.as_str()));
             // The machine may have depended on another step that failed, such as the one for its network.
-            let failure = own.or(summary.failed.first());
+            let failure = own_failure.or(summary.failed.first());
             order.failure = failure.map(|(step, error)| format!("{step} failed: {error}"));
         }
     }

@@ -28,16 +28,16 @@ pub fn settled_inputs(manifest: &Arc<Manifest>) -> TopologyInputs {
     while let Ok(topology) = Topology::resolve(manifest, &next) {
         settled.clone_from(&next);
         cluster.schedule_on(&topology);
-        let purchases = cluster.growth(&topology, &settled).purchases;
-        if purchases.is_empty() {
+        let pool_growths = cluster.growth(&topology, &settled).pool_growths;
+        if pool_growths.is_empty() {
             break;
         }
         next.existing = topology.nodes.into_iter().map(|node| node.id).collect();
-        for (pool, purchase) in purchases {
+        for (pool, pool_growth) in pool_growths {
             let pool = &manifest.spec.node_pools[pool];
-            let size = settled.size_of(pool) + purchase.sites.len() as u32;
+            let size = settled.size_of(pool) + pool_growth.sites.len() as u32;
             next.sizes.insert(pool.name.clone(), size);
-            let machines = purchase.sites.into_iter().map(|site| site.machine);
+            let machines = pool_growth.sites.into_iter().map(|site| site.machine);
             next.existing.extend(machines);
         }
     }

@@ -12,13 +12,13 @@ use quorate_placement::{Labels, Node, ResourceList, label};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Shapes {
+pub(super) struct NodeShapes {
     /// The observed node shapes, by pool name.
-    learned: BTreeMap<String, PoolShape>,
-    /// Workers that were desired before they had a node, and since when.
+    pool_shapes: BTreeMap<String, PoolShape>,
+    /// The workers that were desired before they had a Node, each with the time at which that was first seen.
     new_since: BTreeMap<ResourceId, Time>,
     /// The new workers that may still be becoming ready, or getting their labels and devices.
-    young: BTreeSet<ResourceId>,
+    joining: BTreeSet<ResourceId>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -28,10 +28,10 @@ struct PoolShape {
     /// The labels that all the pool's nodes had, such as those of a cloud controller manager.
     labels: Labels,
     /// Labels that seemed common to all nodes, until a node joined without them.
-    disproved: BTreeSet<String>,
+    uncommon_labels: BTreeSet<String>,
 }
 
-impl Shapes {
+impl NodeShapes {
     /// Records that these machines are new: they have not been ready nodes so far.
     pub(super) fn note_new<'a>(
         &mut self,
@@ -49,10 +49,10 @@ impl Shapes {
         for (index, pool) in super::scaled_pools(&topology.manifest) {
             let desired = topology.nodes.iter().filter(|node| node.pool == index);
             let ready = desired.filter_map(|it| nodes.get(&it.id).filter(|node| node.ready));
-            let ready = ready.map(|node| (*node, self.is_young(node)));
+            let ready = ready.map(|node| (*node, self.is_joining(node)));
             let ready: Vec<_> = ready.collect();
             if !ready.is_empty() {
-                let shape = self.learned.entry(pool.name.clone()).or_default();
+                let shape = self.pool_shapes.entry(pool.name.clone()).or_default();
                 shape.learn(pool, &ready, pods);
             }
         }
@@ -73,23 +73,23 @@ impl Shapes {
                 self.new_since.entry(worker.id.clone()).or_insert(now);
             }
         }
-        let young = self.new_since.iter();
-        let young = young.filter(|(_, since)| now.since(**since) < JOIN_TIMEOUT);
-        self.young = young.map(|(id, _)| id.clone()).collect();
+        let joining = self.new_since.iter();
+        let joining = joining.filter(|(_, since)| now.since(**since) < JOIN_TIMEOUT);
+        self.joining = joining.map(|(id, _)| id.clone()).collect();
     }
 
     /// Whether a machine is new, and still within its join timeout.
     pub(super) fn is_expected(&self, machine: &ResourceId) -> bool {
-        self.young.contains(machine)
+        self.joining.contains(machine)
     }
 
-    pub(super) fn is_young(&self, node: &NodePods) -> bool {
+    pub(super) fn is_joining(&self, node: &NodePods) -> bool {
         node.machine.as_ref().is_some_and(|it| self.is_expected(it))
     }
 
     /// Whether the pool's shape is known from real nodes.
     pub(super) fn is_learned(&self, pool: &NodePool) -> bool {
-        self.learned.contains_key(&pool.name)
+        self.pool_shapes.contains_key(&pool.name)
     }
 
     /// The resources for which it is unknown whether a new node of the pool can satisfy these requests.
@@ -119,7 +119,7 @@ impl Shapes {
     /// The node that a new machine will become.
     pub(super) fn node(&self, manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
         let mut node = pool_node(manifest, pool, site);
-        if let Some(shape) = self.learned.get(&pool.name) {
+        if let Some(shape) = self.pool_shapes.get(&pool.name) {
             node.allocatable = shape.allocatable.clone();
             let mut labels = shape.labels.clone();
             labels.extend(node.labels);
@@ -136,36 +136,39 @@ impl Shapes {
 impl PoolShape {
     /// `nodes` are the pool's ready nodes, each with a flag for whether it is still within its join timeout.
     fn learn(&mut self, pool: &NodePool, nodes: &[(&NodePods, bool)], pods: &PodsView) {
-        let capacities = nodes.iter().map(|(node, is_young)| {
+        let capacities = nodes.iter().map(|(node, is_joining)| {
             let mut list = without_storage_pods(node, pods);
             // A device plugin reports its devices some time after the node is ready.
-            let declared = pool.extended_resources.iter().filter(|_| *is_young);
+            let declared = pool.extended_resources.iter().filter(|_| *is_joining);
             list.0
                 .extend(declared.map(|(name, it)| (name.clone(), *it)));
             list
         });
-        let least = capacities.reduce(|mut least, list| {
-            for (name, amount) in &mut least.0 {
+        let smallest = capacities.reduce(|mut smallest, list| {
+            for (name, amount) in &mut smallest.0 {
                 *amount = list.get(name).min(*amount);
             }
-            least
+            smallest
         });
-        self.allocatable = least.unwrap_or_default();
-        let mature = nodes.iter().filter(|(_, is_young)| !is_young);
-        let mut mature = mature.map(|(observed, _)| &observed.node);
-        let Some(first) = mature.next() else {
+        self.allocatable = smallest.unwrap_or_default();
+        let established = nodes.iter().filter(|(_, is_joining)| !is_joining);
+        let mut established = established.map(|(observed, _)| &observed.node);
+        let Some(first) = established.next() else {
             return;
         };
-        let mut common = first.labels.clone();
-        let own_name = first.labels.get(label::HOSTNAME);
-        common.retain(|_, value| *value != first.name && Some(&*value) != own_name);
-        for node in mature {
-            common.retain(|key, value| node.labels.get(key) == Some(value));
+        let mut common_labels = first.labels.clone();
+        let hostname = first.labels.get(label::HOSTNAME);
+        common_labels.retain(|_, value| *value != first.name && Some(&*value) != hostname);
+        for node in established {
+            common_labels.retain(|key, value| node.labels.get(key) == Some(value));
         }
-        let lost = self.labels.keys().filter(|key| !common.contains_key(*key));
-        self.disproved.extend(lost.cloned());
-        common.retain(|key, _| !self.disproved.contains(key));
-        self.labels = common;
+        let missing_labels = self
+            .labels
+            .keys()
+            .filter(|key| !common_labels.contains_key(*key));
+        self.uncommon_labels.extend(missing_labels.cloned());
+        common_labels.retain(|key, _| !self.uncommon_labels.contains(key));
+        self.labels = common_labels;
     }
 }
 

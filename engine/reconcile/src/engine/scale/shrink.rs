@@ -32,6 +32,7 @@ pub struct KeptNode {
     pub why: String,
 }
 
+/// The result of evaluating the candidates for a scale-down.
 #[derive(Default)]
 pub(super) struct Verdicts {
     /// Nodes that could each be removed if the others stay, best candidate first.
@@ -72,6 +73,7 @@ pub(super) fn candidates<'a>(
     idle.collect()
 }
 
+/// Decides for each candidate whether it can be removed.
 pub(super) fn verdicts(
     forecast: &mut Forecast<'_>,
     candidates: &[&NodeView],

@@ -54,7 +54,8 @@ impl JournalState {
         Ok(())
     }
 
-    /// Records the success of a call whose result was unknown. In an adopted cluster there is no such call.
+    /// Records the success of a call whose result was unknown. For a resource of an adopted cluster, the journal has no
+    /// such call, and the success is recorded anyway.
     pub(super) fn confirm(&mut self, resource: &ResourceId, verb: Verb) -> EntryCheck {
         let machine = resource.machine();
         let prepares = verb == Verb::Create && *resource == machine.child("host");

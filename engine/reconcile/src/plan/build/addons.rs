@@ -13,7 +13,7 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::{AddonSpec, Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
-const NEW_DIGEST: &str = "unchanged; records its digest without the files that Helm ignores";
+const NEW_DIGEST_REASON: &str = "unchanged; records its digest without the files that Helm ignores";
 
 impl PlanBuilder<'_> {
     /// Applies each add-on that has not become ready with its current spec.
@@ -30,7 +30,7 @@ impl PlanBuilder<'_> {
             let is_unchanged = recorded.flatten().is_some_and(is_legacy);
             let (verb, why) = match recorded {
                 Some(Some(ready)) if ready == fingerprint => continue,
-                _ if is_unchanged => (Verb::Update, NEW_DIGEST.to_owned()),
+                _ if is_unchanged => (Verb::Update, NEW_DIGEST_REASON.to_owned()),
                 Some(Some(_)) => (Verb::Update, format!("changed ({summary})")),
                 Some(None) => (Verb::Update, format!("not ready yet ({summary})")),
                 None => (Verb::Create, summary.clone()),
@@ -143,7 +143,7 @@ pub(super) fn left_in_cluster(desired: &Desired, observed: &Observation) -> Vec<
     let Some(addons) = observed.cluster().map(|it| &it.addons) else {
         return Vec::new();
     };
-    let left = addons.installed.keys().filter_map(|name| {
+    let leftovers = addons.installed.keys().filter_map(|name| {
         let resource = ResourceId::addon(&manifest.metadata.name, name);
         let reason = match desired.get(&resource) {
             Some(_) => Vec::from_iter(addons.leftovers(name, &manifest.spec.addons)).join(", "),
@@ -151,7 +151,7 @@ pub(super) fn left_in_cluster(desired: &Desired, observed: &Observation) -> Vec<
         };
         (!reason.is_empty()).then_some(BlockedResource::new(resource, reason))
     });
-    left.collect()
+    leftovers.collect()
 }
 
 fn describe_leftover(manifest: &Manifest, name: &str) -> String {

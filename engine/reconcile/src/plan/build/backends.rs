@@ -19,10 +19,11 @@ pub(super) struct Rerouting {
     pub(super) updates: Vec<StepRef>,
     /// The lists that are installed once the new backends work.
     final_lists: Vec<FinalList>,
-    /// Lists for old load balancers that are replaced together with all backends of a listener.
+    /// The backend lists for old load balancers that this plan replaces along with all backends of a listener.
     old_balancer_lists: Vec<Arc<Resource>>,
 }
 
+/// A backend list without the old backends, and the steps that its installation waits for.
 struct FinalList {
     resource: Arc<Resource>,
     /// The step that installs the first list, unless the machine already has it.
@@ -54,7 +55,8 @@ impl OldBackends {
 }
 
 impl PlanBuilder<'_> {
-    /// Installs and updates the API proxy of every node, including nodes being removed, whose kubelet a drain needs.
+    /// Installs and updates the API proxy of every node, including nodes that are being removed: a drain needs their
+    /// kubelet to reach the API.
     pub(super) fn plan_api_proxies(&mut self, rerouting: &mut Rerouting) {
         let nodes = self.desired.topology.nodes.iter();
         let ids = nodes.map(|node| node.id.child("api-proxy"));
@@ -276,7 +278,8 @@ impl PlanBuilder<'_> {
         old
     }
 
-    /// Whether an old worker may be a backend of a listener. If its pool has no desired node, the health check decides.
+    /// Whether an old worker may be a backend of a listener. If its pool has no desired node, that is unknown. The
+    /// worker is then included, and the load balancer's health check decides whether it gets traffic.
     fn may_serve(&self, machine: &ResourceId, forward: &ForwardedPort) -> bool {
         let is_in_pool = |other: &ResourceId| other.pool() == machine.pool();
         let mut nodes = self.desired.topology.nodes.iter();
@@ -319,7 +322,7 @@ impl PlanBuilder<'_> {
         nodes.map(proxy).map(Arc::new).collect()
     }
 
-    /// Whether it is unknown if a machine that is no longer desired runs an API server.
+    /// Whether an undesired machine may run an API server unnoticed, because neither it nor the cluster responds.
     fn may_miss_an_api_server(&self) -> bool {
         let is_unknown = |id: &ResourceId| !self.observed.responds(id) && !self.observed.is_off(id);
         self.observed.history.initialised

@@ -2,9 +2,8 @@
 //! then uses them, and finally trusts only them.
 //!
 //! A plan takes one of these steps on all nodes, and the next step starts after a new observation. So any two nodes
-//! trust each other at all times. The planner does not know the time: the observation says whether the CAs have to be
-//! replaced. An etcd member reads its trusted CAs only when it starts, so two of the steps restart it under the quorum
-//! guard.
+//! trust each other at all times. The planner has no clock: the observation says whether the CAs have to be replaced.
+//! An etcd member reads its trusted CAs only when it starts, so two of the steps restart it under the quorum guard.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -58,7 +57,8 @@ impl PlanBuilder<'_> {
         let stage = |report: CaReport| match report.issued_s.cmp(&issued_s) {
             Ordering::Less => None,
             Ordering::Equal => Some(report.stage),
-            // This worker joined through the only control plane node that had newer CAs, and that node is lost.
+            // This worker joined through the only control plane node that had newer CAs, and that node is lost. The
+            // worker counts as finished: `Alone` is the last stage, in which a node trusts only the new CAs.
             Ordering::Greater => Some(CaRotationStage::Alone),
         };
         Some(RotationState {
@@ -85,7 +85,8 @@ impl PlanBuilder<'_> {
         format!("{why}; existing kubeconfigs stop working when the old CAs are removed")
     }
 
-    /// Why no node can take a step now. All nodes have to take it, or some would no longer trust each other.
+    /// Why the next rotation step cannot start now. All nodes have to take that step, or some would no longer trust
+    /// each other.
     fn ca_rotation_obstacle(&self, nodes: &[&Node]) -> Option<String> {
         let works = |id: &ResourceId| {
             let is_ready = self.index.node(id).is_some_and(|node| node.ready);

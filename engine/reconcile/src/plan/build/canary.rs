@@ -28,7 +28,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Ranks workers first and control plane nodes last. `None` for other steps, and for repairs, which do not wait.
+    /// Ranks workers first and control plane nodes last. Returns `None` for a step that needs no canary, such as the
+    /// repair of a broken machine.
     fn canary_rank(&self, step: &Step) -> Option<[bool; 2]> {
         let needs_confirmation = match &step.desired.as_ref()?.spec {
             ResourceSpec::Host { egress, .. } => !egress.is_default(),

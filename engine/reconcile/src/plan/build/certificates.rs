@@ -2,7 +2,7 @@
 //! server.
 //!
 //! No etcd member restarts, so a renewal needs no quorum: etcd rereads its certificate files for each connection. The
-//! planner does not know the time: the observation says how much of the certificates' lifetime is left.
+//! planner has no clock: the observation says how much of the certificates' lifetime is left.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;

@@ -71,8 +71,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Restores the CoreDNS pod on each node if one is missing or not queried first. Steps on control plane nodes
-    /// restore it too, so a plan with such steps leaves it to them, and the next observation shows the result.
+    /// Restores the CoreDNS pod on each node if a node lacks that pod, or does not query it first. Steps on control
+    /// plane nodes restore these pods too, so a plan with such steps needs no separate step.
     pub(super) fn plan_cluster_dns(&mut self) {
         let dns = self.cluster().and_then(|cluster| cluster.dns.as_ref());
         if dns.is_none_or(|dns| dns.on_each_node)

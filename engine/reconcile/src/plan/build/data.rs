@@ -73,7 +73,8 @@ impl PlanBuilder<'_> {
         self.reason_not_to_interrupt(self.data.after_removals.as_ref()?, machine)
     }
 
-    /// A transient refusal, such as a running rebuild, does not count, because the step waits for it to clear.
+    /// Why the data guard refuses to interrupt a machine. A transient refusal, such as a running rebuild, does not
+    /// count, because the step waits for it to clear.
     fn reason_not_to_interrupt(
         &self,
         guard: &DataGuard<'_>,
@@ -97,12 +98,12 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let mut after = guard.clone();
-            let mut unmovable = self.reason_not_to_move_volumes(&machine);
+            let mut move_refusal = self.reason_not_to_move_volumes(&machine);
             for group in self.groups_to_move(&machine) {
                 after.record_move(group.id());
             }
             if guard.has_replicas_to_move(&machine, approval) {
-                unmovable = unmovable.or_else(|| self.reason_not_to_move(&guard, &machine));
+                move_refusal = move_refusal.or_else(|| self.reason_not_to_move(&guard, &machine));
                 after.disrupt(&machine, Disruption::Retire);
             }
             let mut disruptions = evacuation.into_iter().chain([Disruption::Destroy]);
@@ -111,7 +112,7 @@ impl PlanBuilder<'_> {
                 after.disrupt(&machine, disruption);
                 refusal.filter(|refusal| !refusal.is_transient())
             });
-            match unmovable.or_else(|| Some(BlockReason::from_refusal(&refusal?, &machine))) {
+            match move_refusal.or_else(|| Some(BlockReason::from_refusal(&refusal?, &machine))) {
                 None => guard = after,
                 Some(why) => {
                     let why = why.map_message(|why| format!("cannot be removed: {why}"));
@@ -122,6 +123,7 @@ impl PlanBuilder<'_> {
         self.data.after_removals = Some(guard);
     }
 
+    /// Whether the machine's replicas move to other machines before it is removed.
     fn evacuates(&self, machine: &ResourceId) -> bool {
         self.data.is_storage_node(machine) && !self.may_lose_all(machine)
     }

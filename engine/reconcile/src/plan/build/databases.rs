@@ -182,7 +182,7 @@ impl PlanBuilder<'_> {
         let approval = &self.desired.topology.manifest.spec.volumes;
         let topology = std::sync::Arc::clone(&self.desired.topology);
         let machines = || topology.nodes.iter().map(|node| &node.id);
-        // A rollback removes the replacement replica itself.
+        // A rollback itself removes the replacement replica, so no other replica is retired in this plan.
         if machines().any(|machine| self.settle_retained(&data_guard, machine)) {
             return;
         }

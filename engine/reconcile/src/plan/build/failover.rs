@@ -8,7 +8,8 @@ use quorate_model::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Installs, updates and removes agents. They keep their old witnesses until new control plane nodes have joined.
+    /// Installs, updates and removes agents. The agents keep their old list of witnesses until new control plane nodes
+    /// have joined.
     pub(super) fn plan_failover_agents(&mut self, init: Option<StepRef>) {
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::ControlPlane);
@@ -20,7 +21,8 @@ impl PlanBuilder<'_> {
                 }
                 // The agent starts with the ports of its machine's load balancer.
                 self.after_attempt(step, &node.id.child("balancer"));
-                // The repair of an outdated agent replaces its binary, and such an agent may still be a witness.
+                // Repairing an outdated agent (a broken one has the fingerprint 0) also replaces its binary. Such an
+                // agent may still be a witness, so these repairs run one at a time.
                 if self.observed.installed(&node.id, Kind::FailoverAgent) == Some(0)
                     && self
                         .outdated_agents(&node.id)
@@ -33,7 +35,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Installs, updates and removes standbys. A new one waits for the other machines, to test its credentials there.
+    /// Installs, updates and removes standbys. A standby's step waits for the mesh peers of all machines, because the
+    /// standby tests its credentials on those machines.
     pub(super) fn plan_standbys(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         for node in &topology.nodes {

@@ -58,21 +58,22 @@ impl<'a> PlanBuilder<'a> {
             return;
         }
         let obstacle = self.rollout_obstacle();
-        // Repairs do not wait for settings.
+        // While the cluster is unhealthy, drains and membership changes may be repairs, so they do not wait for
+        // settings.
         let disruptions = match obstacle {
             None => self.disruptions(),
             Some(_) => Vec::new(),
         };
-        let (mut last, mut at_risk) = (None, None::<&Node>);
+        let (mut last, mut machine_at_risk) = (None, None::<&Node>);
         for machine in &outdated {
             let id = settings_id(machine.node);
             let needs_health = machine.may_break && !machine.is_broken;
-            if let Some(first) = at_risk {
+            if let Some(first) = machine_at_risk {
                 let changes = &machine.changes;
                 let why = format!("will be updated after {} is healthy: {changes}", first.id);
                 self.draft.postpone(id, why);
             } else if let Some(why) = obstacle.clone().filter(|_| needs_health) {
-                // A plan that has steps is always followed by another plan.
+                // A plan that has steps is always followed by another plan, so postponing the update is enough.
                 if self.draft.is_empty() {
                     self.draft.block(&id, why)
                 } else {
@@ -85,11 +86,11 @@ impl<'a> PlanBuilder<'a> {
                 if let Some(previous) = last.replace(step) {
                     self.draft.after(step, previous);
                 }
-                at_risk = machine.may_break.then_some(machine.node);
+                machine_at_risk = machine.may_break.then_some(machine.node);
             }
         }
         let Some(mut last) = last else { return };
-        if let Some(node) = at_risk
+        if let Some(node) = machine_at_risk
             && (!disruptions.is_empty() || (outdated.len() > 1 && self.is_canary(node)))
         {
             let why = "until a failure of the machine would be visible";
@@ -120,7 +121,8 @@ impl<'a> PlanBuilder<'a> {
         });
         let mut outdated: Vec<_> = outdated.collect();
         let is_member = |it: &OutdatedMachine<'_>| it.node.has_role(Role::ControlPlane);
-        // If the cluster is down and only one control plane node differs, its update may be the cause. Allow a revert.
+        // If the cluster is down and only one control plane node differs, its update may be the cause. Treat that node
+        // as broken, so that the update can be reverted.
         if self.cluster().is_none() && outdated.iter().filter(|it| is_member(it)).count() == 1 {
             for machine in &mut outdated {
                 machine.is_broken |= is_member(machine);
@@ -201,7 +203,8 @@ impl<'a> PlanBuilder<'a> {
         has_unhealthy_member.then(|| why.to_owned())
     }
 
-    /// The steps that take a node or an etcd member out of service. Their guards must see the effects of the settings.
+    /// The steps that take a node or an etcd member out of service. They run after the settings are applied, so that
+    /// their guards see any failure that the settings cause.
     fn disruptions(&self) -> Vec<StepRef> {
         let steps = self.draft.steps();
         let steps = steps.filter(|(_, it)| it.verb == Verb::Drain || it.change.is_some());

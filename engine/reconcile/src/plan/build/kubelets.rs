@@ -1,5 +1,5 @@
-//! The parts of a node outside its spec: the provider ID and instance type of its Node, and its kubelet's serving
-//! certificate. No fingerprint covers these parts, so the observation says which are missing.
+//! The parts of a node that are not in its resource spec: the provider ID and instance type of its Node, and its
+//! kubelet's serving certificate. No fingerprint covers these parts, so the observation says which are missing.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -42,7 +42,8 @@ impl PlanBuilder<'_> {
         self.renew_serving_certificates(renewals);
     }
 
-    /// A renewal may restart the kubelet. Renewals stop at the first failure, so that at most one node can be lost.
+    /// Renews serving certificates one at a time. A renewal may restart the kubelet, so renewals stop at the first
+    /// failure, and at most one node can be lost.
     fn renew_serving_certificates(&mut self, mut renewals: Vec<(ResourceId, &'static str)>) {
         let failed = &self.observed.history.failed_renewals;
         let mut machines = failed.keys().map(ResourceId::machine);
@@ -54,7 +55,7 @@ impl PlanBuilder<'_> {
             }
             return;
         }
-        // The most recent failures go last. Otherwise they would stop every plan.
+        // The renewals that failed most recently go last. Otherwise they would stop the other renewals in every plan.
         renewals.sort_by_key(|(id, _)| failed.get(id).copied());
         let mut last = None;
         for (at, (id, why)) in renewals.into_iter().enumerate() {
@@ -70,6 +71,7 @@ impl PlanBuilder<'_> {
         }
     }
 
+    /// Whether a machine is reachable and prepared, and no step of this plan concerns it.
     fn is_untouched(&self, node: &Node) -> bool {
         *self.condition(&node.id) == MachineCondition::Reachable
             && self.observed.installed(&node.id, Kind::Host).is_some()

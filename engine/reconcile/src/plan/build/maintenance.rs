@@ -1,7 +1,7 @@
 //! Reboots and security updates: one drained machine at a time, and only while all others are healthy.
 //!
-//! The planner does not know the time: the observation says when the maintenance window opens. A plan maintains at most
-//! one machine, so each maintenance starts after a new observation.
+//! The planner has no clock: the observation says when the maintenance window opens. A plan maintains at most one
+//! machine, so each maintenance starts after a new observation.
 
 use super::PlanBuilder;
 use crate::data_guard::Disruption;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// The maintenance that a machine is waiting for.
 #[derive(Debug, Clone, Copy)]
-enum Pending {
+enum PendingMaintenance {
     /// Interrupted maintenance has to be finished. That may happen outside the window, so that the node accepts pods
     /// again.
     Interrupted,
@@ -34,7 +34,7 @@ impl PlanBuilder<'_> {
         let waiting =
             waiting.filter_map(|node| Some((&node.id, self.pending_maintenance(&node.id)?)));
         let (interrupted, due): (Vec<_>, Vec<_>) =
-            waiting.partition(|(_, pending)| matches!(pending, Pending::Interrupted));
+            waiting.partition(|(_, pending)| matches!(pending, PendingMaintenance::Interrupted));
         let mut chosen: Option<&ResourceId> = None;
         for (machine, pending) in interrupted.into_iter().chain(due) {
             let obstacle = match chosen {
@@ -52,7 +52,7 @@ impl PlanBuilder<'_> {
     }
 
     /// The pending maintenance of a reachable machine.
-    fn pending_maintenance(&self, machine: &ResourceId) -> Option<Pending> {
+    fn pending_maintenance(&self, machine: &ResourceId) -> Option<PendingMaintenance> {
         let report = self.observed.machines.get(machine)?.as_ref().ok()?;
         if *self.condition(machine) != MachineCondition::Reachable {
             return None;
@@ -61,23 +61,23 @@ impl PlanBuilder<'_> {
         let due = report.reboot || report.updates > 0;
         let drained = self.index.node(machine).is_some_and(|node| node.drained);
         match (report.reboot_started, due && report.opens_s.is_none()) {
-            (true, _) => Some(Pending::Interrupted),
-            (false, true) => Some(Pending::Due(report)),
+            (true, _) => Some(PendingMaintenance::Interrupted),
+            (false, true) => Some(PendingMaintenance::Due(report)),
             // The maintenance was interrupted after the drain, and the window has closed.
-            (false, false) if drained => Some(Pending::Interrupted),
-            (false, false) => due.then_some(Pending::Due(report)),
+            (false, false) if drained => Some(PendingMaintenance::Interrupted),
+            (false, false) => due.then_some(PendingMaintenance::Due(report)),
         }
     }
 
     fn maintenance_obstacle(
         &self,
         machine: &ResourceId,
-        pending: Pending,
+        pending: PendingMaintenance,
         window: &MaintenanceWindow,
     ) -> Option<String> {
-        let busy = match pending {
-            Pending::Interrupted => self.draft.concerns(machine),
-            Pending::Due(report) => {
+        let has_other_changes = match pending {
+            PendingMaintenance::Interrupted => self.draft.concerns(machine),
+            PendingMaintenance::Due(report) => {
                 if let Some(opens_s) = report.opens_s {
                     let opening = window.format_opening(opens_s);
                     return Some(format!("the maintenance window opens {opening}"));
@@ -85,13 +85,13 @@ impl PlanBuilder<'_> {
                 !self.draft.is_empty()
             }
         };
-        if busy {
+        if has_other_changes {
             return Some("the other changes must finish first".to_owned());
         }
         if self.cluster().is_none() || !self.has_quorum() {
             return Some("the cluster must be reachable first".to_owned());
         }
-        if let (Pending::Due(_), Some(other)) = (pending, self.broken_machine(machine)) {
+        if let (PendingMaintenance::Due(_), Some(other)) = (pending, self.broken_machine(machine)) {
             return Some(format!("{other} must be healthy first"));
         }
         if let Some(why) = self.reason_not_to_reboot(machine) {
@@ -118,8 +118,8 @@ impl PlanBuilder<'_> {
     }
 
     /// Drains a machine, moves leadership away from it, and reboots it.
-    fn maintain(&mut self, machine: &ResourceId, pending: Pending) {
-        let Pending::Due(report) = pending else {
+    fn maintain(&mut self, machine: &ResourceId, pending: PendingMaintenance) {
+        let PendingMaintenance::Due(report) = pending else {
             let reboot = self.draft.reboot(machine, "its maintenance has begun");
             self.serialize_disruption(machine, Disruption::Interrupt, reboot, reboot);
             if self.has_member(machine) {

@@ -1,9 +1,9 @@
 //! etcd's membership: dead members are removed first, and new ones are added one at a time.
 //!
-//! Removing dead members first is never worse. With 2 of 3 voters healthy, the guard allows nothing else. With 4 of 5
-//! healthy, both orders tolerate one failure, but etcd up to 3.5.29 refuses to add a member until the dead one is
-//! removed. A member that is merely unreachable is not dead: it may return, and the quorum may need it after another
-//! loss.
+//! Removing a dead member before adding its replacement is never worse than the opposite order. With 2 of 3 voters
+//! healthy, the guard allows nothing else. With 4 of 5 healthy, both orders tolerate one failure, but etcd up to 3.5.29
+//! refuses to add a member until the dead one is removed. A member that is merely unreachable is not dead: it may
+//! return, and the quorum may need it after another loss.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -155,7 +155,7 @@ impl<'a> PlanBuilder<'a> {
             return steps;
         }
         let members = self.cluster().map_or(&[][..], |view| &view.members);
-        let stuck = self.stuck_learner();
+        let blocked_learner = self.stuck_learner();
         let member_of = |id: &ResourceId| members.iter().find(|member| member.machine == *id);
         // A learner from an earlier run comes first, because etcd accepts only one. Then existing members are updated,
         // before new ones join with the new version. Among the new ones, existing machines come first.
@@ -176,8 +176,11 @@ impl<'a> PlanBuilder<'a> {
             if self.is_blocked(&node.id) || initialises {
                 continue;
             }
-            if let (Some(stuck), None) = (stuck, member) {
-                let why = format!("{} is an etcd learner and is unreachable", stuck.machine);
+            if let (Some(blocked_learner), None) = (blocked_learner, member) {
+                let why = format!(
+                    "{} is an etcd learner and is unreachable",
+                    blocked_learner.machine
+                );
                 self.draft.block(&node.id.child("etcd"), why);
                 continue;
             }
@@ -218,7 +221,7 @@ impl<'a> PlanBuilder<'a> {
         let started = member.is_some_and(|member| member.started);
         let voter = member.is_some_and(|member| !member.learner);
         if member.is_some_and(|member| self.has_lost_its_data(member)) {
-            // With an API server installed, it would look like a control plane node whose member may return.
+            // Install nothing yet: with an API server, the machine would look like a node whose etcd member may return.
             return self.draft.block(
                 &id,
                 "its machine was replaced, and its old etcd member cannot be removed yet",
@@ -229,7 +232,7 @@ impl<'a> PlanBuilder<'a> {
         }
         let mut join = None;
         if !started {
-            // A join sets the pool's taints, even on a node that still runs pods.
+            // A join sets the pool's taints even on a node that still runs pods, so a blocked taint blocks the join.
             let is_ready = self.index.node(machine).is_some_and(|node| node.ready);
             let taint = self.reason_not_to_taint(machine).filter(|_| is_ready);
             if let Some(refusal) = self.version_refusal.clone().or(taint) {

@@ -1,7 +1,7 @@
 //! The links of every machine: its tunnels to all other peers of the mesh.
 //!
-//! Links are compared by the peers that they were made from. `quorate_model::mesh` decides which tunnels the peers
-//! need.
+//! Links are up to date if they were configured from the current set of peers, which a fingerprint shows.
+//! `quorate_model::mesh` decides which tunnels the peers need.
 
 use super::PlanBuilder;
 use crate::plan::{Deviation, WaitCondition};
@@ -92,8 +92,8 @@ impl PlanBuilder<'_> {
         self.after_deps(step, &resource.id);
     }
 
-    /// Whether this plan creates, updates or removes a peer. For any other change, link steps that wait for the mesh
-    /// would never run, and the same plan would be made again and again.
+    /// Whether this plan creates, updates or removes a peer. If this were true for any other change, the link steps
+    /// that wait for a change of the mesh would never run, and the same plan would be made again and again.
     fn mesh_changes(&self) -> bool {
         self.draft.changes_kind(Kind::Peer) || self.removes_a_machine()
     }

@@ -92,7 +92,7 @@ impl PlanBuilder<'_> {
         let node_deleted = (!deletes_node_last)
             .then(|| self.delete_node(&node.id, why))
             .flatten();
-        // A control plane node that returns while it is still an etcd member does not join again.
+        // Remove the etcd member before the Node: a machine that returns while it is a member would not join again.
         if let Some((delete, removal)) = node_deleted.zip(deps.first().copied()) {
             self.draft.after(delete, removal);
         }

@@ -66,7 +66,8 @@ impl PlanBuilder<'_> {
             .installed(machine, Kind::ControlPlane)
             .is_some();
         let installed = self.installed(self.condition(machine), machine, Kind::Peer);
-        // A machine reports only its firewall's fingerprint, so an open API port in another firewall also counts.
+        // A machine reports only its firewall's fingerprint, so the API port also counts as open if another firewall
+        // has it open.
         let is_open = self.ports_in_use.values().any(|it| it.api);
         let api_spec = installed
             .filter(|it| is_server && *it != fingerprint)
@@ -93,6 +94,7 @@ impl PlanBuilder<'_> {
         (is_open && spec != desired.spec).then_some(spec)
     }
 
+    /// Returns the resource with a temporary `spec`, and records that its desired spec must be applied later.
     fn interim(
         &mut self,
         desired: &Resource,

@@ -1,7 +1,7 @@
 //! DNS records: new records are created first, and the ones they replace are deleted once clients no longer use them.
 //!
 //! A record set is identified by its provider and its full name, so a different zone or provider means new record sets.
-//! This module does not know who has to be informed: clients about a new name, or the registrar about new name servers.
+//! The user has to tell clients about a new name, and the registrar about new name servers.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -19,9 +19,9 @@ use std::sync::Arc;
 /// within 60 seconds"), and so may secondary name servers.
 const PROPAGATION_TIME: Span = Span::from_secs(60);
 
-/// The minimum time that an old load balancer stays. Of 8,524 resolvers, 8.74 % kept answers longer than their TTL (PAM
-/// 2023). The study gives no single time; ten minutes is our assumption.
-const EXTENDED_TTL: Span = Span::from_secs(600);
+/// The minimum time that an old load balancer stays after its address is removed from DNS. Of 8,524 resolvers, 8.74 %
+/// kept answers longer than their TTL (PAM 2023). The study gives no single time; ten minutes is our assumption.
+const MIN_CACHE_WAIT: Span = Span::from_secs(600);
 
 impl PlanBuilder<'_> {
     /// Creates and updates DNS records, after the load balancers that they point to.
@@ -206,7 +206,7 @@ impl PlanBuilder<'_> {
         let mut waits = Vec::new();
         for (id, provider, ttl, change) in changes {
             let why = "resolvers cache the old response for one TTL, and some for ten minutes";
-            let wait = self.await_cache_expiry(&id, &provider, ttl.max(EXTENDED_TTL), why);
+            let wait = self.await_cache_expiry(&id, &provider, ttl.max(MIN_CACHE_WAIT), why);
             self.draft.after(wait, change);
             waits.push(wait);
         }

@@ -13,7 +13,7 @@ const NOT_IN_MANIFEST: &str = "not in the manifest";
 
 /// After this time the clients of a removed API server use another one: client-go pings an idle connection after 30 s,
 /// and waits 15 s for the response. Leader elections of controllers take less.
-const CLIENTS_RECONNECT: Span = Span::from_secs(45);
+const CLIENT_RECONNECT_TIME: Span = Span::from_secs(45);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum RemovalMethod {
@@ -211,8 +211,9 @@ impl PlanBuilder<'_> {
         earlier.api_removals.extend(member_removed.map(|_| last));
     }
 
-    /// Keeps a switchover apart from the removal of control plane nodes. Writes stop until the database operator, the
-    /// instances and the controller manager have all done their part, and each of them may be connected to such a node.
+    /// Delays a database switchover until the clients of removed API servers have reconnected. Writes stop until the
+    /// database operator, the instances and the controller manager have all done their part of the switchover, and each
+    /// of them may be connected to a removed API server.
     fn after_api_removals(&mut self, switchover: StepRef, earlier: &mut EarlierSteps) {
         if earlier.api_removals.is_empty() {
             return;
@@ -220,7 +221,7 @@ impl PlanBuilder<'_> {
         let id = self.draft.get(switchover).resource.clone();
         let why = "the clients of a removed API server connect to another one";
         let target = (&id, Kind::StorageNode, "");
-        let pause = self.draft.pause(target, why, CLIENTS_RECONNECT);
+        let pause = self.draft.pause(target, why, CLIENT_RECONNECT_TIME);
         for step in earlier.api_removals.drain(..) {
             self.draft.after_end(pause, step);
         }
@@ -228,7 +229,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Stops a load balancer before its machine is deleted. Otherwise clients with open connections would wait for
-    /// their timeouts. A reset stops the load balancer itself.
+    /// their timeouts. A static host needs no such step, because its reset stops the load balancer.
     fn close_connections(
         &mut self,
         method: &RemovalMethod,
@@ -263,9 +264,10 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Drains a machine and deletes its Node object, after the steps in `deps`. The Node is left if it must be deleted
-    /// last. Returns the first and the last step. Any running node is drained, because control plane nodes have pods
-    /// too, such as a network plugin's controllers. A drain needs only the API, so it works without SSH.
+    /// Drains a machine and deletes its Node object, after the steps in `deps`. The Node is not deleted here if it must
+    /// be deleted after its machine. Returns the first and the last step. Any running node is drained, because control
+    /// plane nodes have pods too, such as a network plugin's controllers. A drain needs only the API, so it works
+    /// without SSH.
     fn remove_from_kubernetes(
         &mut self,
         machine: &ResourceId,

@@ -1,7 +1,7 @@
 //! Pairs each old machine with its successor, the new machine that replaces it. An old machine is removed only when its
 //! successor is ready, so nothing is lost if the successor fails, or if the provider has no capacity for both.
 //!
-//! etcd members have stricter rules; see `members`.
+//! etcd members have stricter rules; see `members` and `surplus_members`.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;

@@ -27,6 +27,7 @@ const REMEDY: &str = "add a new pool with the taint and remove this one, which f
 /// The nodes that get a new NoExecute taint.
 #[derive(Default)]
 pub(super) struct TaintPlan {
+    /// The new taints, by machine.
     due: NewTaints,
     /// The nodes that cannot get the taint, each with the cause.
     blocked: BTreeMap<ResourceId, BlockReason>,
@@ -85,7 +86,7 @@ impl PlanBuilder<'_> {
             Some(why) => why
                 .clone()
                 .map_message(|why| format!("the taint {taints} is blocked: {why}")),
-            // A drained node would otherwise stay cordoned, and the others may be waiting for exactly this node.
+            // A drained node gets its taint anyway. It would otherwise stay cordoned, and other nodes may wait for it.
             None if self.index.node(machine).is_some_and(|node| node.drained) => return None,
             None => format!("the taint {taints} is blocked until {first} can be tainted").into(),
         })
@@ -117,8 +118,8 @@ impl TaintedPods<'_> {
         live.filter_map(|group| Some((group, &**self.view.templates.get(group.template)?)))
     }
 
-    /// Unlike a drain, a taint removes the storage's pods from the node permanently. Neither the replicas on the node
-    /// nor the volumes of the pods that stay would work afterwards.
+    /// Why the replicated storage prevents the taint. Unlike a drain, a taint removes the storage's pods from the node
+    /// permanently. Neither the replicas on the node nor the volumes of the pods that stay would work afterwards.
     fn storage_refusal(&self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> Option<String> {
         let data = data_guard.data();
         data.node(machine)?;

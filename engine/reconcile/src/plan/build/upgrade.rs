@@ -47,7 +47,7 @@ fn version_skew(running: &[&str], desired: &str) -> Option<String> {
 }
 
 impl PlanBuilder<'_> {
-    /// Updates etcd and the API server of a control plane that has joined.
+    /// Updates etcd and the API server of a control plane node that has joined.
     pub(super) fn update_control_plane(
         &mut self,
         machine: &ResourceId,
@@ -74,8 +74,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Updates etcd or the API server of one control plane. The update may restart the etcd member,
-    /// so leadership moves away first, and the quorum guard decides when it may happen.
+    /// Updates etcd or the API server of one control plane node. The update may restart the etcd member, so leadership
+    /// moves away first, and the quorum guard decides when it may happen.
     fn update_component(&mut self, id: &ResourceId, steps: &mut ControlPlaneSteps) {
         if !self.all_members_healthy() {
             let why = "will be updated once every etcd member has joined and is healthy";
@@ -353,8 +353,8 @@ impl PlanBuilder<'_> {
         node.map_or(String::new(), |node| topology.pool_name(node).to_owned())
     }
 
-    /// Whether the update of a worker installs another Kubernetes version. The kubelet of a control
-    /// plane is upgraded with its API server.
+    /// Whether the update of a worker installs another Kubernetes version. False for a control plane node, whose
+    /// kubelet is upgraded with its API server.
     fn changes_version(&self, id: &ResourceId) -> bool {
         let ResourceSpec::Worker { version, .. } = &self.desired(id).spec else {
             panic!("{id} is a worker")

@@ -13,6 +13,7 @@ use quorate_manifest::manifest::Role;
 use quorate_model::call::{BudgetCause, Verb, VolumeGroupView};
 use quorate_model::resource::{Kind, ResourceId};
 
+/// The volume moves that the plan has so far.
 #[derive(Default)]
 pub(super) struct MovePlan {
     pub(super) moves: Vec<PlannedMove>,
@@ -95,7 +96,8 @@ impl<'a> PlanBuilder<'a> {
             .cloned()
     }
 
-    /// The workers that may receive volumes. Workers in `mayLose` may not: the data guard does not protect them.
+    /// The workers that may receive volumes. Workers that `mayLose` lists are excluded, because the data guard does not
+    /// protect them.
     fn volume_candidates(&self) -> Vec<ResourceId> {
         let workers = self.desired.topology.with_role(Role::Worker);
         let machines = workers.map(|node| node.id.clone());
@@ -164,9 +166,9 @@ impl<'a> PlanBuilder<'a> {
                 steps.push(self.move_step(Verb::Evacuate, group, &why));
             }
         }
-        let ends = (*steps.first()?, *steps.last()?);
-        self.limit_unavailable(ends, StepEdge::Settled);
-        Some(ends)
+        let first_and_last = (*steps.first()?, *steps.last()?);
+        self.limit_unavailable(first_and_last, StepEdge::Settled);
+        Some(first_and_last)
     }
 
     fn move_step(&mut self, verb: Verb, group: &VolumeGroupView, why: &str) -> StepRef {

@@ -1,4 +1,5 @@
-//! With `failover.volumes`, a volume is detached from an unreachable node only with proof that its writer has stopped.
+//! With `failover.volumes`, a volume is detached from an unreachable node only with proof that no pod on that node
+//! still writes to it (fencing).
 //!
 //! A powered-off machine may start at any time. So its pods are evicted first, and the provider confirms the power
 //! state afterwards. If the machine starts after that confirmation, its kubelet no longer runs those pods.
@@ -34,6 +35,7 @@ impl PlanBuilder<'_> {
             .moves_volumes_with_fencing()
     }
 
+    /// Whether the machine's node has pods with attachable volumes, to which they may still write.
     fn has_writers(&self, machine: &ResourceId) -> bool {
         self.cluster()
             .is_some_and(|it| it.data.writers.contains_key(machine))

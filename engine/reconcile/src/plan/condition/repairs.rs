@@ -25,6 +25,7 @@ struct MachineCounts {
 
 /// Outages: so many machines have failed that the cause must be shared, and replacing them would not help.
 pub(super) struct Outages<'a> {
+    /// The description of the outage at each provider that has one.
     at_providers: BTreeMap<&'a str, String>,
     /// The description of an outage across the remaining providers together.
     elsewhere: Option<String>,
@@ -48,7 +49,7 @@ impl<'a> Outages<'a> {
                 count.unreachable += 1;
             }
         }
-        let too_many = |count: MachineCounts, scope: &str| {
+        let describe_outage = |count: MachineCounts, scope: &str| {
             let (unreachable, machines) = (count.unreachable, count.machines);
             limits.is_outage(unreachable, machines).then(|| {
                 format!(
@@ -68,7 +69,7 @@ impl<'a> Outages<'a> {
                     "all {machines} machines at {provider} are unreachable: this counts as an \
                      outage or a network partition, so Quorate waits for it to end"
                 )),
-                _ => too_many(count, &format!("at {provider}")),
+                _ => describe_outage(count, &format!("at {provider}")),
             };
             if let Some(outage) = outage {
                 at_providers.insert(provider, outage);
@@ -83,7 +84,7 @@ impl<'a> Outages<'a> {
             "at the other providers"
         };
         Self {
-            elsewhere: too_many(others, scope),
+            elsewhere: describe_outage(others, scope),
             at_providers,
         }
     }
@@ -179,7 +180,7 @@ pub(super) fn limit_repairs(
     let mut broken: Vec<_> = nodes
         .filter_map(|node| Some((rank(node)?, !node.has_role(Role::ControlPlane), node)))
         .collect();
-    broken.sort_by_key(|(rank, is_other, _)| (*is_other, *rank));
+    broken.sort_by_key(|(rank, is_not_control_plane, _)| (*is_not_control_plane, *rank));
     let revivals = observed.history.revivals.values();
     let mut repairs = revivals.filter(|it| **it == Revival::Booting).count();
     let mut data_repair: Option<&ResourceId> = None;

@@ -42,7 +42,7 @@ fn foreign_revision(addon: &Addon, view: &AddonsView) -> Option<String> {
     ))
 }
 
-/// A warning about an installation that may not be the first one of this software.
+/// Returns a warning if the step installs a Helm release although the same software may have been installed before.
 fn installation(addon: &Addon, declared: &[Addon], view: &AddonsView) -> Option<String> {
     if view.releases.contains_key(&addon.name) {
         return Some(

@@ -57,11 +57,12 @@ impl PlanBuilder<'_> {
 
     /// Moves a Ceph monitor out of a failure domain that has two, if there is nothing else to do.
     pub(in crate::plan::build) fn spread_monitors(&mut self) {
-        let crowded = self
+        let monitor_machine = self
             .ceph()
             .and_then(|it| it.details.monitor_to_move.as_ref());
-        let crowded = crowded.filter(|_| self.draft.is_empty() && self.has_quorum());
-        if let Some(id) = crowded.map(ResourceId::monitor) {
+        let monitor_machine =
+            monitor_machine.filter(|_| self.draft.is_empty() && self.has_quorum());
+        if let Some(id) = monitor_machine.map(ResourceId::monitor) {
             let why = "Ceph's monitor moves to a failure domain that has none";
             let target = (&id, Kind::StorageNode, "");
             self.draft.step_without_spec(Verb::Update, target, why);

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const SEED: u64 = 0;
 
 /// A pod that needs another node.
-struct Displaced<'a> {
+struct DisplacedPod<'a> {
     pod: Pod,
     group: &'a PodGroup,
     /// The machine whose taint evicts the pod, or `None` if the pod moves because its machine is removed.
@@ -47,7 +47,7 @@ pub(super) fn stranded_pods<'a>(
         (it.tainted.is_some(), Reverse(size))
     });
     let mut stranded = BTreeMap::new();
-    for Displaced {
+    for DisplacedPod {
         pod,
         group,
         tainted,
@@ -79,7 +79,7 @@ fn add_existing_nodes<'a>(
     view: &'a PodsView,
     topology: &Topology,
     new_taints: &NewTaints,
-) -> Vec<Displaced<'a>> {
+) -> Vec<DisplacedPod<'a>> {
     let mut displaced = Vec::new();
     // Low IDs are used by the DaemonSet pods on new nodes.
     let mut ids = (0..usize::MAX).rev();
@@ -108,7 +108,7 @@ fn add_existing_nodes<'a>(
                 let template = TemplateId(group.template);
                 let pod = Pod { template, id };
                 if must_move {
-                    displaced.push(Displaced {
+                    displaced.push(DisplacedPod {
                         pod,
                         group,
                         tainted,
