@@ -1,4 +1,4 @@
-//! Drives the engine in the real world. Knows no provider.
+//! Drives the engine in the real world. This module does not depend on any provider.
 //!
 //! The driver passes the engine one event at a time. It writes the engine's journal entries and the trace line in one
 //! transaction, and only then executes the other effects, in order. So the journal and the trace always agree, and the
@@ -63,7 +63,7 @@ pub enum DriveError {
     NoAdapter {
         /// The missing adapter.
         adapter: AdapterId,
-        /// The remedy.
+        /// How to fix the error.
         fix: &'static str,
     },
     /// The engine keeps requesting events without making progress.
@@ -143,10 +143,10 @@ pub async fn observe(
 
 fn check_adapters(task: &Task, adapters: &Adapters) -> Result<(), DriveError> {
     let spec = &task.manifest.spec;
-    let unsupported = spec.providers.iter().filter(|provider| {
+    let without_adapter = spec.providers.iter().filter(|provider| {
         provider.kind != ProviderKind::Static && !adapters.providers.contains_key(&*provider.name)
     });
-    if let Some(provider) = unsupported.into_iter().next() {
+    if let Some(provider) = without_adapter.into_iter().next() {
         return Err(DriveError::NoAdapter {
             adapter: AdapterId::Provider(provider.name.as_str().into()),
             fix: "there is no adapter for providers of this type",

@@ -1,8 +1,8 @@
 //! Runs the engine against the real world, and replays recorded runs.
 //!
 //! Reading order: `driver` (the loop around the engine), `progress` (how much of a plan is done), `trace` (the events
-//! and effects of a run, for replay). This crate knows no provider and no SSH: its caller supplies the [`Adapters`]
-//! that execute calls. `quorate-state` stores what a run records.
+//! and effects of a run, for replay). This crate does not depend on providers or SSH: its caller supplies the
+//! [`Adapters`] that execute calls. `quorate-state` stores what a run records.
 
 mod driver;
 mod progress;

@@ -1,7 +1,7 @@
 //! The progress of a plan: the state of each step, collected from the events that the driver reports.
 //!
-//! Knows nothing about terminals. Steps are identified by their index in the plan, because two steps that wait can have
-//! the same title.
+//! This module does not display anything. Steps are identified by their index in the plan, because two steps that wait
+//! can have the same title.
 
 mod overdue;
 
@@ -60,11 +60,13 @@ pub struct ProgressRow {
 struct TrackedStep {
     step: Step,
     started: Option<Time>,
+    /// While the step waits for a retry: the last error, and when the next attempt starts.
     retry: Option<(ApiError, Time)>,
     /// The error of the last failed attempt, which is kept while the next attempt runs.
     last_error: Option<ApiError>,
     /// What the step is waiting for in the storage system or the database.
     data_wait: Option<String>,
+    /// Once the step has finished: its duration, or its error.
     result: Option<Result<Span, ApiError>>,
 }
 
@@ -74,6 +76,7 @@ pub struct PlanProgress {
     steps: Vec<TrackedStep>,
     /// The running calls, including reads.
     calls: Vec<RunningCall>,
+    /// The number of plans that have been started.
     plans: u32,
 }
 
@@ -141,7 +144,7 @@ impl PlanProgress {
         stages
     }
 
-    fn stage(&self, tracked: &TrackedStep, earlier: &[StepProgress]) -> StepProgress {
+    fn stage(&self, tracked: &TrackedStep, earlier_stages: &[StepProgress]) -> StepProgress {
         match (&tracked.result, &tracked.retry, tracked.started) {
             (Some(Ok(took)), _, _) => StepProgress::Done { took: *took },
             (Some(Err(error)), _, _) => StepProgress::Failed(error.clone()),
@@ -151,14 +154,18 @@ impl PlanProgress {
                 at: *at,
             },
             (None, None, Some(since)) => StepProgress::Running { since },
-            (None, _, None) => self.pending_stage(tracked, earlier),
+            (None, _, None) => self.pending_stage(tracked, earlier_stages),
         }
     }
 
     /// The state of a step that has not started: waiting for other steps, or skipped because one of them failed.
-    fn pending_stage(&self, tracked: &TrackedStep, earlier: &[StepProgress]) -> StepProgress {
+    fn pending_stage(
+        &self,
+        tracked: &TrackedStep,
+        earlier_stages: &[StepProgress],
+    ) -> StepProgress {
         for nth in &tracked.step.after {
-            match &earlier[*nth as usize] {
+            match &earlier_stages[*nth as usize] {
                 StepProgress::Failed(_) => {
                     return StepProgress::Skipped(self.steps[*nth as usize].step.title());
                 }
@@ -170,14 +177,14 @@ impl PlanProgress {
             }
         }
         let is_unfinished = |nth: &&u32| {
-            let stage = &earlier[**nth as usize];
+            let stage = &earlier_stages[**nth as usize];
             !matches!(
                 stage,
                 StepProgress::Done { .. } | StepProgress::Failed(_) | StepProgress::Skipped(_)
             )
         };
-        let needed = tracked.step.after.iter().chain(&tracked.step.settled);
-        let titles = needed
+        let dependencies = tracked.step.after.iter().chain(&tracked.step.settled);
+        let titles = dependencies
             .filter(is_unfinished)
             .map(|nth| self.steps[*nth as usize].step.title());
         StepProgress::Waiting(titles.collect())

@@ -55,6 +55,7 @@ impl From<EventForm> for Event {
 #[derive(Debug)]
 pub(crate) struct TraceRecorder {
     run: u64,
+    /// The number of the last line.
     seq: u64,
     /// The checksum of all lines so far.
     chain: u64,

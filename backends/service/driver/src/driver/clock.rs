@@ -13,6 +13,7 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(24 * 3600);
 
 #[derive(Debug)]
 pub(super) struct EngineClock {
+    /// The engine's time at `started`.
     base: Time,
     started: Instant,
 }
@@ -21,9 +22,9 @@ impl EngineClock {
     /// A clock that starts now, but no earlier than just after `latest`, the last timestamp of the previous run.
     pub(super) fn after(latest: u64) -> Self {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH);
-        let wall = since_epoch.map_or(0, |time| time.as_nanos() as u64);
+        let wall_ns = since_epoch.map_or(0, |time| time.as_nanos() as u64);
         Self {
-            base: Time(wall.max(latest + 1)),
+            base: Time(wall_ns.max(latest + 1)),
             started: Instant::now(),
         }
     }

@@ -32,8 +32,10 @@ pub(super) struct EventLoop<'a> {
     /// `None` if the run only observes, and so writes nothing.
     recorder: Option<RunWriter<'a>>,
     calls: RunningCalls,
+    /// The times at which the engine has asked for an [`Event::Wake`].
     wake_ups: BTreeSet<Time>,
     contract: Contract,
+    /// Whether any stop request has arrived, and so the engine was cancelled.
     cancelled: bool,
     /// Whether a stop request other than a hangup has arrived. The next such request stops the run immediately.
     interrupted: bool,
@@ -68,7 +70,7 @@ impl<'a> EventLoop<'a> {
 
     pub(super) async fn run(mut self, signals: &mut StopRequests) -> Result<RunResult, DriveError> {
         let mut exit = self.handle_event(Event::Start)?;
-        let mut listening = true;
+        let mut is_listening = true;
         let lease_lost = self.recorder.as_ref().map(|recorder| recorder.lease_lost());
         let lease_lost = async move {
             match lease_lost {
@@ -83,19 +85,19 @@ impl<'a> EventLoop<'a> {
                 let engine = self.engine;
                 return Ok(RunResult { exit, engine });
             }
-            let due = self.next_timer();
+            let next_timer_at = self.next_timer();
             assert!(
-                due.is_some() || !self.calls.is_empty(),
+                next_timer_at.is_some() || !self.calls.is_empty(),
                 "an engine that is not done waits for a call or a wake-up"
             );
-            let sleep = self.clock.sleep_until(due);
+            let sleep = self.clock.sleep_until(next_timer_at);
             tokio::select! {
                 biased;
                 // Running calls are dropped with the driver.
                 error = &mut lease_lost => return Err(error.into()),
-                signal = signals.recv(), if listening => match signal {
+                signal = signals.recv(), if is_listening => match signal {
                     Some(signal) => exit = self.stop_requested(signal)?,
-                    None => listening = false,
+                    None => is_listening = false,
                 },
                 end = self.calls.join_next(), if !self.calls.is_empty() => {
                     exit = self.call_finished(end)?;

@@ -1,6 +1,6 @@
 //! The updates that a run reports while it runs, for progress displays and metrics.
 //!
-//! Every update is durable before it is reported. This module does not know how updates are displayed.
+//! Every update is durable before it is reported. This module does not display updates.
 
 use super::StopRequest;
 use quorate_manifest::time::{Span, Time};

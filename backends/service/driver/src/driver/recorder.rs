@@ -4,8 +4,8 @@
 //! observations of machines are buffered until the next such transaction.
 //!
 //! A service (`quorate run`) writes trace lines only together with journal entries, so the state does not grow while
-//! the cluster is idle. A replay needs every line up to a change, so the lines stay buffered in memory. A service's
-//! first convergence is noted in the record of its run.
+//! the cluster is idle. A replay needs every line up to a change, so the lines stay buffered in memory. When the
+//! cluster first matches the manifest, a service notes that in the record of its run.
 
 use crate::trace::TraceRecorder;
 use quorate_manifest::time::Time;
@@ -22,6 +22,7 @@ const MAX_BUFFERED_EVENTS: usize = 256;
 /// Writes one run into the state.
 pub(super) struct RunWriter<'a> {
     store: &'a mut StateStore,
+    /// The number of the run.
     run: u64,
     /// Whether the run continues after the cluster matches its manifest.
     is_service: bool,
@@ -30,7 +31,8 @@ pub(super) struct RunWriter<'a> {
     buffered_events: usize,
     recorder: TraceRecorder,
     observations: Vec<MachineObservation>,
-    /// Machines that their providers are still deleting. Responses add them to the inventory again until they are gone.
+    /// Machines that their providers are still deleting. Providers still list such a machine, which adds it to the
+    /// inventory again, so it is removed once more when it is reported absent.
     deleting: BTreeSet<ResourceId>,
 }
 

@@ -1,6 +1,6 @@
 //! Running calls: each is a Tokio task that responds once or is dropped at its deadline.
 //!
-//! Does not know the content of calls.
+//! This module does not interpret calls or their responses.
 
 use super::{Adapter, RunningCall};
 use quorate_manifest::time::Time;
@@ -82,8 +82,8 @@ impl RunningCalls {
 
     /// Aborts one call whose deadline has passed, if there is one.
     pub(super) fn expire(&mut self, now: Time) -> Option<RunningCall> {
-        let late = self.iter().filter(|running| running.deadline <= now);
-        let id = late
+        let expired = self.iter().filter(|running| running.deadline <= now);
+        let id = expired
             .min_by_key(|running| (running.deadline, running.id))?
             .id;
         let (running, abort) = self.in_flight.remove(&id)?;

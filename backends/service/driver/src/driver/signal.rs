@@ -13,8 +13,8 @@ pub enum StopRequest {
     Interrupt,
     /// SIGTERM.
     Terminate,
-    /// The terminal or the output has closed. This never counts as the second request, which aborts running calls,
-    /// because it often accompanies another one: Ctrl-C also terminates the reader of a pipe.
+    /// The terminal or the output has closed. A hangup never counts as the second request, which would abort running
+    /// calls, because it often accompanies another request: Ctrl-C also terminates the reader of a pipe.
     Hangup,
 }
 
@@ -52,7 +52,7 @@ pub fn has_hung_up() -> bool {
 }
 
 /// Returns a channel that receives this process's future SIGINT and SIGTERM signals, and [`hang_up`]. SIGHUP is left to
-/// the caller, because services reload on it.
+/// the caller, because `quorate run` reloads its manifest on that signal.
 ///
 /// # Errors
 /// If the operating system refuses a handler.

@@ -1,7 +1,7 @@
 //! Replay: a new engine gets the events of an old run and must produce the same effects.
 //!
-//! Stops at the first difference and shows both sides. A run that another release recorded may rightly differ, so it is
-//! then only listed. Makes no call and writes nothing.
+//! Stops at the first difference and shows both sides. Another release may decide differently, so a differing run of
+//! another release is only listed. A replay makes no calls and writes nothing.
 
 use super::{EventForm, effect_lines, initial_checksum, next_checksum};
 use quorate_manifest::time::Time;
@@ -104,8 +104,8 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
             Err(_) if run.program != PROGRAM => {
                 result.events = checkpoint.0;
                 result.lines.truncate(checkpoint.1);
-                let other = (run.id, run.program.clone());
-                result.from_other_releases.push(other);
+                let run_and_release = (run.id, run.program.clone());
+                result.from_other_releases.push(run_and_release);
             }
             Err(difference) => {
                 result.runs += 1;
@@ -186,11 +186,11 @@ impl RunReplay<'_> {
             self.result.events += 1;
             self.append_lines(line, &rendered);
         }
-        let later = self
+        let untraced_entries = self
             .journal
             .get(cursor..self.journal_end)
             .unwrap_or_default();
-        if later
+        if untraced_entries
             .iter()
             .any(|entry| matches!(entry, JournalEntry::Started { .. }))
         {
