@@ -1,7 +1,7 @@
 //! The lock of a state directory, which one process at a time can hold.
 //!
 //! The operating system releases this lock (`flock`) when the process exits, even after SIGKILL or a power failure. The
-//! text in the file is only informational. This module does not know the directory's contents.
+//! text in the file is only informational. This module does not depend on the directory's contents.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -16,13 +16,13 @@ const LOCK_FILE: &str = "lock";
 /// The process that holds a lock, as it describes itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LockHolder {
-    /// Its process id.
+    /// The process ID.
     pub pid: u32,
-    /// Its command, such as `quorate apply`.
+    /// The command that the process runs, such as `quorate apply`.
     pub command: String,
-    /// When it acquired the lock, in seconds since the Unix epoch.
+    /// When the process acquired the lock, in seconds since the Unix epoch.
     pub since_s: u64,
-    /// Its host name, for a state that several computers share.
+    /// The name of the process's host. Set only for a state in a bucket, which several computers share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
 }
@@ -135,7 +135,7 @@ impl StateLock {
         Ok(lock)
     }
 
-    /// This process, as others see it.
+    /// The description of this process that is stored in the lock file.
     #[must_use]
     pub fn holder(&self) -> &LockHolder {
         &self.holder

@@ -1,9 +1,9 @@
 //! A state that several people share: its SQLite file is in an object store, and each process works on a copy in a
 //! temporary directory.
 //!
-//! Every transaction is in the object store before the engine makes a call that depends on it. The log in the store is
-//! also the lock. Reading order: this file, `log` (the protocol), `lease` (who may act), `record` (the format),
-//! `background` (timeouts and retries).
+//! Every transaction is in the object store before the engine makes a call that depends on it. The log of these
+//! transactions also serves as the lock. Reading order: this file, `log` (the protocol), `lease` (who may act),
+//! `record` (the format), `background` (timeouts and retries).
 
 mod background;
 mod lease;
@@ -108,10 +108,10 @@ pub(crate) enum SaveError {
 impl Drop for BucketState {
     fn drop(&mut self) {
         // After an expired lease, do not release: other processes must wait for requests that may be in flight.
-        let valid = self.lease.is_valid();
+        let was_valid = self.lease.is_valid();
         self.lease.end();
         self.heartbeats.abort();
-        if valid {
+        if was_valid {
             self.background.wait(self.log.release());
         }
     }

@@ -1,4 +1,4 @@
-//! The state store: one SQLite file in a directory of its own. It knows nothing about the driver.
+//! The state store: one SQLite file in a directory of its own. This module does not depend on the driver.
 //!
 //! A write is durable when the call returns. SQLite uses a rollback journal and commits by removing it;
 //! `synchronous=EXTRA` also syncs that removal. A write-ahead log would be faster, but the state would be in two files,
@@ -6,7 +6,7 @@
 //! process has written in the meantime.
 //!
 //! The store makes its file readable only by the owner. It refuses a directory that others can write to, and does not
-//! change that directory's mode, because it may be a shared one such as `/tmp`.
+//! change that directory's mode, because it may be a shared directory such as `/tmp`.
 //!
 //! Reading order: this file (opening), `location` (directories and buckets), `transaction` (writing), `schema`,
 //! `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
@@ -75,13 +75,14 @@ pub struct StateStore {
     /// `None` for a read-only store.
     lock: Option<StateLock>,
     cluster: String,
+    /// See [`Self::lineage`].
     lineage: String,
     serial: u64,
     journal_tip: JournalTip,
     pins: PinnedKeys,
     /// The state in a bucket, if the file is a copy of it.
     shared: Option<BucketState>,
-    /// The temporary directory of that copy.
+    /// The temporary directory that holds the copy of a state in a bucket.
     _copy: Option<TempDir>,
 }
 
@@ -199,7 +200,7 @@ impl StateStore {
         &self.lineage
     }
 
-    /// Increases with every write.
+    /// A counter that increases with every write.
     #[must_use]
     pub fn serial(&self) -> u64 {
         self.serial

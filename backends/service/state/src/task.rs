@@ -15,7 +15,7 @@ use quorate_reconcile::quorum::Policy;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// A stored task.
+/// The serialized form of a [`Task`].
 #[derive(Debug, Serialize, Deserialize)]
 pub struct StoredTask {
     manifest: Arc<Manifest>,
@@ -46,6 +46,7 @@ enum StoredMode {
     Observe,
 }
 
+/// The serialized form of [`RunLimits`], which documents the fields.
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredLimits {
     etcd: EtcdVersion,
@@ -59,7 +60,7 @@ struct StoredLimits {
     machines: StoredAdapterLimits,
     cluster: StoredAdapterLimits,
     attempts: u32,
-    /// Zero in traces of older releases, which had no such limit.
+    /// The boot timeout. Zero in the tasks of older releases, which had no such limit.
     #[serde(default)]
     boot: Span,
     backoff_base: Span,
@@ -70,6 +71,7 @@ struct StoredLimits {
     timeout: Span,
 }
 
+/// The serialized form of [`AdapterLimits`].
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredAdapterLimits {
     in_flight: u32,

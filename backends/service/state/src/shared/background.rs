@@ -75,6 +75,7 @@ impl BucketRequests {
     /// condition.
     pub(super) async fn has_conditional_writes(&self) -> Result<bool, ObjectError> {
         let create = || with_retries(|| self.create(PROBE_KEY, b"created once"));
+        // The first request may create the probe object. The second must then be refused.
         Ok(!create().await? || !create().await?)
     }
 }

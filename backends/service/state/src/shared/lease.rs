@@ -4,19 +4,20 @@
 //! heartbeat. Other processes measure their wait from after they saw that heartbeat, and wait longer. So the holder has
 //! stopped before another process starts.
 //!
-//! The next command must show its plan within 30 s after a holder has died. It waits for [`TAKEOVER_DELAY`], and
-//! observes the cluster, where an unreachable machine costs 15 s. That leaves 3 s for its bucket requests.
+//! The timeouts are chosen so that the next command shows its plan within 30 s after a holder has died. That command
+//! waits for [`TAKEOVER_DELAY`], and observes the cluster, where an unreachable machine costs 15 s. That leaves 3 s for
+//! its bucket requests.
 
 use nix::time::{ClockId, clock_gettime};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// How long a heartbeat lets the holder act. Three more can be sent in this time, so two may be lost.
+/// How long a heartbeat lets the holder act. Three more heartbeats can be sent in this time, so two may be lost.
 pub(super) const LEASE_DURATION: Duration = Duration::from_secs(9);
 /// How long other processes wait without a new heartbeat before they take over. Of the margin over the lease, 0.1 s
 /// covers clocks that run up to 0.5 % fast or slow. The rest covers cloud requests that the holder sent at the last
-/// moment; those still running when its lease expires are dropped.
+/// moment; requests that are still running when the lease expires are dropped.
 pub(super) const TAKEOVER_DELAY: Duration = Duration::from_secs(12);
 pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -67,12 +68,12 @@ impl Lease {
     /// Extends the lease for a heartbeat that was sent at `sent_at` and is acknowledged now. Returns false for an
     /// expired lease, which is not renewed: other processes may have checked just before the heartbeat arrived.
     pub(super) fn renew(&self, sent_at: Duration) -> bool {
-        let valid = self.is_valid();
-        if valid {
+        let was_valid = self.is_valid();
+        if was_valid {
             self.expires_at
                 .store(nanos(sent_at + LEASE_DURATION), Ordering::SeqCst);
         }
-        valid
+        was_valid
     }
 
     /// Ends the lease early.

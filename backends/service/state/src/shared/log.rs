@@ -1,15 +1,16 @@
 //! The log of a shared state in an object store, which is also its lock.
 //!
 //! `log/N` is record N. Records are created once and never replaced, so if two processes write number N, only one
-//! succeeds. A process takes over by writing a record that starts a new term, and the previous writer then finds its
-//! next number taken. So no record of an earlier term can enter the log after a takeover.
+//! succeeds. A *term* is the period in which one process holds the lock. A process takes over by writing a record that
+//! starts a new term, and the previous writer then finds its next number taken. So no record of an earlier term can
+//! enter the log after a takeover.
 //!
 //! `snapshot/N` is the whole file after record N. Old records are deleted only if a newer snapshot exists. So a process
 //! that reaches the end of the log looks for such a snapshot, and continues from it. If the process has just written a
 //! record under the number of a deleted one, that record does not count.
 //!
 //! Reading order: this file (reads and writes records), `takeover` (the lock), `pruning` (snapshots and deletion). This
-//! module knows neither SQLite nor threads. The tests simulate it with lost responses, delays and crashes.
+//! module does not depend on SQLite or threads. Its tests simulate lost responses, delays and crashes.
 
 mod pruning;
 mod takeover;
@@ -28,7 +29,7 @@ use tokio::time::sleep;
 
 /// How many records are read at the same time.
 const READ_AHEAD: u64 = 8;
-/// Most records are smaller than this.
+/// The record size that the timeout of a read allows for. Most records are smaller.
 const RECORD_BYTES: usize = 1 << 20;
 
 /// Why the log cannot be used.
@@ -79,7 +80,7 @@ fn snapshot_key(number: u64) -> String {
     format!("snapshot/{number:020}")
 }
 
-/// Returns the number at the end of a key, or `None` for a foreign object.
+/// Returns the number at the end of a key, or `None` for an object that Quorate did not write.
 fn number_of(key: &str) -> Option<u64> {
     key.rsplit('/').next()?.parse().ok()
 }

@@ -1,7 +1,7 @@
 //! One record of a shared state: the pages of the SQLite file that a transaction has changed.
 //!
-//! A line of JSON names the writer and the pages that follow, which are compressed with zlib. Records know nothing of
-//! SQL tables: applying the records in order reproduces the file byte for byte.
+//! A line of JSON names the writer and the pages that follow, which are compressed with zlib. Records are independent
+//! of the SQL schema: applying the records in order reproduces the file byte for byte.
 
 use crate::lock::LockHolder;
 use flate2::Compression;
@@ -14,7 +14,7 @@ const FORMAT: &str = "quorate.dev/state-log";
 const VERSION: u32 = 1;
 /// SQLite's default page size, which every state uses.
 const PAGE_BYTES: usize = 4096;
-/// A larger file was not written by Quorate.
+/// A record that claims a larger file is treated as damaged.
 const MAX_FILE_BYTES: u64 = 4 << 30;
 
 /// The period from one takeover to the next, and its writer.
@@ -62,15 +62,15 @@ pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Ve
     };
     let mut record = serde_json::to_vec(&header).expect("a header is plain data");
     record.push(b'\n');
-    let mut packed = ZlibEncoder::new(record, Compression::default());
-    let mut compress = |bytes: &[u8]| packed.write_all(bytes).expect("memory takes it");
+    let mut encoder = ZlibEncoder::new(record, Compression::default());
+    let mut compress = |bytes: &[u8]| encoder.write_all(bytes).expect("memory takes it");
     match pages {
         None => compress(after),
         Some(pages) => pages
             .iter()
             .for_each(|page| compress(page_of(after, *page))),
     }
-    packed.finish().expect("memory takes it")
+    encoder.finish().expect("memory takes it")
 }
 
 /// Applies a record to a file. Returns the term in which the record was written.
@@ -78,7 +78,7 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
     let damaged = RecordError::Damaged;
     let header_end = record.iter().position(|byte| *byte == b'\n');
     let header_end = header_end.ok_or(damaged("it is incomplete"))?;
-    let (line, packed) = (&record[..header_end], &record[header_end + 1..]);
+    let (line, compressed) = (&record[..header_end], &record[header_end + 1..]);
     let raw: serde_json::Value =
         serde_json::from_slice(line).map_err(|_| damaged("it is not a state record"))?;
     if raw["format"] != FORMAT {
@@ -93,8 +93,8 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
         return Err(damaged("its file is too large"));
     }
     let mut content = Vec::new();
-    let mut unpacked = ZlibDecoder::new(packed).take(header.bytes + 1);
-    let read = unpacked.read_to_end(&mut content);
+    let mut decoder = ZlibDecoder::new(compressed).take(header.bytes + 1);
+    let read = decoder.read_to_end(&mut content);
     read.map_err(|_| damaged("it cannot be unpacked"))?;
     match header.pages {
         None => *file = content,

@@ -4,7 +4,7 @@ use super::error::StoreError;
 use super::{StateStore, WriteTransaction};
 use std::collections::BTreeMap;
 
-/// The account, project or subscription of each provider. States of earlier releases have none.
+/// The account, project or subscription of each provider, by provider name. States of earlier releases have none.
 pub type Accounts = BTreeMap<String, String>;
 
 /// Each account is a row of the table `meta`, whose key is this prefix and the provider.

@@ -19,7 +19,7 @@ impl JournalTip {
         }
     }
 
-    /// The end after one more entry.
+    /// The end of the journal after `entry` is appended.
     pub(super) fn next(self, entry: &str) -> Self {
         Self {
             length: self.length + 1,

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Identifies such a document.
+/// The value of `format` that identifies an exported state.
 const FORMAT: &str = "quorate.dev/state";
 
 /// The whole state of a cluster.

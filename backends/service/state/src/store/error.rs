@@ -46,7 +46,7 @@ pub enum StoreError {
     Newer {
         /// The file.
         path: PathBuf,
-        /// Its version.
+        /// The file's schema version.
         found: u32,
         /// The newest version that this program reads.
         supported: u32,
@@ -70,7 +70,7 @@ pub enum StoreError {
     OtherCluster {
         /// The file.
         path: PathBuf,
-        /// Its cluster.
+        /// The cluster that the file belongs to.
         found: String,
         /// The expected cluster.
         expected: String,
@@ -112,7 +112,7 @@ pub enum StoreError {
     Lineage {
         /// The file.
         path: PathBuf,
-        /// The file's lineage.
+        /// The lineage of the existing state.
         ours: String,
         /// The document's lineage.
         theirs: String,

@@ -28,7 +28,7 @@ pub struct MachineFacts {
     pub provider: Option<String>,
     /// The machine's ID at the provider.
     pub external: Option<String>,
-    /// Its state at the provider.
+    /// The machine's state at the provider.
     pub state: Option<MachineState>,
     /// Public address.
     pub public: Option<Ipv4Addr>,
@@ -39,7 +39,7 @@ pub struct MachineFacts {
     /// Whether a user has unpinned the host key that the provider reports, so that it must not be pinned again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub delivered_key_given_up: bool,
-    /// The public key of its mesh interface.
+    /// The machine's public WireGuard key.
     pub mesh_key: Option<MeshKey>,
     /// The time of the observation, in milliseconds since the Unix epoch.
     pub seen_ms: u64,
@@ -48,7 +48,7 @@ pub struct MachineFacts {
 /// What a response reveals about a machine.
 #[derive(Debug, Clone)]
 pub enum MachineObservation {
-    /// A provider has listed the machine.
+    /// The provider with this name has listed the machine.
     Listed(String, ProviderResource),
     /// The machine responded over SSH.
     Responded(ResourceId, MachineReport),
@@ -68,7 +68,7 @@ impl MachineObservation {
                 Self::listed(name, std::slice::from_ref(resource))
             }
             (AdapterId::Provider(name), Ok(Reply::List(list))) => Self::listed(name, list),
-            // Responses to other changes contain only notes for users.
+            // Only probes and calls for mesh peers report facts. Other responses contain only notes for users.
             (AdapterId::Machines, Ok(Reply::Machine(view)))
                 if call.verb == Verb::Probe || call.kind == Kind::Peer =>
             {
@@ -158,8 +158,7 @@ impl StateStore {
         self.pins.clone()
     }
 
-    /// Removes the pinned host key of a machine, so that its next key is trusted. Returns whether
-    /// there was one.
+    /// Removes the pinned host key of a machine, so that its next key is trusted. Returns whether a key was pinned.
     ///
     /// # Errors
     /// If it cannot be written.

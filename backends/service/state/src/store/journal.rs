@@ -1,8 +1,8 @@
 //! The stored journal: entries as JSON, each with a checksum over itself and all earlier entries.
 //!
 //! The checksums reveal entries that a disk or an editor has changed, moved or lost. They do not protect against
-//! someone who computes new checksums, so the engine also checks that the entries are possible in this order. This file
-//! does not know what entries mean.
+//! someone who computes new checksums, so the engine also checks that the entries are possible in this order. This
+//! module does not interpret entries.
 
 use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
@@ -36,7 +36,7 @@ impl StateStore {
     }
 }
 
-/// Every entry with its number and its checksum, as text.
+/// Returns the number, JSON text and checksum of every entry.
 fn rows(connection: &Connection) -> rusqlite::Result<Vec<(u64, String, String)>> {
     let _guard = super::lock_file();
     let mut statement = connection.prepare("SELECT seq, entry, chain FROM journal ORDER BY seq")?;

@@ -25,8 +25,8 @@ pub(super) struct LockedDir {
 }
 
 impl StateStore {
-    /// Locks the state at `location`. For a bucket, the returned directory is a new one with a copy. `if_held` applies
-    /// only to buckets: the lock of a directory is never waited for.
+    /// Locks the state at `location`. For a bucket, the returned directory is a temporary directory with a copy of the
+    /// state. `if_held` applies only to buckets: the lock of a directory is never waited for.
     pub(super) fn lock_location(
         location: &Path,
         command: &str,

@@ -19,9 +19,9 @@ pub struct PinnedKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PinSource {
-    /// The provider installed it on the machine, so a man in the middle cannot have replaced it.
+    /// The provider installed the key on the machine, so a man in the middle cannot have replaced it.
     Provider,
-    /// The machine presented it at the first connection.
+    /// The machine presented the key at the first connection (trust on first use).
     FirstUse,
 }
 

@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The program version that each run records. It has a checksum, because builds of one version can differ in engine.
+/// The program version that each run records. It includes a checksum of the engine's sources, because two builds of one
+/// version can have different engines.
 pub const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
 
 /// How many runs keep their traces; older ones keep only the record.
@@ -30,15 +31,15 @@ pub struct RunRecord {
     pub command: String,
     /// The version of the program. Later releases append `+` and a checksum of their engine.
     pub program: String,
-    /// Its process id.
+    /// The ID of the process.
     pub pid: u32,
-    /// Its start, in milliseconds since the Unix epoch.
+    /// When the run started, in milliseconds since the Unix epoch.
     pub began_ms: u64,
-    /// Its end, or `None` if it is still running or the process was killed.
+    /// When the run ended, or `None` if it is still running or the process was killed.
     pub ended_ms: Option<u64>,
-    /// How it ended: the engine's `EngineExit` as JSON, or a text if the driver stopped first.
+    /// How the run ended: the engine's `EngineExit` as JSON, or a text if the driver stopped first.
     pub ending: Option<String>,
-    /// The number of journal entries at its start.
+    /// The number of journal entries at the start of the run.
     pub journal: u64,
     /// The engine's task, as JSON.
     pub task: String,
@@ -144,8 +145,9 @@ impl StateStore {
     }
 
     /// Records the start of a run and returns its number. Only a service passes `converged_task`, which replaces `task`
-    /// once the cluster converges. A service's run replaces the last run if that had the same command and task and
-    /// changed nothing, and keeps the old task text, so that an earlier convergence stays recorded.
+    /// once the cluster converges. If the last run had the same command and task as a service's new run and changed
+    /// nothing, the new run replaces its record. The new record keeps the old task text, so that an earlier convergence
+    /// stays recorded.
     pub fn start_run(
         &mut self,
         task: String,
@@ -170,12 +172,12 @@ impl StateStore {
             journal: self.journal_length(),
             task,
         };
-        let oldest = self.oldest_kept_trace()?;
+        let oldest_kept = self.oldest_kept_trace()?;
         self.write("begin a run in", |transaction| {
             if let Some(idle_run) = idle_run {
                 transaction.execute("DELETE FROM runs WHERE id = ?1", [idle_run.id])?;
             }
-            transaction.execute("DELETE FROM trace WHERE run < ?1", [oldest])?;
+            transaction.execute("DELETE FROM trace WHERE run < ?1", [oldest_kept])?;
             transaction.put_run(&run)
         })?;
         self.compact()?;
@@ -185,8 +187,8 @@ impl StateStore {
     /// Shrinks the file after large deletions, because each command downloads all of a state in a bucket.
     fn compact(&mut self) -> Result<(), StoreError> {
         let sql = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
-        let unused: Vec<u64> = self.query_all(sql, |row| row.get(0))?;
-        if unused.iter().all(|bytes| *bytes <= MAX_UNUSED_BYTES) {
+        let unused_bytes: Vec<u64> = self.query_all(sql, |row| row.get(0))?;
+        if unused_bytes.iter().all(|bytes| *bytes <= MAX_UNUSED_BYTES) {
             return Ok(());
         }
         let _guard = super::lock_file();

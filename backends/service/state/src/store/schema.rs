@@ -125,10 +125,10 @@ pub(super) fn create(
     new_state: &NewState,
 ) -> Result<(), StoreError> {
     migrate_once(connection, path, 0, |transaction| {
-        let mut put = transaction.prepare("INSERT INTO meta (key, value) VALUES (?1, ?2)")?;
-        put.execute(["cluster", &new_state.cluster])?;
-        put.execute(["lineage", &new_state.lineage])?;
-        drop(put);
+        let mut insert = transaction.prepare("INSERT INTO meta (key, value) VALUES (?1, ?2)")?;
+        insert.execute(["cluster", &new_state.cluster])?;
+        insert.execute(["lineage", &new_state.lineage])?;
+        drop(insert);
         write_meta(
             transaction,
             &new_state.lineage,
@@ -182,7 +182,7 @@ pub(super) struct StateMeta {
 
 impl StateMeta {
     pub(super) fn read(connection: &Connection, path: &Path) -> Result<Self, StoreError> {
-        let text = |key: &str| -> Result<String, StoreError> {
+        let read_text = |key: &str| -> Result<String, StoreError> {
             let mut statement = connection
                 .prepare_cached("SELECT value FROM meta WHERE key = ?1")
                 .map_err(|e| ErrorContext::new(path, "read").sql(e))?;
@@ -190,20 +190,20 @@ impl StateMeta {
             let value = value.map_err(|e| ErrorContext::new(path, "read").sql(e))?;
             value.ok_or_else(|| StoreError::corrupt(path, format!("its {key} is missing")))
         };
-        let number = |key: &str, radix: u32| {
-            let value = text(key)?;
+        let read_number = |key: &str, radix: u32| {
+            let value = read_text(key)?;
             let invalid =
                 |_| StoreError::corrupt(path, format!("its {key} is not a number: {value}"));
             u64::from_str_radix(&value, radix).map_err(invalid)
         };
         let tip = JournalTip {
-            length: number("length", 10)?,
-            chain: number("chain", 16)?,
+            length: read_number("length", 10)?,
+            chain: read_number("chain", 16)?,
         };
         Ok(Self {
-            cluster: text("cluster")?,
-            lineage: text("lineage")?,
-            serial: number("serial", 10)?,
+            cluster: read_text("cluster")?,
+            lineage: read_text("lineage")?,
+            serial: read_number("serial", 10)?,
             tip,
         })
     }
@@ -218,10 +218,10 @@ pub(super) fn write_meta(
 ) -> rusqlite::Result<()> {
     let sql = "INSERT INTO meta (key, value) VALUES (?1, ?2)
                ON CONFLICT (key) DO UPDATE SET value = excluded.value";
-    let mut put = transaction.prepare_cached(sql)?;
-    put.execute(["lineage", lineage])?;
-    put.execute(["serial", &serial.to_string()])?;
-    put.execute(["length", &tip.length.to_string()])?;
-    put.execute(["chain", &format!("{:016x}", tip.chain)])?;
+    let mut insert = transaction.prepare_cached(sql)?;
+    insert.execute(["lineage", lineage])?;
+    insert.execute(["serial", &serial.to_string()])?;
+    insert.execute(["length", &tip.length.to_string()])?;
+    insert.execute(["chain", &format!("{:016x}", tip.chain)])?;
     Ok(())
 }

@@ -79,7 +79,7 @@ impl StateStore {
                 path: self.location.clone(),
             });
         }
-        let mut writing = WriteTransaction {
+        let mut write_transaction = WriteTransaction {
             transaction,
             context,
             tip: self.journal_tip,
@@ -87,15 +87,15 @@ impl StateStore {
             serial: self.serial + 1,
             pins: &self.pins,
         };
-        let result = work(&mut writing)?;
-        writing.put_unsaved_pins()?;
+        let result = work(&mut write_transaction)?;
+        write_transaction.put_unsaved_pins()?;
         let WriteTransaction {
             transaction,
             tip,
             lineage,
             serial,
             ..
-        } = writing;
+        } = write_transaction;
         schema::write_meta(&transaction, &lineage, serial, tip).map_err(|e| context.sql(e))?;
         transaction.commit().map_err(|e| context.sql(e))?;
         Ok((result, tip, lineage, serial))

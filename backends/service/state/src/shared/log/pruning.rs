@@ -47,7 +47,8 @@ async fn prune(requests: BucketRequests, newest: u64) -> Result<(), ObjectError>
 
 fn obsolete_keys(snapshots: &[String], records: &[String], newest: u64) -> Vec<String> {
     let numbers = snapshots.iter().filter_map(|key| number_of(key));
-    // Later snapshots come from a process that has taken over, and that may have deleted less.
+    // Snapshots after `newest` come from a process that has taken over. They are ignored, because that process may
+    // still keep the records before them.
     let numbers: Vec<u64> = numbers.filter(|number| *number <= newest).collect();
     let Some(oldest_kept) = numbers.iter().rev().nth(SNAPSHOTS_KEPT - 1).copied() else {
         return Vec::new();
@@ -55,8 +56,8 @@ fn obsolete_keys(snapshots: &[String], records: &[String], newest: u64) -> Vec<S
     let is_before = |key: &&String, limit: u64| number_of(key).is_some_and(|number| number < limit);
     let records = records.iter().filter(|key| is_before(key, oldest_kept + 1));
     let snapshots = snapshots.iter().filter(|key| is_before(key, oldest_kept));
-    let all = records.take(DELETES_MAX).chain(snapshots);
-    all.cloned().collect()
+    let obsolete = records.take(DELETES_MAX).chain(snapshots);
+    obsolete.cloned().collect()
 }
 
 #[cfg(test)]

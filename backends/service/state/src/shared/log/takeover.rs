@@ -68,7 +68,7 @@ impl SharedLog {
         let (mut watch, mut terms_started) = (None, 0);
         loop {
             self.catch_up().await?;
-            // If the last term is this process's own, it has not acted in it yet, so there is no need to wait.
+            // If the last term is this process's own, nobody has acted in that term yet, so there is no need to wait.
             let is_own_term = self
                 .term
                 .as_ref()
@@ -165,11 +165,13 @@ impl SharedLog {
                 return Ok(());
             }
             let remaining = match watch {
-                Some(seen) if seen.term == term.number && seen.heartbeat == heartbeat => {
+                Some(last_seen)
+                    if last_seen.term == term.number && last_seen.heartbeat == heartbeat =>
+                {
                     // Only a read that was sent after the whole delay proves that the heartbeat has stopped.
-                    (seen.unchanged_since + TAKEOVER_DELAY).saturating_sub(requested_at)
+                    (last_seen.unchanged_since + TAKEOVER_DELAY).saturating_sub(requested_at)
                 }
-                Some(seen) if seen.term == term.number && if_held == IfHeld::Refuse => {
+                Some(last_seen) if last_seen.term == term.number && if_held == IfHeld::Refuse => {
                     return Err(LogError::Held(term.holder.clone()));
                 }
                 Some(_) | None => {
