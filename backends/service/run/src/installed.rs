@@ -47,7 +47,7 @@ pub enum IdleReason {
     /// etcd may still be empty, and a snapshot of it would become the newest backup.
     #[error("the cluster is being recovered")]
     Recovering,
-    /// This reason only pauses changes; the standby still runs.
+    /// A user has stopped the last change. Unlike the other reasons, this only pauses changes: the standby still runs.
     #[error("the last change was stopped")]
     Stopped,
 }
@@ -72,6 +72,7 @@ pub(crate) fn take_over(
 ) -> Result<Arc<Manifest>, StandbyError> {
     store.on_lock_requested(move || {
         messages.write("another command has requested the state lock\n");
+        // The first stop request lets running steps finish, and the second aborts them.
         std::thread::spawn(move || {
             while requests
                 .send(ServiceRequest::Stop(StopRequest::Terminate))
@@ -130,7 +131,7 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     if manifest.spec.standbys.is_none() {
         return Err(IdleReason::NoStandbys.into());
     }
-    // A pause takes effect even if its manifest is not accepted.
+    // `spec.paused` takes effect even if the manifest that sets it was not accepted.
     let newest = runs.iter().rfind(|run| run.command != LockHolder::STANDBY);
     let newest = newest.map(RunRecord::read_task).transpose()?;
     if is_stopped || newest.is_some_and(|task| task.manifest.spec.paused) {
@@ -139,7 +140,8 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     Ok(manifest)
 }
 
-/// A standby only reconciles what the user last intended. `ending` is an `EngineExit` as JSON; `None` after a crash.
+/// Returns why a standby must not continue a run. It continues a run that completed or crashed, but not one that a user
+/// stopped. `ending` is an `EngineExit` as JSON, or `None` after a crash.
 fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<IdleReason> {
     match (mode, ending.map(serde_json::from_str)) {
         (Mode::Destroy, _) => Some(IdleReason::Destroying),
@@ -167,7 +169,7 @@ pub async fn check_standby(
     }
 }
 
-/// Returns why a standby could not work. A minority of the providers and machines may be unreachable.
+/// Returns why a standby could not work: it is denied access, or cannot reach most providers or most machines.
 fn access_problem(observation: &Observation) -> Option<String> {
     fn problem_in<T>(responses: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
         let mut errors = responses

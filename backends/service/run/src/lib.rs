@@ -2,7 +2,7 @@
 //!
 //! Reading order: `standby` (acquiring the state), `service` (the loop around the driver), `manifest_choice` (when a
 //! changed manifest is used), `installed` (a standby without a manifest file), `snapshots`, `metrics` and `web`. This
-//! crate knows neither the command line nor the terminal.
+//! crate does not depend on the command line or the terminal.
 
 mod installed;
 mod manifest_choice;

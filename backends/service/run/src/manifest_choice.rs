@@ -20,47 +20,48 @@ type OpenResult = Result<RealWorld, Vec<PreflightProblem>>;
 /// Opens the world with the newest manifest, or else with the last manifest whose plans were executed.
 pub(crate) async fn open(
     settings: &ServiceSettings,
-    newest: &Arc<Manifest>,
-    last: Option<&Arc<Manifest>>,
+    newest_manifest: &Arc<Manifest>,
+    last_manifest: Option<&Arc<Manifest>>,
     store: &StateStore,
     metrics: &ServiceMetrics,
 ) -> OpenResult {
     metrics.set_awaiting_confirmation(false);
-    let Some(last) = last else {
-        return open_first(settings, newest, store, metrics).await;
+    let Some(last_manifest) = last_manifest else {
+        return open_first(settings, newest_manifest, store, metrics).await;
     };
-    let last = with_pause_of(last, newest);
-    if last == *newest {
-        // `last` may come from the state, which does not contain the files of add-ons.
-        return open_with(settings, newest, store).await;
+    let last_manifest = with_pause_of(last_manifest, newest_manifest);
+    if last_manifest == *newest_manifest {
+        // `last_manifest` may come from the state, which does not contain the files of add-ons.
+        return open_with(settings, newest_manifest, store).await;
     }
-    match open_changed(settings, newest, store, metrics).await {
+    match open_changed(settings, newest_manifest, store, metrics).await {
         Ok(world) => return Ok(world),
         Err(problems) => report_unused(settings, &problems, metrics),
     }
-    open_with(settings, &last, store).await
+    open_with(settings, &last_manifest, store).await
 }
 
 /// A service that has not executed a plan yet falls back on the last accepted manifest in the state. That manifest may
 /// be unusable here, for example because it names credentials on another computer.
 async fn open_first(
     settings: &ServiceSettings,
-    newest: &Arc<Manifest>,
+    newest_manifest: &Arc<Manifest>,
     store: &StateStore,
     metrics: &ServiceMetrics,
 ) -> OpenResult {
-    let last = installed::accepted_manifest(store).map(|last| with_pause_of(&last, newest));
-    if let Some(last) = last
-        && last != *newest
-        && let Ok(fallback) = open_with(settings, &last, store).await
+    let last_manifest = installed::accepted_manifest(store)
+        .map(|last_manifest| with_pause_of(&last_manifest, newest_manifest));
+    if let Some(last_manifest) = last_manifest
+        && last_manifest != *newest_manifest
+        && let Ok(fallback) = open_with(settings, &last_manifest, store).await
     {
-        let changed = open_changed(settings, newest, store, metrics).await;
-        return Ok(changed.unwrap_or_else(|plan_problems| {
+        let changed_world = open_changed(settings, newest_manifest, store, metrics).await;
+        return Ok(changed_world.unwrap_or_else(|plan_problems| {
             report_unused(settings, &plan_problems, metrics);
             fallback
         }));
     }
-    let world = open_with(settings, newest, store).await?;
+    let world = open_with(settings, newest_manifest, store).await?;
     let (plan_problems, _) = try_plan(&world, settings).await;
     if !plan_problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
         return Err(plan_problems);
@@ -70,11 +71,11 @@ async fn open_first(
     Ok(world)
 }
 
-/// Copies `spec.paused` from `newest`: a pause takes effect even if the rest of its manifest is rejected.
-fn with_pause_of(last: &Manifest, newest: &Manifest) -> Arc<Manifest> {
-    let mut last = last.clone();
-    last.spec.paused = newest.spec.paused;
-    Arc::new(last)
+/// Copies `spec.paused` from `newest_manifest`: a pause takes effect even if the rest of its manifest is rejected.
+fn with_pause_of(last_manifest: &Manifest, newest_manifest: &Manifest) -> Arc<Manifest> {
+    let mut last_manifest = last_manifest.clone();
+    last_manifest.spec.paused = newest_manifest.spec.paused;
+    Arc::new(last_manifest)
 }
 
 fn report_unused(
@@ -124,11 +125,11 @@ async fn open_with(
         // A change that is reverted in the last second of the notice period must still be cancelled.
         world.safeguards.notice = Span::from_secs(settings.removal_delay_s) + RELOAD_DELAY_MAX;
     }
-    let untracked = adopt::unknown_clusters(&world, None).await;
-    if untracked.is_empty() {
+    let unknown_clusters = adopt::unknown_clusters(&world, None).await;
+    if unknown_clusters.is_empty() {
         Ok(world)
     } else {
-        Err(untracked)
+        Err(unknown_clusters)
     }
 }
 

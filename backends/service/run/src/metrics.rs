@@ -50,7 +50,7 @@ struct CallLabels {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct StepLabels {
+struct OutcomeLabels {
     outcome: String,
 }
 
@@ -59,13 +59,14 @@ pub(crate) struct ServiceMetrics {
     calls: Family<CallLabels, Counter>,
     call_duration: Histogram,
     in_flight: Gauge,
-    steps: Family<StepLabels, Counter>,
+    steps: Family<OutcomeLabels, Counter>,
     planned_steps: Gauge,
     blocked_resources: Gauge,
     converged: Gauge,
     converged_at: Gauge,
     voters: Gauge,
     healthy_voters: Gauge,
+    /// The failure tolerance of etcd.
     spare_voters: Gauge,
     data: DataMetrics,
     pub(crate) network: NetworkMetrics,
@@ -75,12 +76,13 @@ pub(crate) struct ServiceMetrics {
     ready_nodes: Gauge,
     pending_pods: Gauge,
     certificates_expiry: Gauge,
-    snapshots: Family<StepLabels, Counter>,
+    snapshots: Family<OutcomeLabels, Counter>,
     snapshot_at: Gauge,
     snapshot_age: Gauge,
     snapshot_bytes: Gauge,
     backup_at: Gauge,
-    reloads: Family<StepLabels, Counter>,
+    reloads: Family<OutcomeLabels, Counter>,
+    /// The interval between two reconciliations.
     interval: Duration,
     /// When the run last reported an event, and whether the service is blocked from reconciling.
     last_activity: Mutex<(Instant, bool)>,
@@ -215,7 +217,7 @@ impl ServiceMetrics {
     /// Records a reload of the manifest, and whether the manifest was accepted.
     pub(crate) fn record_reload(&self, is_accepted: bool) {
         let outcome = if is_accepted { "taken" } else { "refused" }.to_owned();
-        self.reloads.get_or_create(&StepLabels { outcome }).inc();
+        self.reloads.get_or_create(&OutcomeLabels { outcome }).inc();
     }
 
     pub(crate) fn set_awaiting_confirmation(&self, is_waiting: bool) {
@@ -234,7 +236,9 @@ impl ServiceMetrics {
     /// Records a scheduled snapshot with its size, or that it failed.
     pub(crate) fn record_snapshot(&self, bytes: Option<u64>) {
         let outcome = if bytes.is_some() { "ok" } else { "failed" }.to_owned();
-        self.snapshots.get_or_create(&StepLabels { outcome }).inc();
+        self.snapshots
+            .get_or_create(&OutcomeLabels { outcome })
+            .inc();
         if let Some(bytes) = bytes {
             self.snapshot_bytes.set(bytes as i64);
             self.snapshot_at.set(unix_seconds(SystemTime::now()));
@@ -256,7 +260,7 @@ impl ServiceMetrics {
 
     fn record_step(&self, outcome: &str) {
         let outcome = outcome.to_owned();
-        self.steps.get_or_create(&StepLabels { outcome }).inc();
+        self.steps.get_or_create(&OutcomeLabels { outcome }).inc();
     }
 
     fn record_response(&self, now: Time, running: &RunningCall, outcome: &CallResult) {

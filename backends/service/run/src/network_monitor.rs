@@ -22,7 +22,7 @@ pub(crate) async fn run(
     metrics: &ServiceMetrics,
     messages: Messages,
 ) {
-    let mut logged = Vec::new();
+    let mut logged_incidents = Vec::new();
     loop {
         tokio::time::sleep(INTERVAL).await;
         let state_dir = state_dir.to_owned();
@@ -43,18 +43,18 @@ pub(crate) async fn run(
         if let Some(cluster) = &world.cluster {
             cluster.set_degraded(degraded_machines(&incidents));
         }
-        let already_logged = std::mem::take(&mut logged);
+        let already_logged = std::mem::take(&mut logged_incidents);
         for incident in incidents.iter().filter(|it| it.is_active()) {
             let key = (incident.scope.clone(), incident.cause, incident.traffic);
             if !already_logged.contains(&key) {
                 messages.line(&plain(&incident.summary(None)));
             }
-            logged.push(key);
+            logged_incidents.push(key);
         }
     }
 }
 
-/// Reads the peers from the state, because the world has only those that existed when it was opened.
+/// Reads the peers from the state, because a [`RealWorld`] has only the peers that existed when it was opened.
 fn current_peers(state_dir: &Path) -> Result<Vec<MeshPeer>, StoreError> {
     let journal = StateStore::open_read_only(state_dir)?.journal()?;
     Ok(JournalState::replay(&journal)

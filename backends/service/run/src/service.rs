@@ -30,8 +30,8 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How long to wait before retrying a changed manifest that could not be used.
 const RETRY_MANIFEST_AFTER: Duration = Duration::from_secs(300);
 
-/// After this time, a converged run is restarted. The state stores traces per run, and keeps only those of the latest
-/// runs.
+/// After this time, a converged run is restarted, so that its trace can eventually be deleted: the state keeps only the
+/// traces of the latest runs.
 const TRACE_MAX_AGE: Duration = Duration::from_secs(6 * 3600);
 
 /// The pause before the next attempt to open the world.
@@ -82,7 +82,7 @@ enum DriverEnd {
 
 impl ActiveService<'_> {
     pub(crate) async fn reconcile(&mut self) -> ServiceExit {
-        let mut last_executed = None;
+        let mut last_executed_manifest = None;
         loop {
             let operations = self.unfinished_operations();
             if !operations.is_empty() {
@@ -92,7 +92,7 @@ impl ActiveService<'_> {
             }
             let keys = KeysInUse::read(&self.manifest);
             let opened = tokio::select! {
-                opened = manifest_choice::open(self.settings, &self.manifest, last_executed.as_ref(), &self.store, &self.metrics) => opened,
+                opened = manifest_choice::open(self.settings, &self.manifest, last_executed_manifest.as_ref(), &self.store, &self.metrics) => opened,
                 // The next iteration opens the world with the changed manifest.
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
@@ -130,7 +130,7 @@ impl ActiveService<'_> {
                 MetricsObserver::new(Arc::clone(&self.metrics), self.settings.messages);
             let end = self.drive(&world, keys, &mut observer).await;
             if observer.has_planned() {
-                last_executed = Some(Arc::clone(&world.manifest));
+                last_executed_manifest = Some(Arc::clone(&world.manifest));
             }
             match end {
                 DriverEnd::Restart => {}
@@ -186,8 +186,8 @@ impl ActiveService<'_> {
             repair_timeout: Span::from_secs(self.settings.repair_timeout_s),
             ..world.task(Mode::Keep { interval }, None, false)
         };
-        let (stop, mut signals) = unbounded_channel();
-        let mut stopping = false;
+        let (stop_sender, mut signals) = unbounded_channel();
+        let mut is_stopping = false;
         let state_dir = self.store.path().parent().map(Path::to_owned);
         let state_dir = state_dir.expect("a store is in a directory");
         let local_dir = state::local_dir_of(&self.store);
@@ -207,8 +207,8 @@ impl ActiveService<'_> {
                 RETRY_MANIFEST_AFTER
             });
             tokio::pin!(restart_timer);
-            let newest = Arc::clone(&self.manifest);
-            let keys_changed = keys.wait_for_change(&newest);
+            let newest_manifest = Arc::clone(&self.manifest);
+            let keys_changed = keys.wait_for_change(&newest_manifest);
             tokio::pin!(keys_changed);
             let mut is_restarting = false;
             loop {
@@ -218,28 +218,28 @@ impl ActiveService<'_> {
                     () = &mut monitor => unreachable!("measuring the network never ends"),
                     request = self.requests.recv() => match request {
                         Some(ServiceRequest::Stop(signal)) => {
-                            stopping = true;
-                            let _ended = stop.send(signal);
+                            is_stopping = true;
+                            let _ended = stop_sender.send(signal);
                         }
                         Some(ServiceRequest::Reload) => {
                             let has_changed = reload(self.settings, &self.metrics, &mut self.manifest);
                             // A second stop request would abort the running steps.
                             if has_changed && !is_restarting {
                                 is_restarting = true;
-                                let _ended = stop.send(StopRequest::Terminate);
+                                let _ended = stop_sender.send(StopRequest::Terminate);
                             }
                         }
                         None => {}
                     },
-                    provider = &mut keys_changed, if !is_restarting && !stopping => {
+                    provider = &mut keys_changed, if !is_restarting && !is_stopping => {
                         messages.line(&format!("provider {provider} has new credentials"));
                         is_restarting = true;
-                        let _ended = stop.send(StopRequest::Terminate);
+                        let _ended = stop_sender.send(StopRequest::Terminate);
                     }
                     () = &mut restart_timer, if !is_restarting => {
                         if self.metrics.is_converged() {
                             is_restarting = true;
-                            let _ended = stop.send(StopRequest::Terminate);
+                            let _ended = stop_sender.send(StopRequest::Terminate);
                         } else {
                             restart_timer.as_mut().reset(Instant::now() + IDLE_CHECK_INTERVAL);
                         }
@@ -247,7 +247,7 @@ impl ActiveService<'_> {
                 }
             }
         };
-        self.handle_result(result, stopping)
+        self.handle_result(result, is_stopping)
     }
 
     fn handle_result(

@@ -58,10 +58,10 @@ impl ServiceSettings {
 /// How the service has exited. The reason is in its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServiceExit {
-    /// It was asked to stop, and its running steps have finished.
+    /// The service was asked to stop, and its running steps have finished.
     Stopped,
-    /// It was asked to stop at once, without waiting for its calls.
+    /// The service was asked to stop at once, without waiting for its calls.
     Interrupted,
-    /// It cannot continue.
+    /// The service cannot continue because of an error.
     Failed,
 }

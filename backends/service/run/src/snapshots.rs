@@ -33,7 +33,7 @@ pub(crate) async fn take_when_due(
     let (Some(cluster), Some(schedule)) = (&world.cluster, schedule) else {
         return std::future::pending().await;
     };
-    let every = Duration::from_nanos(schedule.every.0.0);
+    let period = Duration::from_nanos(schedule.every.0.0);
     let name = &world.manifest.metadata.name;
     let path = snapshot_dir::claim(local_dir, world.uid);
     let dir = SnapshotDir::new(path, snapshot_dir::keep_count(&world.manifest));
@@ -52,7 +52,7 @@ pub(crate) async fn take_when_due(
             metrics.record_snapshot(taken.as_ref().ok().map(|taken| taken.bytes));
             failed_at = taken.as_ref().err().map(|_| now);
             if let Err(why) = taken {
-                let retry_secs = RETRY_AFTER.min(every).as_secs();
+                let retry_secs = RETRY_AFTER.min(period).as_secs();
                 let text = format!(
                     "the etcd snapshot failed: {}; retrying in {retry_secs} s\n",
                     plain(&why.to_string())
@@ -151,14 +151,16 @@ fn is_due(
     failed_at: Option<SystemTime>,
     now: SystemTime,
 ) -> bool {
-    let every = Duration::from_nanos(schedule.every.0.0);
+    let period = Duration::from_nanos(schedule.every.0.0);
     // After the clock was set back, the newest snapshot may have a time in the future. This must not block new
     // snapshots forever.
     let has_elapsed = |since: Option<SystemTime>, interval: Duration| {
         since.is_none_or(|since| now.duration_since(since).is_ok_and(|age| age >= interval))
-            || since.is_some_and(|since| since > now + every)
+            || since.is_some_and(|since| since > now + period)
     };
-    !every.is_zero() && has_elapsed(newest, every) && has_elapsed(failed_at, RETRY_AFTER.min(every))
+    !period.is_zero()
+        && has_elapsed(newest, period)
+        && has_elapsed(failed_at, RETRY_AFTER.min(period))
 }
 
 #[cfg(test)]
@@ -169,13 +171,13 @@ mod tests {
 
     #[test]
     fn is_due_when_the_last_snapshot_is_old_enough() {
-        let schedule = |every| SnapshotSchedule {
-            every: Wanted(Span::from_secs(every)),
+        let schedule = |period| SnapshotSchedule {
+            every: Wanted(Span::from_secs(period)),
             keep: 3,
         };
         let now = SystemTime::UNIX_EPOCH + Duration::from_secs(1_795_305_600);
         let ago = |secs| Some(now - Duration::from_secs(secs));
-        for (every, newest, failed_at, due) in [
+        for (period, newest, failed_at, due) in [
             (3_600, None, None, true),
             (3_600, ago(3_599), None, false),
             (3_600, ago(3_600), None, true),
@@ -187,8 +189,8 @@ mod tests {
             (3_600, Some(now + Duration::from_secs(60)), None, false),
             (3_600, Some(now + Duration::from_secs(3_601)), None, true),
         ] {
-            let found = is_due(&schedule(every), newest, failed_at, now);
-            assert_eq!(found, due, "{every} {newest:?} {failed_at:?}");
+            let found = is_due(&schedule(period), newest, failed_at, now);
+            assert_eq!(found, due, "{period} {newest:?} {failed_at:?}");
         }
     }
 }

@@ -52,8 +52,8 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
     };
     state::warn_if_unencrypted(&standby.location, messages);
     // The active service may run on this computer, and occupy the port until it exits.
-    let mut listening = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
-    if let (Ok(address), true) = (&listening, BucketUrl::is_bucket_path(&standby.location)) {
+    let mut listen_result = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
+    if let (Ok(address), true) = (&listen_result, BucketUrl::is_bucket_path(&standby.location)) {
         messages.line(&format!(
             "acquiring the state lock; health is at http://{address}"
         ));
@@ -69,10 +69,10 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
                 Err(why) => return settings.fail(&why),
             };
         }
-        if listening.is_err() {
-            listening = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
+        if listen_result.is_err() {
+            listen_result = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
         }
-        match &listening {
+        match &listen_result {
             Ok(address) => messages.line(&format!(
                 "reconciling {} with its manifest; metrics, health and readiness are at \
                  http://{address}",
@@ -89,12 +89,13 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
 
 struct Standby<'a> {
     settings: &'a ServiceSettings,
+    /// The command name under which this process acquires the lock.
     command: &'static str,
     location: PathBuf,
     manifest: Arc<Manifest>,
     metrics: Arc<ServiceMetrics>,
     requests: UnboundedReceiver<ServiceRequest>,
-    /// The last state that was read and had a cluster UID, which health checks need.
+    /// The last state that was read and had a cluster UID. The health checks of DNS records need that UID.
     last_state: Option<StateStore>,
     health_checks: Option<JoinSet<()>>,
     /// `None` until the first attempt to acquire the lock has returned.
@@ -102,7 +103,7 @@ struct Standby<'a> {
 }
 
 impl Standby<'_> {
-    /// Reconciles until the bucket becomes unreachable. Any other exit ends the process.
+    /// Reconciles until the bucket becomes unreachable, and then returns to standby. `Err` ends the process.
     async fn run_active(self, store: StateStore) -> Result<Self, ServiceExit> {
         let mut service = ActiveService {
             settings: self.settings,

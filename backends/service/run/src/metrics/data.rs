@@ -8,7 +8,8 @@ use quorate_model::call::{ClusterView, VolumeSystem};
 use quorate_reconcile::data_guard::DataGuard;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct SlackLabels {
+struct ToleranceLabels {
+    /// The event that the tolerance refers to: `unwritable` or `lost`.
     before: &'static str,
 }
 
@@ -21,12 +22,12 @@ struct ClaimLabels {
 #[derive(Default)]
 pub(super) struct DataMetrics {
     /// Has no series while there is no replicated volume, because any value would be read as a failure tolerance.
-    tolerance: Family<SlackLabels, Gauge>,
+    tolerance: Family<ToleranceLabels, Gauge>,
     unprotected_claims: Family<ClaimLabels, Gauge>,
     backup_failures: Gauge,
     local_volumes: Gauge,
     bytes_to_copy: Gauge,
-    storage_unread: Gauge,
+    storage_unreadable: Gauge,
     storage_unusable: Gauge,
 }
 
@@ -62,7 +63,7 @@ impl DataMetrics {
             (
                 "storage_unread",
                 "1 if the status of the replicated storage cannot be read",
-                &metrics.storage_unread,
+                &metrics.storage_unreadable,
             ),
             (
                 "storage_unusable",
@@ -79,13 +80,13 @@ impl DataMetrics {
         match DataGuard::of(view).tolerance() {
             None => self.tolerance.clear(),
             Some(tolerance) => {
-                for (before, slack) in [
+                for (before, machine_count) in [
                     ("unwritable", tolerance.writable),
                     ("lost", tolerance.durable),
                 ] {
                     self.tolerance
-                        .get_or_create(&SlackLabels { before })
-                        .set(slack.into());
+                        .get_or_create(&ToleranceLabels { before })
+                        .set(machine_count.into());
                 }
             }
         }
@@ -106,7 +107,7 @@ impl DataMetrics {
             .filter(|volume| volume.system == VolumeSystem::Local);
         self.local_volumes.set(local.count() as i64);
         self.bytes_to_copy.set(data.bytes_to_copy as i64);
-        self.storage_unread.set(data.unread.is_some().into());
+        self.storage_unreadable.set(data.unread.is_some().into());
         self.storage_unusable.set(data.unusable.is_some().into());
     }
 }

@@ -30,8 +30,11 @@ pub fn example_metrics() -> String {
     let text = metrics.render();
     let served_count = text.matches("# TYPE ").count();
     // A registry exposes its contents only through `Debug`.
-    let registered = format!("{:?}", metrics.registry);
-    let registered = registered.matches("Descriptor {").count();
-    assert_eq!(served_count, registered, "give each metric a value above");
+    let debug_text = format!("{:?}", metrics.registry);
+    let registered_count = debug_text.matches("Descriptor {").count();
+    assert_eq!(
+        served_count, registered_count,
+        "give each metric a value above"
+    );
     text
 }

@@ -49,7 +49,7 @@ pub(crate) struct NetworkMetrics {
 struct NetworkHistory {
     /// The last value of WireGuard's counter for each tunnel, by sender and receiver.
     last_sent: BTreeMap<[ResourceId; 2], u64>,
-    /// The machines that responded to the last observation, each with the address that was used.
+    /// The machines that responded to the last observation, each with the address at which it was reached.
     responding: BTreeMap<ResourceId, Option<Ipv4Addr>>,
 }
 
@@ -154,10 +154,11 @@ impl NetworkMetrics {
         }
     }
 
-    /// Adds each tunnel counter's increase. A sum of the counters would fall whenever a machine restarts or is missing.
+    /// Adds the increase of each tunnel's byte counter to the metric. A plain sum of the counters would decrease
+    /// whenever a machine restarts or is missing.
     fn count_bytes(&self, network: &NetworkView) {
-        let last = &mut self.history().last_sent;
-        last.retain(|ends, _| ends.iter().all(|it| network.machines.contains_key(it)));
+        let last_sent = &mut self.history().last_sent;
+        last_sent.retain(|ends, _| ends.iter().all(|it| network.machines.contains_key(it)));
         for from in network.machines.values() {
             for link in network
                 .report(&from.id)
@@ -167,7 +168,7 @@ impl NetworkMetrics {
                 let Some(to) = network.machines.get(&link.machine) else {
                     continue;
                 };
-                let previous = last.insert([from, to].map(|it| it.id.clone()), link.tx);
+                let previous = last_sent.insert([from, to].map(|it| it.id.clone()), link.tx);
                 let increase = previous.map_or(0, |it| link.tx.checked_sub(it).unwrap_or(link.tx));
                 self.sent_bytes
                     .get_or_create(&path_labels([from, to].map(|it| it.provider.clone())))

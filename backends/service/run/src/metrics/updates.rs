@@ -98,9 +98,9 @@ impl MetricsObserver {
         }
     }
 
-    fn on_notice(&mut self, on_notice: &Notice) {
+    fn on_notice(&mut self, notice: &Notice) {
         let metrics = &self.metrics;
-        match on_notice {
+        match notice {
             Notice::Planned { steps, blocked } => self.on_planned(*steps, blocked),
             Notice::AwaitingApproval { cause, why } => self.on_waiting(*cause, why),
             Notice::Converged => {
