@@ -22,8 +22,8 @@ type FoundClusters = BTreeMap<u64, String>;
 pub fn has_untracked_cluster(context: &ClusterContext) -> Result<bool, OperationError> {
     let store = state::read_state(&context.state_location)?;
     let world = context.open_world(store.as_ref())?;
-    let unknown = runtime::until_stopped(context.messages, unknown_clusters(&world, None))?;
-    Ok(!unknown.is_empty())
+    let problems = runtime::until_stopped(context.messages, unknown_clusters(&world, None))?;
+    Ok(!problems.is_empty())
 }
 
 /// Finds the cluster, rebuilds its state, and returns its UID. `uid` selects one of several clusters. With `force`,
@@ -71,8 +71,8 @@ pub async fn unknown_clusters(
     if !journal.created_nothing() {
         return Vec::new();
     }
-    // An interrupted run may have left only markers with its own UID. An interrupted adoption has no run, and must be
-    // repeated.
+    // An interrupted run may have marked hosts with this state's UID before it created anything, so that UID is not
+    // reported. An interrupted adoption has stored a UID but no run: it is reported, so that the user repeats it.
     let own_uid = journal.uid.filter(|_| journal.runs > 0);
     let name = &world.manifest.metadata.name;
     let problem = |(uid, location): (u64, String)| PreflightProblem {
@@ -122,10 +122,10 @@ async fn find_clusters(
                 });
             }
         };
-        let named = owners
+        let same_name = owners
             .into_iter()
             .filter(|owner| owner.cluster == *cluster && owner.provider == *name);
-        found.extend(named.map(|owner| (owner.uid, format!("provider {name}"))));
+        found.extend(same_name.map(|owner| (owner.uid, format!("provider {name}"))));
     }
     let mut queries = JoinSet::new();
     for (machine, _, host) in static_hosts(&world.manifest) {
@@ -147,16 +147,16 @@ async fn find_clusters(
 enum ClusterChoiceError {
     #[error("no provider and no host has resources of a cluster with this name")]
     NotFound,
-    #[error("no cluster has the UID {requested}; found: {}", listed(.found))]
+    #[error("no cluster has the UID {requested}; found: {}", format_clusters(.found))]
     Unknown {
         requested: String,
         found: FoundClusters,
     },
-    #[error("several clusters have this name: choose one with `--uid`: {}", listed(.0))]
+    #[error("several clusters have this name: choose one with `--uid`: {}", format_clusters(.0))]
     Several(FoundClusters),
 }
 
-fn listed(found: &FoundClusters) -> String {
+fn format_clusters(found: &FoundClusters) -> String {
     let cluster = |(uid, location)| format!("{uid:016x} ({location})");
     joined(found.iter().map(cluster), ", ")
 }

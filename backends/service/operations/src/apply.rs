@@ -109,8 +109,10 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
             .write(&unfinished::render(&operations));
         if self.mode == Mode::Apply {
             let alternative = "; if the restore cannot be finished, `quorate apply --force-quorum` continues without it";
-            let obstacle = unfinished::blocking_problem(&operations, alternative);
-            require_none(Vec::from_iter(obstacle.filter(|_| !self.options.force)))?;
+            let blocking_problem = unfinished::blocking_problem(&operations, alternative);
+            require_none(Vec::from_iter(
+                blocking_problem.filter(|_| !self.options.force),
+            ))?;
             state::renew_identity(store)?;
         }
         Ok(())
@@ -154,9 +156,9 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         }
         let took = started.elapsed();
 
-        let converged = run_result.as_ref().ok();
-        let converged = converged.filter(|it| it.exit == EngineExit::Converged);
-        let Some(RunResult { engine, .. }) = converged.filter(|_| !options.is_temporary) else {
+        let converged_run = run_result.as_ref().ok();
+        let converged_run = converged_run.filter(|it| it.exit == EngineExit::Converged);
+        let Some(RunResult { engine, .. }) = converged_run.filter(|_| !options.is_temporary) else {
             return frontend.summarize(run_result, took, store, &progress, &[]);
         };
         if self.mode == Mode::Destroy {

@@ -77,11 +77,11 @@ impl EtcdBackups {
 
     /// The names of this cluster's backups.
     async fn list_own(&self) -> Result<Vec<String>, SnapshotError> {
-        let all = self.bucket.list().await?;
-        let own = all
+        let backups = self.bucket.list().await?;
+        let own_backups = backups
             .into_iter()
             .filter(|backup| backup.uid == Some(self.uid));
-        Ok(own.map(|backup| backup.name).collect())
+        Ok(own_backups.map(|backup| backup.name).collect())
     }
 
     /// Uploads the newest snapshot in a directory, unless the bucket already has it. Returns the snapshot's file, or
@@ -136,8 +136,8 @@ pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages:
         };
         let source = SnapshotDir::new(dir, snapshot_dir::keep_count(&world.manifest));
         let addresses = world.addresses(store);
-        let changed = store.journal()?.len() > world.journal.len();
-        if changed
+        let has_changed = store.journal()?.len() > world.journal.len();
+        if has_changed
             || newest_snapshot(&source, &backups.cluster).is_none()
             || backups.list_own().await?.is_empty()
         {

@@ -21,11 +21,11 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 /// The name of a file, and its text or the reason why it is missing.
-type Part = (String, Result<String, MissingPart>);
+type BundleFile = (String, Result<String, MissingReason>);
 
 /// Why a file is missing from the archive.
 #[derive(Debug, thiserror::Error)]
-enum MissingPart {
+enum MissingReason {
     #[error("`quorate status` failed")]
     Status,
     #[error(transparent)]
@@ -36,7 +36,7 @@ enum MissingPart {
 
 /// The files of an archive, with all recognized secrets removed.
 pub struct SupportBundle {
-    parts: Vec<Part>,
+    files: Vec<BundleFile>,
     filter: SecretFilter,
     /// The number of machines whose logs were read.
     pub logs_read: usize,
@@ -49,24 +49,24 @@ impl SupportBundle {
         machines: &KnownMachines,
         status: Option<Value>,
     ) -> Result<Self, OperationError> {
-        let state = state::summary(&machines.store).map_err(MissingPart::State);
+        let state = state::summary(&machines.store).map_err(MissingReason::State);
         let secrets = provider_secrets(&context.manifest);
         let filter = SecretFilter::new(secrets.values().map(|it| it.reveal()));
-        let document = |name: &str, value: Result<Value, MissingPart>| {
+        let document = |name: &str, value: Result<Value, MissingReason>| {
             let text = value.map(|it| format!("{:#}\n", filter.redact_json(it)));
             (name.to_owned(), text)
         };
-        let mut parts = vec![
+        let mut files = vec![
             document("manifest.json", Ok(json!(context.manifest))),
             document("state.json", state),
-            document("status.json", status.ok_or(MissingPart::Status)),
+            document("status.json", status.ok_or(MissingReason::Status)),
         ];
         let logs = runtime::until_stopped(context.messages, read_logs(machines))?;
         let logs_read = logs.iter().filter(|(_, text)| text.is_ok()).count();
         let logs = logs.into_iter();
-        parts.extend(logs.map(|(name, text)| (name, text.map(|it| filter.redact_text(&it)))));
+        files.extend(logs.map(|(name, text)| (name, text.map(|it| filter.redact_text(&it)))));
         Ok(Self {
-            parts,
+            files,
             filter,
             logs_read,
         })
@@ -79,37 +79,37 @@ impl SupportBundle {
         now_ms: u64,
         messages: Messages,
     ) -> io::Result<Vec<u8>> {
-        let (mut parts, filter) = (self.parts, self.filter);
-        for (name, text) in &parts {
+        let (mut files, filter) = (self.files, self.filter);
+        for (name, text) in &files {
             if let Err(why) = text {
                 let line = plain(&filter.redact_text(&format!("{name} is missing: {why}")));
                 messages.write(&format!("warning: {line}\n"));
                 about.push_str(&format!("{line}\n"));
             }
         }
-        parts.push(("about.txt".to_owned(), Ok(about)));
-        archive(&parts, now_ms / 1_000)
+        files.push(("about.txt".to_owned(), Ok(about)));
+        archive(&files, now_ms / 1_000)
     }
 }
 
-async fn read_logs(machines: &KnownMachines) -> Vec<Part> {
+async fn read_logs(machines: &KnownMachines) -> Vec<BundleFile> {
     let mut tasks = JoinSet::new();
     for id in &machines.ids {
         let (id, hosts) = (id.clone(), Arc::clone(&machines.hosts));
         tasks.spawn(async move {
-            let text = hosts.logs(&id).await.map_err(MissingPart::Logs);
+            let text = hosts.logs(&id).await.map_err(MissingReason::Logs);
             (format!("machines/{}.txt", node_name(&id)), text)
         });
     }
-    let mut parts = tasks.join_all().await;
-    parts.sort_by(|one, other| one.0.cmp(&other.0));
-    parts
+    let mut files = tasks.join_all().await;
+    files.sort_by(|one, other| one.0.cmp(&other.0));
+    files
 }
 
-/// `now_s` is in seconds since the Unix epoch.
-fn archive(parts: &[Part], now_s: u64) -> io::Result<Vec<u8>> {
+/// Writes the readable files into a `.tar.gz` archive. `now_s` is in seconds since the Unix epoch.
+fn archive(files: &[BundleFile], now_s: u64) -> io::Result<Vec<u8>> {
     let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
-    for (name, text) in parts {
+    for (name, text) in files {
         let Ok(text) = text else { continue };
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);

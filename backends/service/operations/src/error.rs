@@ -8,7 +8,7 @@ use quorate_adapter_contract::PreflightProblem;
 pub enum OperationError {
     /// The user has stopped the operation, or has not confirmed it. This needs no further message.
     Stopped,
-    /// The operation has failed, and the cause was already written.
+    /// The operation has failed, and the cause was already shown to the user.
     Reported,
     /// Problems that the user can fix.
     Problems(Vec<PreflightProblem>),

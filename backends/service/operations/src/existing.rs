@@ -47,7 +47,7 @@ pub async fn read_objects(
     let mut read_page = |mut object: &[u8]| objects.read(&mut object);
     match cluster.list(AUTOSCALER_STATUS, &mut read_page).await {
         Ok(()) | Err(ListingError::NotFound(_)) => {}
-        // A dump does not include this ConfigMap either, so the verdict is not affected.
+        // A kubectl dump does not include this ConfigMap either, so its absence does not affect the verdict.
         Err(ListingError::Denied(_)) => objects.add_unknown(Unknown {
             changes_verdict: false,
             ..Unknown::new(
@@ -61,8 +61,8 @@ pub async fn read_objects(
     if let Some(collector) = objects.tie_collector() {
         ties::list_all(&mut cluster, &namespace_set, collector).await;
     }
-    let is_empty = |name: &&String| objects.pods.keys().all(|pod| pod.namespace != **name);
-    for name in namespaces.iter().filter(is_empty) {
+    let has_no_pods = |name: &&String| objects.pods.keys().all(|pod| pod.namespace != **name);
+    for name in namespaces.iter().filter(has_no_pods) {
         messages.line(&format!(
             "warning: there are no pods in the namespace `{name}`"
         ));

@@ -9,8 +9,8 @@ use quorate_state::{RunRecord, StateStore, StoreError};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The number of distinct manifests to keep. After this many unfinished changes, a plan no longer knows a machine's old
-/// values.
+/// The number of distinct recent manifests that are searched for a machine's old values. After more unfinished changes
+/// than this, a plan can no longer show those values.
 const MAX_RECENT: usize = 5;
 
 /// Why the manifest of a state's last run cannot be read.
@@ -93,15 +93,15 @@ pub(crate) fn abandoned_records(
 ) -> Vec<PreflightProblem> {
     let records = former_records(former.get(..1).unwrap_or_default(), journal);
     let mut providers: BTreeSet<_> = records.iter().map(|dns| &dns.provider).collect();
-    // A static provider has no API.
-    let usable = || {
+    // A static provider has no API, and so cannot delete records.
+    let api_providers = || {
         manifest
             .spec
             .providers
             .iter()
             .filter(|it| it.kind != ProviderKind::Static)
     };
-    providers.retain(|name| usable().all(|it| it.name != **name));
+    providers.retain(|name| api_providers().all(|it| it.name != **name));
     let problem = |name| PreflightProblem {
         what: format!(
             "provider {name} still has DNS records of this cluster, but the manifest does not \

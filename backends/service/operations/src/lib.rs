@@ -1,8 +1,8 @@
 //! Assembles the real world, and runs operations on a real cluster, such as adoption, backup and restore.
 //!
 //! Start with [`world`], which opens the adapters of a manifest, and with [`ClusterContext`]. Most other modules have
-//! the logic of one command. This crate knows no command line and no terminal: it writes to [`Messages`], and leaves
-//! prompts to its caller.
+//! the logic of one command. This crate does not depend on the command line or the terminal: it writes to [`Messages`],
+//! and leaves prompts to its caller.
 
 pub mod adopt;
 pub mod apply;

@@ -106,15 +106,15 @@ pub fn cause(link: &LinkHealth) -> Option<Cause> {
 /// Summarizes the tunnels of one machine.
 pub fn status_of(machine: ResourceId, links: &[LinkHealth]) -> MeshStatus {
     let ms = |rtt: Duration| rtt.as_secs_f64() * 1e3;
-    let slowest = links.iter().filter_map(|link| link.rtt).max();
-    let oldest = links.iter().filter_map(|link| link.handshake_age).max();
+    let longest_rtt = links.iter().filter_map(|link| link.rtt).max();
+    let oldest_handshake = links.iter().filter_map(|link| link.handshake_age).max();
     let trouble: Vec<_> = links.iter().filter_map(describe_problem).collect();
     MeshStatus {
         machine,
         healthy_peers: links.len() - trouble.len(),
         trouble,
-        rtt_ms: slowest.map(ms),
-        handshake_s: oldest.map(|age| age.as_secs()),
+        rtt_ms: longest_rtt.map(ms),
+        handshake_s: oldest_handshake.map(|age| age.as_secs()),
     }
 }
 

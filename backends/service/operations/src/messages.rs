@@ -57,15 +57,15 @@ pub(crate) fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -
 
 /// Formats a number of bytes for a message, such as `12.3 MB`.
 pub fn format_size(bytes: u64) -> String {
-    let (divisor, unit) = match bytes {
+    let (unit_bytes, unit) = match bytes {
         0..1_000_000 => (1_000, "kB"),
         1_000_000..1_000_000_000 => (1_000_000, "MB"),
         _ => (1_000_000_000, "GB"),
     };
     format!(
         "{}.{} {unit}",
-        bytes / divisor,
-        bytes % divisor * 10 / divisor
+        bytes / unit_bytes,
+        bytes % unit_bytes * 10 / unit_bytes
     )
 }
 

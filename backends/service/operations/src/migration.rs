@@ -1,5 +1,6 @@
 //! Moves data and traffic from an existing cluster to this one, or back. `quorate_reconcile::migration` makes all
-//! decisions. The *share* is the percentage of traffic that goes to the new cluster.
+//! decisions. The *share* is the percentage of traffic that goes to the new cluster. A *shift* changes the share in
+//! steps. A *switchover* makes the other cluster's copy of a data set the writable one.
 
 mod balancers;
 mod driver;
@@ -48,7 +49,8 @@ pub fn run(
     driver.defer_signals()?;
     let result = migrate(&mut driver, &settings, goal, accept_changes);
     if is_rollback {
-        // If another process holds the state lock, the share remains in the file and on the load balancers.
+        // If another process holds the state lock, the share is stored only in the share file and on the load
+        // balancers.
         drop(copy_share_to_state(context));
     }
     if result == Err(MigrationError::Stopped) {

@@ -13,8 +13,8 @@ use std::path::PathBuf;
 /// Reads the migration record of the state's current cluster. The record of a destroyed cluster is ignored.
 pub(crate) fn read(store: &StateStore) -> Result<MigrationRecord, StoreError> {
     let state = JournalState::replay(&store.journal()?);
-    let is_gone = state.destroyed && state.created.is_empty();
-    let uid = state.uid.filter(|_| !is_gone);
+    let is_destroyed = state.destroyed && state.created.is_empty();
+    let uid = state.uid.filter(|_| !is_destroyed);
     let stored = store.migration()?.filter(|it| it.uid == uid);
     Ok(MigrationRecord {
         uid,

@@ -49,9 +49,9 @@ pub fn observe_with<T>(
 
 /// The ways in which the state contradicts the observed world: the state is lost or outdated, or an account differs.
 pub(crate) async fn contradictions(world: &RealWorld, engine: &Engine) -> Vec<PreflightProblem> {
-    let unknown = adopt::unknown_clusters(world, engine.observation()).await;
-    if !unknown.is_empty() {
-        return unknown;
+    let unknown_clusters = adopt::unknown_clusters(world, engine.observation()).await;
+    if !unknown_clusters.is_empty() {
+        return unknown_clusters;
     }
     engine.mismatches().iter().map(problem).collect()
 }

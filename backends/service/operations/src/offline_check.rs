@@ -1,7 +1,7 @@
 //! Finds the parts of a valid manifest that the adapters would reject, for `quorate check`.
 //!
-//! This module has no rules of its own: it queries the adapters that `apply` uses. It reads no file and makes no
-//! request. The findings are warnings, because such a manifest can still be simulated.
+//! This module has no rules of its own: it calls the validation of the adapters that `apply` uses. It reads no file and
+//! makes no request. The findings are warnings, because such a manifest can still be simulated.
 
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_backup::Recipients;

@@ -5,10 +5,10 @@
 
 use nix::sys::resource::{Resource, getrlimit, rlim_t, setrlimit};
 
-/// `OPEN_MAX` of macOS, which can refuse a higher value even if the hard limit is unlimited.
+/// The value of `OPEN_MAX` on macOS. That system can refuse a higher limit even if the hard limit is unlimited.
 const DESIRED_LIMIT: rlim_t = 10_240;
 
-/// Never lowers the limit. A failure is ignored, because small clusters work with the default.
+/// Raises the soft limit, and never lowers it. A failure is ignored, because small clusters work with the default.
 pub(crate) fn raise_limit() {
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
         let _ = setrlimit(

@@ -37,15 +37,15 @@ pub async fn preflight(
         return Vec::new();
     }
     let steps = preview.plan.steps.iter();
-    let is_running = !engine.journal_state().prepared.is_empty();
+    let cluster_exists = !engine.journal_state().prepared.is_empty();
     let mut checks = Checks {
         manifest: &world.manifest,
         hosts: &world.hosts,
         steps: steps
             .filter_map(|it| Some((it.verb, it.desired.clone()?)))
             .collect(),
-        is_running,
-        last_applied: world.former_manifests.first().filter(|_| is_running),
+        cluster_exists,
+        last_applied: world.former_manifests.first().filter(|_| cluster_exists),
         messages,
         report: PreflightReport::default(),
     };
@@ -76,7 +76,7 @@ pub(crate) async fn check_manifest(
         manifest,
         hosts,
         steps: Vec::new(),
-        is_running: false,
+        cluster_exists: false,
         last_applied: None,
         messages,
         report: PreflightReport::default(),
@@ -125,9 +125,9 @@ async fn check_providers(
 
 async fn check_locally(mut checks: Checks<'_>) -> PreflightReport {
     let pools = &checks.manifest.spec.node_pools;
-    // The key for an existing host is tested by logging in.
-    let mut at_providers = pools.iter().filter(|pool| pool.hosts.is_empty());
-    if at_providers.any(|pool| checks.requests_machines(pool)) {
+    // Only new machines need this check: the key for an existing host is tested by logging in.
+    let mut cloud_pools = pools.iter().filter(|pool| pool.hosts.is_empty());
+    if cloud_pools.any(|pool| checks.requests_machines(pool)) {
         let ssh = checks.manifest.spec.ssh.clone();
         let found = tokio::task::spawn_blocking(move || check_login_key(&ssh)).await;
         checks.report.merge(found.expect("a check does not panic"));

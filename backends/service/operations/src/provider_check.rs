@@ -87,7 +87,8 @@ pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) 
     reports
 }
 
-/// Finds problems with all desired resources at one provider. Existing machines keep their index and their address.
+/// Finds problems with all desired resources at one provider. The provider's resources are listed first, so that
+/// existing machines keep their index and their address in the desired state.
 async fn test_provider(
     manifest: &Arc<Manifest>,
     name: &Arc<str>,

@@ -90,15 +90,15 @@ pub fn recover(
     let mut progress = match RecoveryProgress::load(&dir).map_err(file_error)? {
         Some(started) if has_cluster => started,
         None if has_cluster => {
-            let exists = RecoverError::ClusterExists {
+            let error = RecoverError::ClusterExists {
                 location: location.clone(),
                 restore_command: steps.command_line("etcd restore"),
                 destroy_command: steps.command_line("destroy"),
             };
-            return Err(exists.into());
+            return Err(error.into());
         }
         started => {
-            // A recovery that has already started has given the state its own UID.
+            // If an earlier attempt has started, it has given the state a new UID, which no backup can match.
             let uid = journal_state.uid.filter(|_| started.is_none());
             let StoredBackup { uid, name } = choose(options, manifest, uid)?;
             RecoveryProgress {
@@ -150,17 +150,17 @@ fn join_and_restore_volumes(
     dir: &Path,
     progress: &mut RecoveryProgress,
 ) -> Result<(), OperationError> {
-    let joined = steps.join_others();
-    if progress.pending_claims().is_empty() || matches!(joined, Err(OperationError::Stopped)) {
-        return joined;
+    let join_result = steps.join_others();
+    if progress.pending_claims().is_empty() || matches!(join_result, Err(OperationError::Stopped)) {
+        return join_result;
     }
-    // An add-on may have failed only because its pods wait for their data. But if nodes are missing, all volumes would
-    // be restored onto the remaining nodes.
-    if joined.is_err() && !volumes::have_all_workers_joined(context)? {
-        return joined;
+    // Continue after a failure, because an add-on may have failed only because its pods wait for their data. But stop
+    // if workers are missing, because all volumes would then be restored onto the remaining nodes.
+    if join_result.is_err() && !volumes::have_all_workers_joined(context)? {
+        return join_result;
     }
     volumes::restore(context, dir, progress)?;
-    joined.or_else(|_| steps.join_others())
+    join_result.or_else(|_| steps.join_others())
 }
 
 /// Creates the first control plane node, unless it exists, and restores the snapshot onto it.
@@ -192,7 +192,7 @@ fn restore_data(
             plain(&manifest.metadata.name),
             snapshot.taken,
             snapshot.revision,
-            choice::whose(progress.uid)
+            choice::describe_uid(progress.uid)
         ));
         if cas.remove_expired(SystemTime::now()) {
             context.messages.write(
@@ -206,7 +206,8 @@ fn restore_data(
     let is_restoring = RestoreProgress::in_progress(dir)
         .map_err(file_error)?
         .is_some();
-    // Only the restore disconnects a kubelet, so a disconnected one with no restore in progress means it has finished.
+    // Only the restore disconnects a kubelet. So if the kubelet is disconnected and no restore is in progress, the
+    // restore has already finished.
     if is_restoring || !volumes::is_first_node_disconnected(context, dir, progress)? {
         steps.restore(&RestoreOptions {
             // A restore that is in progress already knows its snapshot.

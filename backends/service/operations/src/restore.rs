@@ -34,7 +34,7 @@ use std::sync::Arc;
 pub struct RestoreOptions {
     /// The snapshot to restore. By default, the newest data is chosen.
     pub snapshot: Option<PathBuf>,
-    /// The control plane node whose disk is kept.
+    /// The control plane node whose etcd data is kept, if no snapshot is restored.
     pub survivor: Option<String>,
     /// The control plane node onto which a snapshot is restored.
     pub onto: Option<String>,
@@ -117,7 +117,7 @@ impl RestoreContext {
         let file_error = |error| RestoreError::File(RestoreProgress::file(&self.state_dir), error);
         let interrupted = RestoreProgress::in_progress(&self.state_dir).map_err(file_error)?;
         let (mut progress, keys) = match interrupted {
-            // The keys were copied before the progress was first saved.
+            // A resumed restore needs no keys: they were copied to the node before the progress was first saved.
             Some(progress) => (self.resume(options, progress)?, None),
             None => {
                 let progress = self.survey_and_choose(options).await?;

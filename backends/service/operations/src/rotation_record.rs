@@ -12,7 +12,8 @@ pub(crate) fn file(dir: &Path) -> PathBuf {
     dir.join("mesh-rotation.json")
 }
 
-/// Returns the machines that still use a key in the file, which excludes replaced and removed machines.
+/// Returns the machines whose key still has to be rotated, because it equals the key in the file. Machines that were
+/// replaced or removed are omitted.
 pub(crate) fn pending(dir: &Path, state: &JournalState) -> io::Result<Vec<ResourceId>> {
     let mut keys: BTreeMap<ResourceId, MeshKey> = match fs::read(file(dir)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
@@ -24,8 +25,9 @@ pub(crate) fn pending(dir: &Path, state: &JournalState) -> io::Result<Vec<Resour
 
 /// Durably adds the public keys of these machines. If the file cannot be read, the keys of all machines are added.
 pub(crate) fn add(dir: &Path, state: &JournalState, machines: &[ResourceId]) -> io::Result<()> {
-    let earlier = pending(dir, state).unwrap_or_else(|_| state.peers.keys().cloned().collect());
-    let to_rotate = earlier.iter().chain(machines);
+    let already_pending =
+        pending(dir, state).unwrap_or_else(|_| state.peers.keys().cloned().collect());
+    let to_rotate = already_pending.iter().chain(machines);
     let keys: BTreeMap<_, _> = to_rotate.map(|id| (id, state.peers[id].key)).collect();
     let temp_path = file(dir).with_extension("new");
     let mut output = File::create(&temp_path)?;

@@ -26,11 +26,11 @@ pub type RttSamples = BTreeMap<(MeasuredLocation, MeasuredLocation), Vec<Span>>;
 /// A node that is in the mesh.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MeasuredNode {
-    /// Its machine.
+    /// The machine's ID.
     pub machine: ResourceId,
-    /// Its address in the mesh.
+    /// The node's address in the mesh.
     pub address: Ipv4Addr,
-    /// Its provider and region.
+    /// The node's provider and region.
     pub location: MeasuredLocation,
 }
 

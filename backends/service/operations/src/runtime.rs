@@ -15,8 +15,9 @@ use tokio::signal::unix::{SignalKind, signal};
 /// How long cancelled tasks may take to clean up.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Whether this process was started with SIGHUP ignored, as by `nohup`. No safe function reads this on every system, so
-/// a child process, which inherits the setting, is tested. Must be evaluated before SIGHUP is blocked or handled.
+/// Whether this process was started with SIGHUP ignored, as by `nohup`. No safe and portable function reads a signal's
+/// disposition, so a child process, which inherits it, sends itself SIGHUP. Must be evaluated before SIGHUP is blocked
+/// or handled.
 static IGNORES_SIGHUP: LazyLock<bool> = LazyLock::new(|| {
     let child = Command::new("/bin/sh")
         .args(["-c", "kill -s HUP $$"])

@@ -18,7 +18,7 @@ pub(crate) struct SecretFilter {
 }
 
 impl SecretFilter {
-    /// `credentials` are tokens, or the whole contents of key files.
+    /// Creates a filter that also redacts `credentials`, which are tokens, or the whole contents of key files.
     pub(crate) fn new<'a>(credentials: impl Iterator<Item = &'a str>) -> Self {
         let value_pattern = r#"(?:\\?"[^"\n]*"|'[^'\n]*'|[^\s"',;&]+)"#;
         let patterns = [
@@ -73,15 +73,14 @@ impl SecretFilter {
     }
 
     /// Returns the text without secrets and terminal control characters.
-    pub(crate) fn redact_text(&self, redact_text: &str) -> String {
-        let redact_text =
-            redact_text.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "");
-        let mut redact_text = redact(&redact_text, &self.known_secrets, REMOVED);
+    pub(crate) fn redact_text(&self, text: &str) -> String {
+        let text = text.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "");
+        let mut redacted = redact(&text, &self.known_secrets, REMOVED);
         let replacement = format!("${{1}}{REMOVED}");
         for pattern in &self.patterns {
-            redact_text = pattern.replace_all(&redact_text, &replacement).into_owned();
+            redacted = pattern.replace_all(&redacted, &replacement).into_owned();
         }
-        redact_text
+        redacted
     }
 
     /// Redacts each string in a JSON document, which stays valid.
@@ -102,8 +101,9 @@ impl SecretFilter {
 /// Returns the whole credentials, and also their long words, in case the credentials are the contents of a file.
 fn secret_parts(credentials: &str) -> impl Iterator<Item = String> {
     let words = credentials.split(|c: char| c.is_whitespace() || "\"'=:,".contains(c));
-    let long = words.filter(|word| word.len() >= 20 && word.contains(|c: char| c.is_ascii_digit()));
-    long.chain([credentials.trim()]).map(str::to_owned)
+    let long_words =
+        words.filter(|word| word.len() >= 20 && word.contains(|c: char| c.is_ascii_digit()));
+    long_words.chain([credentials.trim()]).map(str::to_owned)
 }
 
 #[cfg(test)]

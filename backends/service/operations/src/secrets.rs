@@ -17,7 +17,7 @@ use std::sync::{Mutex, PoisonError};
 use values::{SecretValues, problem};
 
 /// The path of this process's manifest, and its contents in case it is a pipe. `Manifest` does not contain the path,
-/// because it is stored in the state and used on other machines.
+/// because manifests are stored in the state and used on other machines.
 static MANIFEST: Mutex<Option<(PathBuf, Vec<u8>)>> = Mutex::new(None);
 
 /// Makes Secret lookups search this manifest file and its directory. Until this is called, they search the current

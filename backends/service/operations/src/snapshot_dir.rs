@@ -35,7 +35,7 @@ pub fn claim(dir: &Path, uid: u64) -> PathBuf {
 pub fn keep_count(manifest: &Manifest) -> usize {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let schedule = kubernetes.map_or_else(SnapshotSchedule::default, |k| k.etcd.snapshots);
-    // Validation already refuses 0.
+    // `max` is only a precaution: validation already refuses 0.
     schedule.keep.max(1) as usize
 }
 

@@ -92,7 +92,7 @@ pub fn open_state(
 /// as its own, and prune them as it takes new ones.
 pub fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
     let state = JournalState::replay(&store.journal()?);
-    // The state may have adopted a cluster since the destroy.
+    // `destroyed` alone is not enough, because a cluster may have been adopted since the destroy.
     if state.destroyed && state.created.is_empty() {
         let uid = random_u64();
         store.append(&[JournalEntry::Initialised { uid }])?;
@@ -135,7 +135,7 @@ pub fn open_existing(
     open_state(location, &cluster, command, messages)
 }
 
-/// Lets the next run pin new CAs. Returns false if the state has none.
+/// Forgets the pinned CAs, so that the next run pins the ones that it finds. Returns false if none are pinned.
 pub fn forget_ca(store: &mut StateStore) -> Result<bool, StoreError> {
     if JournalState::replay(&store.journal()?).ca.is_none() {
         return Ok(false);

@@ -106,7 +106,8 @@ impl<'a> ProviderTrial<'a> {
         let outcome = self.test(steps, &mut result);
         let outcome = outcome.map_err(|error| error.report(self.cluster.messages));
         result.is_clean = self.clean_up(steps);
-        // A hangup also stops the deletion, and nobody would see the advice to repeat it, so the watchdog then stays.
+        // A hangup also stops the deletion, and nobody would see the advice to repeat it. In that case the watchdog
+        // keeps running, and deletes the cluster after this process exits.
         if result.is_clean || !quorate_driver::has_hung_up() {
             watchdog.dismiss();
         }

@@ -58,17 +58,17 @@ pub enum OperationKind {
 /// An operation that is running, has failed or was interrupted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct UnfinishedOperation {
-    /// Its kind.
+    /// The kind of operation.
     pub kind: OperationKind,
-    /// True if its record cannot be read, so it is unknown whether the operation has finished.
+    /// True if the operation's record cannot be read, so it is unknown whether the operation has finished.
     pub unknown: bool,
     /// A description of the operation and its progress.
     pub what: String,
-    /// The command that finishes it, if there is one.
+    /// The command that finishes the operation, if there is one.
     pub command: Option<String>,
     /// The remedy for the user.
     pub fix: String,
-    /// Whether `apply` and `run` could destroy data before it is finished.
+    /// Whether `apply` and `run` must be blocked, because they could destroy data before the operation is finished.
     pub blocks_changes: bool,
 }
 
@@ -119,7 +119,7 @@ pub fn recorded(
 ) -> Vec<UnfinishedOperation> {
     let dir = state::local_dir_of(store);
     let mut operations = migration::operations(store, manifest, command);
-    // A restore is one step of a recovery.
+    // An etcd restore is one step of a recovery, so it is not listed separately while the recovery blocks changes.
     let recovery = local_files::recovery(store, &dir, command);
     let covers_restore = recovery.as_ref().is_some_and(|it| it.blocks_changes);
     operations.extend(recovery);

@@ -17,7 +17,8 @@ use tokio::time::timeout;
 /// How long the update of one witness may delay the plan. The witnesses are updated concurrently.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns the number of updated witnesses and the number of all witnesses, or `None` if none was contacted.
+/// Sends the avoided machines to each witness. Returns the number of updated witnesses and the number of all witnesses,
+/// or `None` if none was contacted.
 pub fn send_avoided(
     context: &ClusterContext,
     confirm: impl FnOnce(&str) -> bool,

@@ -116,8 +116,8 @@ impl RealWorld {
         if !problems.is_empty() {
             return Err(problems);
         }
-        let initial = store.map_or(Ok(None), |store| initial_manifest(store, &journal));
-        let initial = initial.map_err(|error| vec![store_problem(&error)])?;
+        let init_manifest = store.map_or(Ok(None), |store| initial_manifest(store, &journal));
+        let init_manifest = init_manifest.map_err(|error| vec![store_problem(&error)])?;
         let former_manifests = store.map_or(Ok(Vec::new()), recent_manifests);
         let former_manifests = former_manifests.map_err(|error| vec![store_problem(&error)])?;
         let kubernetes = manifest.spec.kubernetes.as_ref();
@@ -134,11 +134,11 @@ impl RealWorld {
             };
             Arc::new(ClusterAdapter::new(Arc::clone(&hosts), settings))
         });
-        let mut changed = initial.map_or_else(Vec::new, |running| {
+        let mut changed_settings = init_manifest.map_or_else(Vec::new, |running| {
             changed_fixed_settings(&running, manifest)
         });
         if let Some(last) = former_manifests.first() {
-            changed.extend(switched_networks(last, manifest, &state.created));
+            changed_settings.extend(switched_networks(last, manifest, &state.created));
         }
         Ok(Self {
             manifest: Arc::clone(manifest),
@@ -150,7 +150,7 @@ impl RealWorld {
             hosts,
             journal,
             safeguards: Safeguards::default(),
-            refusals: fixed_setting_problems(&changed),
+            refusals: fixed_setting_problems(&changed_settings),
             former_manifests,
             uid,
         })
@@ -268,8 +268,8 @@ pub(crate) async fn provider_warnings(name: &str, adapter: &dyn ProviderAdapter)
         .collect()
 }
 
-pub(crate) fn fixed_setting_problems(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
-    let problems = changed.iter().map(|setting| PreflightProblem {
+pub(crate) fn fixed_setting_problems(changed_settings: &[FixedSetting]) -> Vec<PreflightProblem> {
+    let problems = changed_settings.iter().map(|setting| PreflightProblem {
         what: setting.to_string(),
         fix: setting.fix(),
     });

@@ -79,10 +79,10 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
             }
             messages.write(&format!("\nwarning: {}\n", plain(what)));
         }
-        let destroys = self.mode == Mode::Destroy;
+        let is_destroy = self.mode == Mode::Destroy;
         // Even if the plan is empty, `destroy` removes the cluster from the state.
-        let forgets_cluster = destroys && !engine.journal_state().created.is_empty();
-        let deletes_data = protected_removals.is_some() || destroys;
+        let forgets_cluster = is_destroy && !engine.journal_state().created.is_empty();
+        let deletes_data = protected_removals.is_some() || is_destroy;
         let has_effect =
             !preview.plan.is_empty() || protected_removals.is_some() || forgets_cluster;
         if has_effect && !self.options.yes && !self.frontend.confirm(deletes_data).await {

@@ -1,4 +1,5 @@
-//! Lists extra objects to find ties (dependencies on the current cloud). A failed list is reported as not checked.
+//! Lists the additional kinds of objects that reveal *ties*: dependencies of a cluster on its current cloud provider. A
+//! kind that cannot be listed is reported as not checked.
 
 use super::list_paths;
 use quorate_cluster::ClusterListing;
@@ -6,6 +7,7 @@ use quorate_kubernetes::ties::{Collector, EXTRA_KINDS};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
+/// The API server's discovery document for one API group version (an `APIResourceList`).
 #[derive(Deserialize)]
 struct Discovery {
     resources: Vec<ApiResource>,

@@ -29,6 +29,7 @@ pub fn diagnose(manifest: &Manifest, network: &NetworkView) -> Vec<Incident> {
         it.cause_by_witnesses(scope)
             .or_else(|| it.cause_by_pings(scope))
     });
+    // The remaining incidents are those that the witnesses still route traffic around, usually after a recovery.
     let active_count = diagnosis.incidents.len();
     diagnosis.add_incidents(|it, scope| {
         let witnesses = it.witnesses_of(scope);
@@ -49,7 +50,7 @@ pub fn degraded_machines(incidents: &[Incident]) -> BTreeSet<ResourceId> {
     active.flat_map(|it| it.machines.iter().cloned()).collect()
 }
 
-/// All scopes in which a fault can be, in the order in which they are tried.
+/// All possible scopes of a fault, in the order in which they are tried.
 fn scopes(network: &NetworkView) -> Vec<IncidentScope> {
     let providers = network.providers();
     let regions: BTreeSet<_> = network
@@ -75,8 +76,10 @@ fn path_scopes(network: &NetworkView) -> Vec<IncidentScope> {
     let providers = network.providers();
     let mut paths = Vec::new();
     for one in &providers {
-        let later = providers.iter().filter(|other| one < *other);
-        paths.extend(later.map(|other| IncidentScope::Path((*one).clone(), (*other).clone())));
+        let later_providers = providers.iter().filter(|other| one < *other);
+        paths.extend(
+            later_providers.map(|other| IncidentScope::Path((*one).clone(), (*other).clone())),
+        );
     }
     paths
 }
@@ -173,6 +176,7 @@ impl<'a> Diagnosis<'a> {
     /// Whether the symptom affects nearly all machines in the scope, and most machines at each provider outside it.
     fn is_uniform(&self, scope: &IncidentScope, cause: Cause) -> bool {
         let mut machines = BTreeMap::<_, PingTotals>::new();
+        // A side is a provider, together with whether its machines are inside the scope.
         let mut sides = BTreeMap::<_, PingTotals>::new();
         for link in self.crossing_links(scope) {
             for end in link.ends {
@@ -195,17 +199,18 @@ impl<'a> Diagnosis<'a> {
                 side_machines.clone().count(),
                 side_machines.filter(is_affected).count(),
             );
-            let needed = if side.0 {
+            let min_affected = if side.0 {
                 count - count / 10
             } else {
                 count / 2 + 1
             };
-            totals.cause() == Some(cause) && affected >= needed
+            totals.cause() == Some(cause) && affected >= min_affected
         })
     }
 
-    /// Whether the scope's machines are at fault, which a bad tunnel alone does not show. They are if none responds to
-    /// Quorate either, or if a path outside the scope is healthy (for a whole provider, one between two providers).
+    /// Whether the scope's machines are at fault, rather than the other ends of their bad tunnels. They are at fault if
+    /// none of them responds to Quorate either, or if a path outside the scope is healthy. If the scope is a whole
+    /// provider, that healthy path must connect two other providers.
     fn is_own_fault(&self, scope: &IncidentScope) -> bool {
         let members = self.network.members(scope);
         let is_whole_provider = self

@@ -17,7 +17,7 @@ pub enum ListenerState {
     NoBackend,
     /// Neither Quorate nor other machines can reach the load balancer.
     Unreachable,
-    /// The listener is for Services, and no Service has taken its port.
+    /// The listener is for Services, and no Service uses its port.
     Unused,
     /// The health checks are inconclusive: the protocol is UDP, or only one side of a migration is healthy.
     Unchecked,
@@ -77,7 +77,8 @@ fn listener_state(
             .get(&format!("{backend}{suffix}"))
             .map(|it| *it > 0)
     };
-    // An API server accepts connections even when it is not ready, so readiness has its own backend.
+    // An API server accepts connections even when it is not ready, so the load balancer checks its readiness in a
+    // separate backend, whose name ends in `-whole`.
     let is_serving = serves(if listener.kind == LbKind::Api {
         "-whole"
     } else {

@@ -97,7 +97,7 @@ impl NetworkView {
         )
     }
 
-    /// Reads the reports of the `queried` machines cheaply: only a sample of the machines ping each other.
+    /// Reads the reports of the `queried` machines. To limit the load, only a sample of the machines ping each other.
     pub async fn read_in_background(
         world: &RealWorld,
         peers: &[MeshPeer],
@@ -105,19 +105,24 @@ impl NetworkView {
     ) -> Self {
         let mut view = Self::from_peers(&world.manifest, peers);
         let sample = view.sample();
-        let pinged = peers
+        let ping_targets = peers
             .iter()
             .filter(|it| sample.contains(&it.machine))
             .cloned()
             .collect();
-        for (machines, pinged) in [(queried - &sample, Vec::new()), (queried & &sample, pinged)] {
-            let responses = request_reports(world, &machines, peers, &pinged, BACKGROUND_SESSIONS);
+        for (machines, ping_targets) in [
+            (queried - &sample, Vec::new()),
+            (queried & &sample, ping_targets),
+        ] {
+            let responses =
+                request_reports(world, &machines, peers, &ping_targets, BACKGROUND_SESSIONS);
             view.reports.extend(responses.join_all().await);
         }
         view
     }
 
-    /// Returns a few machines from each region, with control plane nodes and load balancers first.
+    /// Returns up to [`SAMPLE_SIZE`] machines, spread evenly over the regions. Within a region, control plane nodes and
+    /// load balancers are preferred.
     pub(super) fn sample(&self) -> BTreeSet<ResourceId> {
         let mut machines: Vec<_> = self.machines.values().collect();
         machines.sort_by_key(|it| {
@@ -126,11 +131,11 @@ impl NetworkView {
         let mut region_counts = BTreeMap::<_, usize>::new();
         let mut ordered = BTreeSet::new();
         for machine in machines {
-            let rank = region_counts
+            let index_in_region = region_counts
                 .entry((&machine.provider, &machine.region))
                 .or_default();
-            *rank += 1;
-            ordered.insert((*rank, &machine.id));
+            *index_in_region += 1;
+            ordered.insert((*index_in_region, &machine.id));
         }
         ordered
             .into_iter()
@@ -256,23 +261,23 @@ pub(super) fn request_reports(
     world: &RealWorld,
     machines: &BTreeSet<ResourceId>,
     peers: &[MeshPeer],
-    pinged: &[MeshPeer],
+    ping_targets: &[MeshPeer],
     sessions: usize,
 ) -> JoinSet<MachineResponse> {
     let mtu = mesh_mtu(&world.manifest);
     let shared = Arc::new((
         peers.to_vec(),
-        pinged.to_vec(),
+        ping_targets.to_vec(),
         ssh_addresses(peers),
         Semaphore::new(sessions),
     ));
     let request = |machine: ResourceId| {
         let (hosts, shared) = (Arc::clone(&world.hosts), Arc::clone(&shared));
         async move {
-            let (peers, pinged, addresses, sessions) = &*shared;
+            let (peers, ping_targets, addresses, sessions) = &*shared;
             let _session = sessions.acquire().await;
             let report = hosts
-                .network_report(&machine, peers, pinged, mtu, addresses)
+                .network_report(&machine, peers, ping_targets, mtu, addresses)
                 .await;
             (machine, report)
         }

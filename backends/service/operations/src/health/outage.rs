@@ -16,11 +16,13 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The minimum grace period for the other machines after the first response. Normally it is half that response's time.
+/// After the first response, machines that seem to be down get half of that response's duration to respond too, but at
+/// least this long.
 const MIN_GRACE: Duration = Duration::from_secs(2);
 
 /// The timeout for Kubernetes during an outage. It is longer if the connection is slow or the cluster is large.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(8);
+/// In a large cluster, the timeout for Kubernetes is this much for each machine.
 const TIMEOUT_PER_MACHINE: Duration = Duration::from_millis(250);
 
 /// How long a failing request is retried.
@@ -33,6 +35,7 @@ pub(super) struct Outage {
     pub(super) machines: BTreeSet<ResourceId>,
     /// The providers at which a whole region is down.
     pub(super) providers: BTreeSet<String>,
+    /// When Quorate stops waiting for the Kubernetes API. Set only if a region is down.
     cluster_deadline: Option<Instant>,
     /// Whether requests to Kubernetes must be restarted through another control plane node.
     pub(super) is_rerouted: bool,
@@ -86,11 +89,11 @@ pub(super) async fn collect_responses(
         let is_complete = queried
             .iter()
             .all(|it| network.reports.contains_key(it) || outage.machines.contains(it));
-        let baseline = first_response.unwrap_or_default();
+        let first_response_time = first_response.unwrap_or_default();
         let grace = if outage.machines.is_empty() {
             Duration::ZERO
         } else {
-            MIN_GRACE.max(baseline / 2)
+            MIN_GRACE.max(first_response_time / 2)
         };
         tokio::select! {
             Some(response) = responses.join_next() => {
@@ -98,9 +101,9 @@ pub(super) async fn collect_responses(
                 first_response = first_response.or(report.is_ok().then(|| started.elapsed()));
                 network.reports.insert(machine, report);
             }
-            () = sleep_until(started + baseline + grace), if is_complete => {
+            () = sleep_until(started + first_response_time + grace), if is_complete => {
                 let size_timeout = TIMEOUT_PER_MACHINE * network.machines.len() as u32;
-                let timeout = CLUSTER_TIMEOUT.max(size_timeout).max(baseline * 5 / 2);
+                let timeout = CLUSTER_TIMEOUT.max(size_timeout).max(first_response_time * 5 / 2);
                 outage.cluster_deadline = (!outage.providers.is_empty()).then_some(started + timeout);
                 return outage;
             }
@@ -205,7 +208,7 @@ impl OutageWatch {
     }
 }
 
-/// Rate limits do not count, because the engine itself waits for them.
+/// Whether a request is retried here. A rate-limited request is not, because the engine handles rate limits itself.
 fn is_transient(error: &ApiError) -> bool {
     matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown)
         && error.retry_after.is_none()

@@ -12,6 +12,7 @@ const SLOW_ROUND_TRIP: Duration = Duration::from_millis(450);
 pub(crate) struct PingTotals {
     links: u32,
     relayed_links: u32,
+    /// The number of tunnels in which full-size pings get no reply.
     links_losing_large: u32,
     sent: u32,
     lost: u32,
@@ -44,7 +45,7 @@ impl PingTotals {
         self.min_rtt.map(|it| it.as_secs_f64() * 1e3)
     }
 
-    /// Returns the symptom, if any. Loss takes precedence, because it affects large packets too.
+    /// Returns the symptom, if any. Packet loss takes precedence over the loss of large packets, which it also causes.
     pub(crate) fn cause(&self) -> Option<Cause> {
         // A healthy path may lose 3%, and three more pings by chance.
         let is_lossy = self.lost > 3 + self.sent * 3 / 100 || self.lost * 2 >= self.sent;

@@ -33,8 +33,8 @@ pub struct ClusterHealth {
     pub account_warnings: Vec<String>,
 }
 
-/// Observes the world and measures its health. It does not wait for a provider that is down, so no plan from this
-/// observation may be applied.
+/// Observes the world and measures its health. The observation does not wait for a provider that is down, so it may be
+/// incomplete, and callers must not apply a plan that is made from it.
 pub async fn survey(
     world: &RealWorld,
     tests_mesh: bool,
@@ -45,7 +45,7 @@ pub async fn survey(
     let watch = OutageWatch(watch);
     let adapters = watch.wrap(&world.driver_adapters);
     let mut task = world.task(Mode::Observe, None, false);
-    // These adapters retry calls themselves.
+    // The wrapped adapters already retry calls, so the engine must not.
     task.limits.attempts = 1;
     let (engine, mut network, workloads, account_warnings) = tokio::join!(
         Box::pin(world.observe_through(task, &adapters)),
@@ -89,7 +89,7 @@ async fn measure_sample(
     let responses = request_reports(world, &sample, peers, peers, sample.len());
     let mut outage = collect_responses(&mut network, &sample, responses).await;
     let mut degraded = degraded_machines(&diagnose(&world.manifest, &network));
-    // No request can be using a machine that is down, so such a machine causes no rerouting.
+    // Kubernetes requests cannot be going through a machine that is down, so they need no rerouting around it.
     degraded.retain(|it| !outage.machines.contains(it));
     outage.is_rerouted = world
         .cluster

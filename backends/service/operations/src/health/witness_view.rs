@@ -8,6 +8,7 @@ use quorate_manifest::manifest::{Manifest, Role};
 /// The statuses of the witnesses that can evaluate a scope.
 pub(super) struct WitnessView<'a> {
     scope: &'a IncidentScope,
+    /// The machines in the scope. Empty for a path.
     members: Vec<&'a MeshMachine>,
     statuses: Vec<&'a AgentStatus>,
     /// The number of votes that a decision needs.
@@ -21,7 +22,7 @@ impl<'a> WitnessView<'a> {
         witnesses: &'a [(&MeshMachine, AgentStatus)],
         scope: &'a IncidentScope,
     ) -> Self {
-        let outside = witnesses.iter().filter(|it| !it.0.is_in(scope));
+        let outside_witnesses = witnesses.iter().filter(|it| !it.0.is_in(scope));
         let control_planes = network
             .machines
             .values()
@@ -29,7 +30,7 @@ impl<'a> WitnessView<'a> {
         Self {
             scope,
             members: network.members(scope),
-            statuses: outside.map(|it| &it.1).collect(),
+            statuses: outside_witnesses.map(|it| &it.1).collect(),
             majority: (control_planes.count() / 2 + 1).max(2),
         }
     }
@@ -84,12 +85,12 @@ impl<'a> WitnessView<'a> {
         let active = self
             .degradations()
             .filter(|it| it.returns_in_seconds.is_none());
-        let needed = if self.members.is_empty() || self.is_avoided() {
+        let min_witnesses = if self.members.is_empty() || self.is_avoided() {
             1
         } else {
             self.majority
         };
-        active.count() >= needed
+        active.count() >= min_witnesses
     }
 
     /// The seconds until traffic may return, if the symptom has ended for all witnesses.
@@ -117,6 +118,7 @@ impl<'a> WitnessView<'a> {
         })
     }
 
+    /// The seconds since the fault started, according to the witnesses.
     pub(super) fn age(&self, cause: Cause) -> Option<u64> {
         let lost_for = self
             .unreachable_for()
@@ -158,13 +160,13 @@ impl<'a> WitnessView<'a> {
         } else if self.statuses.is_empty() {
             TrafficResponse::Unknown
         } else {
-            let mut reporting = self
+            let mut reporting_witnesses = self
                 .statuses
                 .iter()
                 .filter(|it| self.link(it).is_some_and(|it| it.degradation.is_some()));
             let disabled = (failover.is_some_and(|it| !it.degraded) && cause != Cause::Unreachable)
                 .then_some(Obstacle::Disabled);
-            let obstacle = reporting.find_map(|it| it.obstacle).or(disabled);
+            let obstacle = reporting_witnesses.find_map(|it| it.obstacle).or(disabled);
             obstacle.map_or(TrafficResponse::Undecided, TrafficResponse::Refused)
         }
     }

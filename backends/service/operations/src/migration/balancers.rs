@@ -1,4 +1,5 @@
-//! The load balancers that split traffic between the two clusters. They come from the state; no provider is queried.
+//! The load balancers that split traffic between the two clusters. Their addresses come from the state; no provider is
+//! queried.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -29,12 +30,12 @@ pub(super) struct Balancers {
 /// The pools that have a listener with `oldCluster`.
 pub(super) fn migration_pools(manifest: &Manifest) -> Vec<&str> {
     let balancers = manifest.spec.load_balancers.iter();
-    let shifting = balancers.filter(|it| {
+    let migrating_balancers = balancers.filter(|it| {
         it.listeners
             .iter()
             .any(|listener| listener.old_cluster.is_some())
     });
-    shifting
+    migrating_balancers
         .flat_map(|it| &it.pools)
         .map(String::as_str)
         .collect()

@@ -30,7 +30,9 @@ pub(super) struct MigrationDriver {
     share_file: ShareFile,
     shell: Shell,
     messages: Messages,
-    stops: Option<StopRequests>,
+    /// `None` until [`Self::defer_signals`] is called.
+    stop_requests: Option<StopRequests>,
+    /// The wall-clock time and the monotonic time at which this driver was opened.
     started: (Time, Instant),
     runtime: Runtime,
 }
@@ -67,7 +69,7 @@ impl MigrationDriver {
             record,
             shell,
             messages: context.messages,
-            stops: None,
+            stop_requests: None,
             started: (Time::ZERO + Span::from_ms(unix_ms()), Instant::now()),
             runtime: runtime::runtime(),
         })
@@ -104,7 +106,8 @@ impl MigrationDriver {
         }
     }
 
-    /// Corrects the journal if the user has made a cluster writable without Quorate: `destroy` reads the journal.
+    /// Records that the data set is writable in the cluster `to`, unless the journal already says so. The user may have
+    /// switched it without Quorate, and `destroy` relies on the journal to protect the writable copy.
     fn record_writer(&mut self, set: &MigratedDataSet, to: ClusterSide) -> MigrationResult<()> {
         let last = self
             .record
@@ -124,10 +127,10 @@ impl MigrationDriver {
         })
     }
 
-    /// From now on, a signal stops the procedure only where that is safe.
+    /// Installs signal handlers, so that a signal stops the procedure only at its next safe point.
     pub(super) fn defer_signals(&mut self) -> Result<(), OperationError> {
         let _entered = self.runtime.enter();
-        self.stops = Some(runtime::signals()?);
+        self.stop_requests = Some(runtime::signals()?);
         Ok(())
     }
 }
@@ -142,7 +145,11 @@ impl MigrationWorld for MigrationDriver {
     }
 
     fn check_stop(&mut self) -> MigrationResult<()> {
-        match self.stops.as_mut().and_then(|it| it.try_recv().ok()) {
+        match self
+            .stop_requests
+            .as_mut()
+            .and_then(|it| it.try_recv().ok())
+        {
             Some(_) => Err(MigrationError::Stopped),
             None => Ok(()),
         }
@@ -157,7 +164,7 @@ impl MigrationWorld for MigrationDriver {
     }
 
     fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()> {
-        // If the phase cannot be noted, a resumed switchover only waits longer.
+        // An error is ignored: without the note, a resumed switchover only waits longer before it continues.
         drop(self.shell.note_phase(entry.at_ms));
         self.record.journal.push(entry);
         let stored = self.store.save_migration(&self.record);
@@ -202,7 +209,7 @@ impl MigrationWorld for MigrationDriver {
             .store
             .check_lock()
             .and_then(|()| self.store.save_migration(&self.record));
-        // For a rollback to 0%, the share file is enough.
+        // A rollback to 0% runs without the state lock, so it needs only the share file to be written.
         if share.percent > 0 {
             stored.map_err(interrupted)?;
         }

@@ -1,8 +1,8 @@
 //! Runs the shell commands of data sets, and ensures that no command is still running when a later step starts.
 //!
 //! Each command has a supervising shell and its own process group. The supervisor outlives a killed Quorate process,
-//! enforces the timeout, and holds a lock that the next Quorate process waits for. Killing such a command instead would
-//! not stop the work that it has started on another computer.
+//! enforces the timeout, and holds a lock that the next Quorate process waits for. Killing the orphaned command instead
+//! would not stop the work that it has started on another computer.
 
 use crate::messages::Messages;
 use crate::secret_filter::SecretFilter;
@@ -54,12 +54,13 @@ impl Shell {
             .write_all(format!("{phase_start_ms}\n").as_bytes())
     }
 
+    /// Whether the commands of the phase that started at this time ran on this computer.
     pub(super) fn ran_phase(&self, phase_start_ms: u64) -> bool {
         let noted = self.open(PHASES_FILE).and_then(read_text);
         noted.is_ok_and(|text| text.lines().any(|it| it.parse() == Ok(phase_start_ms)))
     }
 
-    /// Returns the output of a command. It holds the lock only if `is_write`.
+    /// Runs a command and returns its output. The command's supervisor holds the lock only if `is_write` is true.
     pub(super) fn run(
         &self,
         script: &str,
@@ -67,13 +68,13 @@ impl Shell {
         is_write: bool,
         limit: Span,
     ) -> io::Result<String> {
-        let code = if is_write {
+        let exit_code_file = if is_write {
             self.open(LOCK_FILE)?
         } else {
             self.temp_file()?
         };
-        code.lock()?;
-        code.set_len(0)?;
+        exit_code_file.lock()?;
+        exit_code_file.set_len(0)?;
         // Output goes to files: with pipes, the command would fail halfway if Quorate were killed.
         let (stdout, stderr) = (self.temp_file()?, self.temp_file()?);
         let mut supervisor = Command::new("sh");
@@ -82,7 +83,7 @@ impl Shell {
             .arg((limit.as_secs() + 1).to_string())
             .envs(variables)
             .current_dir(&self.work_dir)
-            .stdin(code.try_clone()?)
+            .stdin(exit_code_file.try_clone()?)
             .stdout(stdout.try_clone()?)
             .stderr(stderr.try_clone()?)
             .process_group(0);
@@ -96,7 +97,7 @@ impl Shell {
             }
             thread::sleep(Duration::from_millis(2));
         }
-        let mut reason = match read_text(code)?.trim() {
+        let mut reason = match read_text(exit_code_file)?.trim() {
             "0" if is_write => return read_text(stdout),
             "0" => return read_text(stdout).map(|it| redact(script, it)),
             "" => "it was killed".to_owned(),

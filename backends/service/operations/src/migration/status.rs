@@ -105,11 +105,11 @@ impl MigrationStatus {
     }
 
     fn read_traffic(&mut self, world: &mut dyn MigrationWorld) -> MigrationResult<()> {
-        let mut newest = world.recorded_share();
+        let mut newest_share = world.recorded_share();
         for (machine, response) in world.call(BalancerCall::Read)? {
             match response {
                 Ok(traffic) => {
-                    newest = newest.max(traffic.share);
+                    newest_share = newest_share.max(traffic.share);
                     self.listeners
                         .extend(traffic.listeners.iter().map(|it| ListenerStatus {
                             name: format!("{} on {machine}", it.listener),
@@ -125,7 +125,7 @@ impl MigrationStatus {
                 }
             }
         }
-        self.share = newest.percent;
+        self.share = newest_share.percent;
         for ListenerStatus {
             name,
             share,

@@ -28,9 +28,9 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
         Kind::Standby => programs.standby(architecture).err(),
         _ => programs.agent(architecture).err(),
     };
-    let machines = checks.installed(kind).map(|it| it.id.machine());
+    let machines = checks.resources_to_install(kind).map(|it| it.id.machine());
     let machines: Vec<_> = machines.filter(|it| *name == it.pool()).collect();
-    let stops_plan = !checks.is_running || checks.requests_machines(pool);
+    let stops_plan = !checks.cluster_exists || checks.requests_machines(pool);
     let mut architectures = architectures_of_types(checks.manifest, pool);
     if machines.is_empty() {
         if kind == Kind::FailoverAgent
@@ -46,16 +46,17 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
     }
     let mut unsupported = ARCHITECTURES.to_vec();
     unsupported.retain(|it| program_error(*it).is_some());
-    let Some(first) = unsupported.first().copied() else {
+    let Some(first_unsupported) = unsupported.first().copied() else {
         return;
     };
     if architectures.is_empty() && !pool.hosts.is_empty() {
         architectures = architectures_of_hosts(checks, machines).await;
     }
     if architectures.is_empty() && unsupported == ARCHITECTURES {
-        architectures.push(first);
+        architectures.push(first_unsupported);
     } else if architectures.is_empty() && stops_plan {
-        let reason = format!("it is not known yet, and Quorate has no {kind} for {first}");
+        let reason =
+            format!("it is not known yet, and Quorate has no {kind} for {first_unsupported}");
         checks.report.note_unchecked(
             &format!("the CPU architecture of node pool {name}"),
             &reason,

@@ -16,8 +16,8 @@ pub(super) struct Checks<'a> {
     pub(super) hosts: &'a Arc<MachineAdapter>,
     /// The steps of the plan that have a desired resource.
     pub(super) steps: Vec<(Verb, Arc<Resource>)>,
-    /// Whether the cluster has a prepared machine.
-    pub(super) is_running: bool,
+    /// Whether the cluster already exists, which means that at least one of its machines was prepared.
+    pub(super) cluster_exists: bool,
     /// The last manifest that was applied to the running cluster.
     pub(super) last_applied: Option<&'a Arc<Manifest>>,
     pub(super) messages: Messages,
@@ -35,6 +35,7 @@ impl Checks<'_> {
         self.report.merge(result);
     }
 
+    /// The resources that the plan creates.
     pub(super) fn created(&self) -> impl Iterator<Item = &Arc<Resource>> {
         self.steps
             .iter()
@@ -43,7 +44,7 @@ impl Checks<'_> {
     }
 
     /// The resources of a kind that the plan creates or updates.
-    pub(super) fn installed(&self, kind: Kind) -> impl Iterator<Item = &Arc<Resource>> {
+    pub(super) fn resources_to_install(&self, kind: Kind) -> impl Iterator<Item = &Arc<Resource>> {
         let changes = self
             .steps
             .iter()
@@ -54,11 +55,11 @@ impl Checks<'_> {
     }
 
     pub(super) fn installs(&self, kind: Kind) -> bool {
-        self.installed(kind).next().is_some()
+        self.resources_to_install(kind).next().is_some()
     }
 
-    /// Whether the plan adds machines to a new or changed pool. In other pools, new machines are repairs or
-    /// autoscaling.
+    /// Whether the plan adds machines to a new or changed pool. New machines in an unchanged pool do not count, because
+    /// they come from repairs or autoscaling.
     pub(super) fn requests_machines(&self, pool: &NodePool) -> bool {
         let mut machines = self
             .created()

@@ -16,11 +16,12 @@ const CHART_FIX: &str =
 
 pub(super) async fn check(checks: &mut Checks<'_>) {
     let mut tasks = JoinSet::new();
-    let network = checks.installed(Kind::ControlPlane).take(1);
-    let releases = network
-        .chain(checks.installed(Kind::StoragePool))
-        .chain(checks.installed(Kind::Addon));
-    for resource in releases.filter(|_| !checks.is_running) {
+    // The network plugin is installed with the first control plane node.
+    let network_plugin = checks.resources_to_install(Kind::ControlPlane).take(1);
+    let releases = network_plugin
+        .chain(checks.resources_to_install(Kind::StoragePool))
+        .chain(checks.resources_to_install(Kind::Addon));
+    for resource in releases.filter(|_| !checks.cluster_exists) {
         let (manifest, resource) = (Arc::clone(checks.manifest), Arc::clone(resource));
         tasks.spawn(async move {
             let error = check_download(&manifest, &resource.spec).await.err()?;
@@ -30,15 +31,17 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
             })
         });
     }
-    let charts = checks.installed(Kind::Addon).filter_map(|resource| {
-        let ResourceSpec::Addon(spec) = &resource.spec else {
-            return None;
-        };
-        let mut addons = checks.manifest.spec.addons.iter();
-        addons
-            .find(|it| it.name == spec.name && it.chart.is_some())
-            .cloned()
-    });
+    let charts = checks
+        .resources_to_install(Kind::Addon)
+        .filter_map(|resource| {
+            let ResourceSpec::Addon(spec) = &resource.spec else {
+                return None;
+            };
+            let mut addons = checks.manifest.spec.addons.iter();
+            addons
+                .find(|it| it.name == spec.name && it.chart.is_some())
+                .cloned()
+        });
     let charts: Vec<_> = charts.collect();
     let mut problems = Vec::new();
     if !charts.is_empty()
@@ -51,7 +54,7 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
             ),
             fix: "install a current release of Helm".to_owned(),
         });
-    } else if !checks.is_running {
+    } else if !checks.cluster_exists {
         for addon in charts {
             tasks.spawn(async move {
                 let why = check_chart(&addon).await.err()?.detail;
@@ -68,5 +71,5 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
     }
     problems.extend(tasks.join_all().await.into_iter().flatten());
     problems.sort_by(|a, b| a.what.cmp(&b.what));
-    checks.add(problems.into(), !checks.is_running);
+    checks.add(problems.into(), !checks.cluster_exists);
 }

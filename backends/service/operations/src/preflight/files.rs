@@ -13,7 +13,7 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
     let (manifest, messages) = (checks.manifest, checks.messages);
     let installs_network = checks.installs(Kind::ControlPlane);
     let pool = checks
-        .installed(Kind::StoragePool)
+        .resources_to_install(Kind::StoragePool)
         .next()
         .map(|it| &it.spec);
     let mut errors = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
@@ -35,9 +35,9 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
     let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares_hosts) else {
         return;
     };
-    // The other machines, such as load balancers, download no Kubernetes.
+    // The package source matters only to machines that run Kubernetes, which load balancers, for example, do not.
     if checks
-        .installed(Kind::Host)
+        .resources_to_install(Kind::Host)
         .any(|it| has_kubernetes(&it.spec))
     {
         match checks.hosts.check_source(&kubernetes.version).await {

@@ -19,15 +19,15 @@ pub(super) fn check(checks: &mut Checks<'_>) {
                 && pool.name == it.id.machine().pool()
         })
     });
-    let needed = unreadable_sources(manifest, updated_pools);
-    for why in unreadable_sources(manifest, pools).difference(&needed) {
+    let unreadable_for_plan = unreadable_sources(manifest, updated_pools);
+    for why in unreadable_sources(manifest, pools).difference(&unreadable_for_plan) {
         messages.write(&format!(
             "warning: {}; it is unknown whether the machines have its current content\n",
             plain(why)
         ));
     }
     checks.report.problems.extend(with_fix(
-        needed,
+        unreadable_for_plan,
         "provide it on this computer; relative paths start at the current directory",
     ));
 }

@@ -1,5 +1,5 @@
 //! Selects the backup that `quorate recover` restores. It never guesses between clusters with the same name, because
-//! the newest backup may be from an empty rehearsal.
+//! the newest backup may be from an empty cluster that was built to rehearse a recovery.
 
 use crate::messages::joined;
 use quorate_backup::StoredBackup;
@@ -22,7 +22,7 @@ pub(super) enum BackupChoiceError {
         requested: String,
         names: Vec<String>,
     },
-    #[error("{reason}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.available, *known))]
+    #[error("{reason}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", describe_clusters(.available, *known))]
     Unclear {
         reason: BackupAmbiguity,
         available: Vec<StoredBackup>,
@@ -37,12 +37,12 @@ pub(super) enum BackupAmbiguity {
     SeveralClusters,
     #[error("the backups and the state belong to different clusters")]
     OtherCluster,
-    #[error("no backup has the {}", whose(*uid))]
+    #[error("no backup has the {}", describe_uid(*uid))]
     UnknownUid { uid: Option<u64> },
 }
 
 /// Describes the cluster that a backup belongs to, for messages.
-pub(super) fn whose(uid: Option<u64>) -> String {
+pub(super) fn describe_uid(uid: Option<u64>) -> String {
     let unknown = || "written by an earlier release, without a uid".to_owned();
     uid.map_or_else(unknown, |uid| format!("uid {uid:016x}"))
 }
@@ -101,7 +101,7 @@ impl BackupRequest<'_> {
 }
 
 /// Lists the newest backup of each cluster, for messages.
-fn clusters(available: &[StoredBackup], state_uid: Option<u64>) -> String {
+fn describe_clusters(available: &[StoredBackup], state_uid: Option<u64>) -> String {
     let clusters = available.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
         let StoredBackup { uid, name } = backups.last()?;
@@ -113,7 +113,7 @@ fn clusters(available: &[StoredBackup], state_uid: Option<u64>) -> String {
         let count = backups.len();
         Some(format!(
             "{name} (newest of {count}, {}{match_note})",
-            whose(*uid)
+            describe_uid(*uid)
         ))
     });
     joined(clusters, "; ")

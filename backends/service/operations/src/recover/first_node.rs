@@ -44,7 +44,7 @@ pub(crate) fn is_initialized(store: &StateStore) -> bool {
 }
 
 /// Returns the world's adapters, wrapped to install the CAs before `kubeadm init` and to request a stop after it. The
-/// request precedes the response, so the engine starts no step that depends on the init.
+/// stop request reaches the engine before the response to the init does, so no step that depends on the init starts.
 fn adapters_stopping_after_init(
     world: &RealWorld,
     cas: &Arc<ClusterCas>,

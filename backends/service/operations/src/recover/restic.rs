@@ -56,7 +56,7 @@ impl EtcdRepository {
         let backups = ResticSnapshot::parse_list(&output)?
             .into_iter()
             .filter_map(|it| {
-                // The name is used as a file name.
+                // The name is used as a file name, so it must not contain a slash.
                 let name = it.tag("name").filter(|it| !it.contains('/'))?.to_owned();
                 Some((
                     StoredBackup {

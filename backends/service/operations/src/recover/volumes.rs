@@ -13,8 +13,8 @@ use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
 use std::path::Path;
 
-/// Whether the restore has disconnected the first node's kubelet, which must start no pod before its volumes are
-/// fenced. That Node may be missing from the restored etcd, so the first call records its name.
+/// Whether the restore has disconnected the first node's kubelet from the API server, so that no pod starts with an
+/// empty volume. The Node object may be missing from the restored etcd, so the first call records its name.
 pub(super) fn is_first_node_disconnected(
     context: &ClusterContext,
     dir: &Path,

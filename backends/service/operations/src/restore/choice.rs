@@ -20,9 +20,10 @@ pub(super) struct RestoreSources<'a> {
     pub(super) snapshot: Option<&'a StoredSnapshot>,
 }
 
-/// The user's options that affect the choice.
+/// The user's options that affect the choice. `RestoreOptions` describes them.
 #[derive(Default)]
 pub(super) struct RestoreRequest<'a> {
+    /// Whether the user has named a snapshot file.
     pub(super) has_snapshot: bool,
     pub(super) survivor: Option<&'a str>,
     pub(super) onto: Option<&'a str>,

@@ -36,8 +36,8 @@ impl RestoreContext {
         found.await.map_err(RestoreError::FindKeys)
     }
 
-    /// Copies the keys to the control plane node. This happens before the first step, because the keys must not be
-    /// stored in a local file.
+    /// Copies the keys to the control plane node. This happens before the first step: the keys must not be stored in
+    /// the local progress file, so a resumed restore would not have them.
     pub(super) async fn put_keys(
         &self,
         onto: &ResourceId,

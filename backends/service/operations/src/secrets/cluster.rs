@@ -17,6 +17,7 @@ static RESPONSES: Mutex<Responses> = Mutex::new(Responses::NONE);
 /// The cached responses of the cluster.
 pub(super) struct Responses {
     secrets: BTreeMap<String, SecretValues>,
+    /// When the cluster was last unreachable, and the error.
     failure: Option<(Instant, ListingError)>,
 }
 

@@ -22,8 +22,9 @@ pub(super) struct SecretFiles {
     path: PathBuf,
 }
 
+/// One definition of the Secret in a file.
 struct Definition {
-    /// Whether it omits the namespace, and whether it is outside the manifest's file. The lowest rank wins.
+    /// Whether the definition omits the namespace, and whether it is outside the manifest's file. The lowest rank wins.
     rank: (bool, bool),
     position: String,
     values: SecretValues,

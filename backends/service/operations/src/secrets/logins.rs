@@ -60,14 +60,15 @@ pub(super) fn login(
     Ok(login.to_string())
 }
 
-/// Secrets of the type `kubernetes.io/ssh-auth` use a different data key than Claudie's Secrets.
+/// Returns the private key from `privatekey` (Claudie's format), or from `ssh-privatekey` (`kubernetes.io/ssh-auth`).
 pub(super) fn ssh_key(secret: &SecretValues) -> Result<String, PreflightProblem> {
     let key = secret.required("privatekey");
     let key = key.or_else(|missing| secret.optional("ssh-privatekey")?.ok_or(missing))?;
     Ok(format!("{key}\n"))
 }
 
-/// Overrides the project in the key, because a service account can belong to a different project than the machines.
+/// Returns the service account key with its project replaced by `gcpproject`, because a service account can belong to a
+/// different project than the machines.
 fn google_key(secret: &SecretValues) -> Result<Value, PreflightProblem> {
     let Ok(mut key) = serde_json::from_str::<Map<String, Value>>(secret.required("credentials")?)
     else {

@@ -7,7 +7,7 @@ use quorate_manifest::text::to_utf8;
 use quorate_manifest::yaml::{YamlEntry, YamlNode, YamlValue};
 use std::collections::BTreeMap;
 
-/// `what` continues a sentence that starts with "the Secret NAME".
+/// Creates a problem. `what` continues a sentence that starts with "the Secret NAME".
 pub(super) fn problem(what: impl Into<String>, fix: impl Into<String>) -> PreflightProblem {
     PreflightProblem {
         what: what.into(),
@@ -20,7 +20,7 @@ pub(super) fn problem(what: impl Into<String>, fix: impl Into<String>) -> Prefli
 pub(super) struct SecretValues(BTreeMap<String, Option<String>>);
 
 impl SecretValues {
-    /// As in Kubernetes, `stringData` overrides `data`.
+    /// Decodes a Secret object. As in Kubernetes, `stringData` overrides `data`.
     pub(super) fn from_yaml(secret: &YamlNode) -> Self {
         let mut values = BTreeMap::new();
         for entry in entries(secret, "data") {
@@ -62,14 +62,14 @@ fn entries<'a>(secret: &'a YamlNode, field: &str) -> &'a [YamlEntry] {
     }
 }
 
-/// The `base64` command wraps its output in lines.
+/// Decodes base64, and ignores whitespace because the `base64` command wraps its output.
 fn decode_base64(encoded: &str) -> Option<String> {
     let joined: String = encoded.split_whitespace().collect();
     let bytes = STANDARD.decode(joined).ok()?;
     str::from_utf8(&to_utf8(&bytes)).ok().map(normalize)
 }
 
-/// OpenSSH refuses a key with Windows line endings.
+/// Trims the value and converts Windows line endings, which OpenSSH refuses in a key.
 fn normalize(value: &str) -> String {
     let value = value.trim_start_matches('\u{feff}').trim();
     value.replace("\r\n", "\n")

@@ -1,7 +1,8 @@
 //! The test cluster of `quorate providers test --create`: one machine at each provider that creates machines, and one
 //! DNS record at each DNS provider.
 //!
-//! It is a pure function of the user's manifest, and shares no name with the user's cluster, so both can coexist.
+//! The test's manifest is a pure function of the user's manifest, and shares no name with the user's cluster, so both
+//! can coexist.
 
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::{Cluster, Dns, LoadBalancer, Manifest, NodePool, Provider};

@@ -6,8 +6,9 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// The script reads EOF without a line when this process dies. It retries, because the state's lock may last a moment
-/// longer, and a machine that was just ordered may not be listed yet.
+/// The script exits if it reads a line. If this process dies, the script reads EOF instead, and destroys the cluster.
+/// It retries, because the state's lock may last a moment longer, and a machine that was just ordered may not be listed
+/// yet.
 const SCRIPT: &str = r#"trap '' HUP
 read -r _ && exit
 for _ in 1 2 3; do sleep 5; "$0" destroy --state "$1" --yes --no-progress && exit; done"#;

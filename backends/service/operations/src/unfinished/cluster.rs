@@ -8,7 +8,8 @@ use quorate_model::call::{CaRotationStage, MovePhase, VolumeGroupView};
 use quorate_model::observation::Observation;
 use std::collections::BTreeSet;
 
-/// The operations that the nodes and the cluster record. Callers report what could not be observed at all.
+/// The operations that the nodes and the cluster record. This function does not report unreachable nodes or an
+/// unreachable cluster.
 pub fn observed(
     observation: &Observation,
     manifest: &Manifest,
@@ -73,7 +74,8 @@ fn volume_move(group: &VolumeGroupView, command: CommandLine<'_>) -> Option<Unfi
     Some(UnfinishedOperation::new(VolumeMove, what, command("apply")))
 }
 
-/// Skips add-ons that were removed from the manifest: no command finishes them, and the plan lists them as remaining.
+/// The unfinished installations and upgrades of add-ons. Skips add-ons that were removed from the manifest: no command
+/// finishes them, and the plan lists them as remaining.
 fn addons(
     observation: &Observation,
     manifest: &Manifest,

@@ -48,9 +48,11 @@ pub(super) fn restore(
         );
         return Some(operation);
     }
-    // The cluster is unchanged until etcd is stopped. After the last step, a plan makes the other nodes join.
-    let mut started = progress.steps().into_iter().take(done + 1);
-    operation.blocks_changes = done < total && started.any(|it| it.action == RestoreAction::Stop);
+    // The cluster is unchanged until etcd is stopped. After the last step, changes are allowed again, because the other
+    // nodes need a plan to join.
+    let mut started_steps = progress.steps().into_iter().take(done + 1);
+    operation.blocks_changes =
+        done < total && started_steps.any(|it| it.action == RestoreAction::Stop);
     Some(match done {
         0 => operation.with_advice(&format!("to cancel it, delete {}", file.display())),
         _ => operation,
@@ -133,8 +135,8 @@ pub(super) fn mesh_rotation(
     Some(match pending {
         Ok(machines) if machines.is_empty() => return None,
         Ok(machines) => {
-            let left = count_text(machines.len(), "key");
-            let what = format!("the rotation of the mesh keys, with {left} left to replace");
+            let keys_left = count_text(machines.len(), "key");
+            let what = format!("the rotation of the mesh keys, with {keys_left} left to replace");
             UnfinishedOperation::new(
                 MeshRotation,
                 what,
@@ -178,14 +180,14 @@ fn unreadable(
 
 /// Whether a run that started after the file's last change is known to have converged.
 fn has_converged_since(store: &StateStore, file: &Path) -> bool {
-    let (Ok(changed), Ok(runs)) = (
+    let (Ok(modified_at), Ok(runs)) = (
         fs::metadata(file).and_then(|it| it.modified()),
         store.runs(),
     ) else {
         return false;
     };
     runs.iter()
-        .filter(|run| UNIX_EPOCH + Duration::from_millis(run.began_ms) > changed)
+        .filter(|run| UNIX_EPOCH + Duration::from_millis(run.began_ms) > modified_at)
         .filter_map(|run| serde_json::from_str::<EngineExit>(run.ending.as_ref()?).ok())
         .any(|ending| ending == EngineExit::Converged)
 }

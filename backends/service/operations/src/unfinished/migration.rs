@@ -95,7 +95,8 @@ fn shift(
         let operation = UnfinishedOperation::new(Shift, what, shift_command(goal.percent));
         return Some(operation.with_advice("a shift to another share also ends it"));
     }
-    // A rollback cannot store a goal without the state lock. Its last step takes the new cluster out of service.
+    // A rollback runs without the state lock, and so stores no goal. Its last step takes the new cluster out of service
+    // and resets `step` to 0, so any other step at 0% shows an unfinished rollback.
     (share.percent == 0 && share.step > 0).then(|| {
         let what = "the traffic shift to 0%; the new cluster may still have connections".to_owned();
         UnfinishedOperation::new(Shift, what, shift_command(0))

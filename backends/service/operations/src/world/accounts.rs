@@ -123,7 +123,8 @@ impl GuardedAdapter {
         )
     }
 
-    /// Compares the login's account with the expected one. Queries it until the first success; an unknown one passes.
+    /// Compares the login's account with the expected one. The provider is queried on each call until it has responded
+    /// once. An unknown account passes the check.
     async fn check_account(&self) -> Result<(), ApiError> {
         if !self.with_login(|it| matches!(it.reported, Some(Ok(_)))) {
             let account = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
@@ -149,8 +150,8 @@ impl GuardedAdapter {
         &self,
         read: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
-        let (checked, response) = tokio::join!(self.check_account(), read);
-        checked.and(response)
+        let (account_check, response) = tokio::join!(self.check_account(), read);
+        account_check.and(response)
     }
 }
 

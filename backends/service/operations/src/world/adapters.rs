@@ -34,20 +34,21 @@ pub(super) fn driver_adapters(
             })
         })
     };
-    let (hosts, joined_cluster, sites) = (Arc::clone(hosts), cluster.cloned(), Arc::clone(sites));
+    let (hosts, worker_cluster_adapter, sites) =
+        (Arc::clone(hosts), cluster.cloned(), Arc::clone(sites));
     Adapters {
         providers: adapters
             .iter()
             .map(|(name, adapter)| (Arc::clone(name), wrap(adapter)))
             .collect(),
         machines: Arc::new(move |call| {
-            let (hosts, joined_cluster, sites) = (
+            let (hosts, worker_cluster_adapter, sites) = (
                 Arc::clone(&hosts),
-                joined_cluster.clone(),
+                worker_cluster_adapter.clone(),
                 Arc::clone(&sites),
             );
             Box::pin(async move {
-                let result = match joined_cluster {
+                let result = match worker_cluster_adapter {
                     Some(cluster) if ClusterAdapter::<SshRunner>::handles_worker(&call) => {
                         cluster.call(&call).await
                     }
@@ -107,7 +108,7 @@ pub(super) fn open_adapters(
         };
         if !own_problems.is_empty() && matches!(provider.credentials, Some(Credentials::Secret(_)))
         {
-            // The adapter would advise environment variables, which do not replace a Secret.
+            // Do not open the adapter: its error would suggest environment variables, which cannot replace a Secret.
             return Err(own_problems);
         }
         let opened = open_adapter(manifest, former_records, instance, &user_env);

@@ -25,7 +25,7 @@ pub fn token(
     let mut user_env = user_env.clone();
     let configured = match &provider.credentials {
         Some(Credentials::Secret(name)) => {
-            // These variables belong to another login, and would select another cloud or region.
+            // The Secret is a complete login. These OpenStack variables would select another cloud or region.
             user_env.variables.remove("OS_CLOUD");
             user_env.variables.remove("OS_REGION_NAME");
             secrets::provider_login(provider, name, &user_env).map(Some)
@@ -87,8 +87,8 @@ pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec
     }
 }
 
-/// Returns the offered keys that the manifest authorizes, because others may be for other machines. If it authorizes
-/// none of them, returns all, because some key must be able to log in.
+/// Returns those of the user's keys that the manifest authorizes, because the others may be meant for other machines.
+/// If the manifest authorizes none of them, returns all, because some key must be able to log in.
 fn prefer_authorized(keys: Vec<String>, authorized: &[String]) -> Vec<String> {
     let authorized: BTreeSet<_> = authorized
         .iter()

@@ -24,9 +24,10 @@ pub(crate) struct MachineSites {
 struct KnownSite {
     site: MachineSite,
     public: Option<Ipv4Addr>,
-    /// Whether it was created without a public address. A stopped public machine may also have none.
+    /// Whether the machine was created without a public address. `public` does not show this, because a stopped public
+    /// machine may have no address either.
     is_private: bool,
-    /// The host key that its provider has reported to this process, if the state does not know the machine.
+    /// The host key that the machine's provider has reported to this process, if the state does not know the machine.
     host_key: Option<String>,
 }
 
@@ -135,15 +136,16 @@ impl MachineSites {
         known.get(machine).filter(|it| it.is_private)?.site.private
     }
 
-    /// Returns the host key that the provider reports for a private machine that the state does not know. It lets
-    /// `quorate adopt` use the direct route.
+    /// Returns the host key that the provider reports for a private machine that the state does not know. With that
+    /// key, `quorate adopt` can connect to the machine's private address directly.
     pub(super) fn reported_host_key(&self, machine: &ResourceId) -> Option<String> {
         let known = self.lock();
         let known = known.get(machine).filter(|it| it.is_private)?;
         known.host_key.clone()
     }
 
-    /// Returns whether this is only the private address of a public machine, which Quorate does not connect to.
+    /// Whether `address` is the private address of a machine that has no public address at the moment. Quorate does not
+    /// connect to such an address unless the machine is a private one.
     pub(super) fn is_internal_address(&self, machine: &ResourceId, address: Ipv4Addr) -> bool {
         let known = self.lock();
         let known = known.get(machine);

@@ -22,16 +22,17 @@ use std::sync::Arc;
 /// How many ssh sessions may run at the same time.
 const SSH_SESSIONS_MAX: usize = 32;
 
-/// The node pools whose machines are set up by a script that runs after sshd has started, so logins work late.
+/// The node pools whose machines are set up by a script that runs after sshd has started, so that logins fail for a
+/// while after the boot.
 fn late_login_pools(manifest: &Manifest) -> Vec<String> {
     let providers = &manifest.spec.providers;
-    let late = manifest.spec.node_pools.iter().filter(|pool| {
+    let late_pools = manifest.spec.node_pools.iter().filter(|pool| {
         pool.hosts.is_empty()
             && providers
                 .iter()
                 .any(|it| it.name == pool.provider && !has_networks(it.kind))
     });
-    late.map(|pool| pool.name.clone()).collect()
+    late_pools.map(|pool| pool.name.clone()).collect()
 }
 
 /// The adapters that reach the providers and machines of a manifest.
@@ -65,8 +66,9 @@ impl OpenedProviders {
         let mut problems = abandoned_providers(manifest, &stored.inventory, state);
         problems.extend(abandoned_records(manifest, former, state));
         let mut adapters = open_adapters(manifest, former, &records, uid, &mut problems);
-        let used_store = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
-        let accounts = used_store.map_or(Ok(Accounts::new()), StateStore::accounts);
+        let store_with_resources =
+            store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
+        let accounts = store_with_resources.map_or(Ok(Accounts::new()), StateStore::accounts);
         let logins = Logins::guard(manifest, &accounts.map_err(unreadable)?, &mut adapters);
         let hosts = Arc::new(stored.open_hosts(manifest, store, agent, &mut problems));
         Ok(Self {
@@ -88,6 +90,7 @@ pub(crate) struct StoredCluster {
     sites: Arc<MachineSites>,
     journal: Vec<JournalEntry>,
     state: JournalState,
+    /// The manifests of earlier runs, newest first.
     former: Vec<Manifest>,
     uid: u64,
 }

@@ -36,8 +36,8 @@ pub(super) fn destinations(
     let mut static_hosts_by_id = static_destinations(manifest, problems);
     // Hosts that were removed from the manifest still have to be reset. They are only in former manifests, of which the
     // newest wins.
-    for former in former {
-        for (machine, destination) in static_destinations(former, &mut Vec::new()) {
+    for former_manifest in former {
+        for (machine, destination) in static_destinations(former_manifest, &mut Vec::new()) {
             static_hosts_by_id.entry(machine).or_insert(destination);
         }
     }
