@@ -16,7 +16,8 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Quorate renews this file with the other certificates of a control plane node. The confined agent cannot read it.
+/// Quorate renews this file with the other certificates of a control plane node. Only the `identity` helper can read
+/// it: the agent itself is sandboxed.
 const ADMIN_KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
 
 /// The privileged helper process (`identity`) writes this file, and the agent can only read it.
@@ -105,7 +106,7 @@ async fn client(
     file: &str,
 ) -> io::Result<Client> {
     let _ = rustls::crypto::ring::default_provider().install_default();
-    // The parser's error would quote the key.
+    // The parser's error is not shown, because it could quote the private key or the token.
     let unusable = || io::Error::other(format!("{file} cannot be used"));
     let (kubeconfig, options) = (
         kubeconfig.ok_or_else(unusable)?,
@@ -134,7 +135,7 @@ pub(crate) async fn list_cached<T: DeserializeOwned>(
     list(client, &format!("{path}?resourceVersion=0")).await
 }
 
-/// Lists the pods of a node from the cache.
+/// Lists the pods of a node from the API server's cache.
 pub(crate) async fn pods_on(client: &Client, node: &str) -> io::Result<Vec<Pod>> {
     list(
         client,
@@ -143,7 +144,8 @@ pub(crate) async fn pods_on(client: &Client, node: &str) -> io::Result<Vec<Pod>>
     .await
 }
 
-/// Sends one write request. Returns whether it made the change: another control plane node may have been faster.
+/// Sends one write request. Returns false after a conflict or if the object no longer exists, which happens if another
+/// control plane node was faster.
 pub(crate) async fn send(
     client: &Client,
     method: Method,

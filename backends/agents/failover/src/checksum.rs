@@ -1,6 +1,6 @@
 //! The checksum of ICMP and TCP (RFC 1071).
 
-/// `bytes` must have an even length.
+/// Computes the checksum. `bytes` must have an even length.
 pub(crate) fn internet_checksum(bytes: &[u8]) -> [u8; 2] {
     let words = bytes.chunks(2).map(|it| u16::from_be_bytes([it[0], it[1]]));
     let sum = words.fold(0, |sum: u16, word| {

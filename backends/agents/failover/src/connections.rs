@@ -1,4 +1,5 @@
-//! Ends the connections through this machine that lead to a lost machine. New endpoints help only new connections.
+//! Ends the connections through this machine that lead to a lost machine, because a change of a Service's endpoints
+//! affects only new connections.
 //!
 //! A connection that is still being opened loses its conntrack entry, so that its next SYN reaches another pod. An open
 //! connection gets a reset, so that its client reconnects instead of waiting for minutes, and then loses its entry too.
@@ -19,34 +20,37 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tracked::{delete_entries, list_tracked, probe, probes_chain};
 
-/// The conntrack states in which the kernel reuses the translation for a SYN from the same port: while a connection is
-/// being opened, and for ten seconds after a reset that did not come from its client.
-const MISLEADING_STATES: [&str; 2] = ["SYN_SENT", "CLOSE"];
+/// The conntrack states in which the kernel sends a SYN from the same source port to the same, possibly lost, pod:
+/// while a connection is being opened, and for ten seconds after a reset that did not come from its client.
+const NAT_REUSING_STATES: [&str; 2] = ["SYN_SENT", "CLOSE"];
 
-/// The pause between searches for such connections. A SYN is retransmitted after a second at the earliest. A search
-/// reads the kernel's whole table, so the pause doubles after each search that finds nothing.
+/// The pause between searches for conntrack entries in these states. A SYN is retransmitted after a second at the
+/// earliest. A search reads the kernel's whole table, so the pause doubles after each search that finds nothing.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(8);
 
-/// The kernel stops the resets after this time unless they are renewed, so an agent that hangs cuts off no client.
+/// The addresses in the nftables sets expire after this time unless they are renewed, so the resets stop if the agent
+/// hangs.
 const RESETS_TTL: Duration = Duration::from_secs(5);
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How many times after a loss idle clients get a probe: a packet that makes them send one, which can then be reset.
 const PROBE_ROUNDS: u32 = 3;
 
-const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
+/// Deletes the nftables table. It is declared first, so that the deletion succeeds even if the table does not exist.
+const DELETE_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
 
 /// The addresses at which connections no longer reach a server.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct DeadEnds {
     /// Lost machines, and their pods that were removed from the endpoints.
     pub(crate) lost: BTreeSet<Ipv4Addr>,
-    /// The removed pods of machines that are gone (lost for a long time). Their open connections are reset.
+    /// The pods that were removed from the endpoints and whose machines are gone (lost for a long time). Their open
+    /// connections are reset.
     pub(crate) gone_pods: BTreeSet<Ipv4Addr>,
-    /// The machines to which connections are reset if they come from HAProxy or through the API's Service.
+    /// The machines to which connections are reset if they come from HAProxy or through the `kubernetes` Service.
     pub(crate) gone_machines: BTreeSet<Ipv4Addr>,
-    /// Whether probes need a mark to pass kube-router.
+    /// Whether probes need a packet mark to pass the NetworkPolicies that kube-router enforces.
     pub(crate) marks_probes: bool,
 }
 
@@ -55,31 +59,31 @@ pub(crate) async fn run_loop(
     config: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
 ) -> Infallible {
-    let blocked = watch::Sender::default();
+    let blocked_api_servers = watch::Sender::default();
     tokio::select! {
-        never = api_servers::run_loop(config, avoidance, &blocked) => never,
-        never = reset_loop(desired.clone(), blocked.subscribe()) => never,
+        never = api_servers::run_loop(config, avoidance, &blocked_api_servers) => never,
+        never = reset_loop(desired.clone(), blocked_api_servers.subscribe()) => never,
         never = cleanup_loop(desired) => never,
     }
 }
 
 pub(crate) async fn undo() -> io::Result<()> {
-    run("nft -f -", NO_RULES).await.map(drop)
+    run("nft -f -", DELETE_RULES).await.map(drop)
 }
 
 async fn reset_loop(
     mut desired: watch::Receiver<DeadEnds>,
-    mut blocked: watch::Receiver<BTreeSet<Ipv4Addr>>,
+    mut blocked_api_servers: watch::Receiver<BTreeSet<Ipv4Addr>>,
 ) -> Infallible {
     let (mut errors, mut has_rules, mut probes_left) = (ErrorLog::default(), false, PROBE_ROUNDS);
     loop {
-        let ends = desired.borrow_and_update().clone();
-        let api_servers = blocked.borrow_and_update().clone();
-        if !ends.gone_machines.is_empty() || !api_servers.is_empty() {
+        let dead_ends = desired.borrow_and_update().clone();
+        let api_servers = blocked_api_servers.borrow_and_update().clone();
+        if !dead_ends.gone_machines.is_empty() || !api_servers.is_empty() {
             has_rules = true;
             errors.check(
                 "reset connections",
-                reset(&ends, &api_servers, probes_left > 0).await,
+                reset(&dead_ends, &api_servers, probes_left > 0).await,
             );
         } else if has_rules {
             has_rules = errors
@@ -88,23 +92,24 @@ async fn reset_loop(
         }
         probes_left = tokio::select! {
             _ = desired.changed() => PROBE_ROUNDS,
-            _ = blocked.changed() => PROBE_ROUNDS,
+            _ = blocked_api_servers.changed() => PROBE_ROUNDS,
             () = tokio::time::sleep(RENEWAL_INTERVAL) => probes_left.saturating_sub(1),
         };
     }
 }
 
 async fn reset(
-    ends: &DeadEnds,
+    dead_ends: &DeadEnds,
     api_servers: &BTreeSet<Ipv4Addr>,
     with_probes: bool,
 ) -> io::Result<()> {
-    run("nft -f -", &rules(ends, api_servers)).await?;
+    run("nft -f -", &rules(dead_ends, api_servers)).await?;
     if !with_probes {
         return Ok(());
     }
     // The rules decide which connections are reset. A probe does not affect the others.
-    let is_gone = |server| ends.gone_pods.contains(&server) || ends.gone_machines.contains(&server);
+    let is_gone =
+        |server| dead_ends.gone_pods.contains(&server) || dead_ends.gone_machines.contains(&server);
     let is_blocked =
         |server: SocketAddrV4| server.port() == API_PORT && api_servers.contains(server.ip());
     probe(
@@ -115,18 +120,19 @@ async fn reset(
     )
 }
 
-fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
+fn rules(dead_ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
     let ttl = RESETS_TTL.as_secs();
-    let probes = probes_chain(ends.marks_probes);
-    // A client would treat a reset of its SYN as a refusal, and not retry. That is right only if it has connected to
-    // the pod directly, as operators and gateways do, and not to a Service.
+    let probes = probes_chain(dead_ends.marks_probes);
+    // A client treats a reset of its SYN as a refusal, and does not retry. So a SYN is reset only if the client
+    // connects to the pod directly, as operators and gateways do. A client of a Service must retry, to reach another
+    // pod.
     let reset_unless_syn = "tcp flags & syn == 0 goto end";
     // HAProxy tries another server after a refusal. A SYN for the Service is dropped before the kernel has stored its
     // translation, so the next one chooses an endpoint again.
     let to_blocked = format!("ip daddr @api_servers tcp dport {API_PORT}");
     // A reset for a pod on a bridge is sent without translation, so the packet's original destination is restored.
     let mut text = format!(
-        "{NO_RULES}table ip quorate-failover {{
+        "{DELETE_RULES}table ip quorate-failover {{
     set pods {{ type ipv4_addr; timeout {ttl}s; }}
     set machines {{ type ipv4_addr; timeout {ttl}s; }}
     set api_servers {{ type ipv4_addr; timeout {ttl}s; }}
@@ -156,8 +162,8 @@ fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
 "
     );
     for (set, addresses) in [
-        ("pods", &ends.gone_pods),
-        ("machines", &ends.gone_machines),
+        ("pods", &dead_ends.gone_pods),
+        ("machines", &dead_ends.gone_machines),
         ("api_servers", api_servers),
     ] {
         if !addresses.is_empty() {
@@ -188,10 +194,10 @@ async fn cleanup_loop(mut desired: watch::Receiver<DeadEnds>) -> Infallible {
     }
 }
 
-/// Deletes the misleading conntrack entries that lead to `lost`. Returns whether there were any.
+/// Deletes the conntrack entries that would send a new SYN to an address in `lost`. Returns whether there were any.
 async fn delete_dead_entries(lost: &BTreeSet<Ipv4Addr>) -> io::Result<bool> {
     let mut has_found = false;
-    for state in MISLEADING_STATES {
+    for state in NAT_REUSING_STATES {
         let translated = list_tracked(state).await?.into_iter();
         let dead = translated
             .filter(|it| it.original_destination != it.server && lost.contains(it.server.ip()));

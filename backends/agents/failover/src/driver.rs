@@ -137,7 +137,8 @@ fn timer(period: Duration) -> tokio::time::Interval {
 
 impl Driver {
     fn start(config: StoredConfig, tasks: &mut JoinSet<Infallible>) -> Self {
-        let (from_endpoints, from_leaders) = (watch::Sender::default(), watch::Sender::default());
+        let (removed_by_endpoints, removed_by_leaders) =
+            (watch::Sender::default(), watch::Sender::default());
         let mut driver = Self {
             started: Instant::now(),
             agent: FailoverAgent::new(config.settings.clone()),
@@ -146,7 +147,10 @@ impl Driver {
             removed_machines: BTreeMap::new(),
             lost: Vec::new(),
             removed_by_others: BTreeMap::new(),
-            removed_pods: [from_endpoints.subscribe(), from_leaders.subscribe()],
+            removed_pods: [
+                removed_by_endpoints.subscribe(),
+                removed_by_leaders.subscribe(),
+            ],
             situation: watch::Sender::default(),
             avoidance: watch::Sender::default(),
             relays: watch::Sender::default(),
@@ -164,12 +168,12 @@ impl Driver {
             own_ip,
             config.clone(),
             situation.clone(),
-            from_endpoints,
+            removed_by_endpoints,
         ));
         tasks.spawn(leaders::run_loop(
             config.clone(),
             situation.clone(),
-            from_leaders,
+            removed_by_leaders,
         ));
         tasks.spawn(leaders::switchovers::run_loop(
             config.clone(),
@@ -215,7 +219,8 @@ impl Driver {
         self.relays.send_if_modified(|it| !it.is_empty());
     }
 
-    /// Without failover, an agent only serves load balancers, once it has undone its earlier changes.
+    /// Whether failover is configured, or earlier failover changes still have to be undone. Otherwise the agent only
+    /// does its load balancer work, and sends no pings.
     fn has_failover(&self) -> bool {
         let settings = &self.config.settings;
         !(settings.witnesses.is_empty()
@@ -271,14 +276,15 @@ impl Driver {
 
     fn find_situation(&self) -> Situation {
         let (agent, manifest_avoided) = (&self.agent, &self.config.duties.avoided);
-        let degraded = agent.avoidance();
-        let avoided: BTreeSet<_> = degraded.machines.keys().chain(manifest_avoided).collect();
+        let avoidance = agent.avoidance();
+        let avoided: BTreeSet<_> = avoidance.machines.keys().chain(manifest_avoided).collect();
         let unreachable: BTreeSet<_> = agent.unreachable().collect();
         let is_starting = self.started.elapsed() < STARTUP_GRACE;
         if !agent.is_witness() || (unreachable.is_empty() && avoided.is_empty() && !is_starting) {
             return Situation::default();
         }
-        // Each new situation causes a round of list requests, so late pings are ignored unless a machine is lost.
+        // Each change of the situation causes a round of list requests. So a machine with late pings counts as
+        // responding, unless it is unreachable or some machine is lost.
         let state = |it| {
             if !self.lost.is_empty() {
                 agent.state_of(it)
@@ -290,7 +296,7 @@ impl Driver {
         };
         let machines = self.peers().chain([self.config.settings.address]);
         let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
-        let draining = degraded.draining.iter().copied();
+        let draining = avoidance.draining.iter().copied();
         Situation {
             states: states.collect(),
             draining: draining
@@ -311,20 +317,22 @@ impl Driver {
     }
 
     fn find_dead_ends(&self) -> DeadEnds {
-        let (own, mut ends) = (self.own_removed_pods(), DeadEnds::default());
-        ends.marks_probes = self.config.duties.marks_probes;
-        ends.gone_machines.extend(self.removed_machines.keys());
+        let (own_removed, mut dead_ends) = (self.own_removed_pods(), DeadEnds::default());
+        dead_ends.marks_probes = self.config.duties.marks_probes;
+        dead_ends.gone_machines.extend(self.removed_machines.keys());
         for machine in &self.lost {
-            let lists = self.removed_by_others.values().chain([&own]);
+            let lists = self.removed_by_others.values().chain([&own_removed]);
             let pods = lists.filter_map(|it| it.get(machine)).flatten();
-            ends.lost.extend(pods.clone().chain([machine]));
+            dead_ends.lost.extend(pods.clone().chain([machine]));
             if self.agent.state_of(*machine) == PeerHealth::Gone {
                 // A pod in the host's network shares its address with everything else there, such as etcd or Ceph.
-                ends.gone_pods.extend(pods.filter(|pod| *pod != machine));
-                ends.gone_machines.insert(*machine);
+                dead_ends
+                    .gone_pods
+                    .extend(pods.filter(|pod| *pod != machine));
+                dead_ends.gone_machines.insert(*machine);
             }
         }
-        ends
+        dead_ends
     }
 }
 

@@ -1,11 +1,11 @@
 //! A witness removes the pods of lost and avoided (degraded) nodes from their Services' endpoints, and restores them.
 //!
-//! It changes EndpointSlices and not pods, so that a Service costs one write, and controllers that watch pods see
-//! nothing. Each slice records the removals (`slice`), and a webhook keeps Kubernetes' controller from undoing them
+//! It changes EndpointSlices and not pods, so that a Service costs one write, and controllers that watch pods are not
+//! affected. Each slice records the removals (`slice`), and a webhook keeps Kubernetes' controller from undoing them
 //! (`webhook`). Once a node is *gone* (lost for a long time), its removed pods are also marked as not ready.
 //!
-//! The same writes set the topology hints that keep traffic at its provider (`policy`). Control plane nodes set them
-//! even if they are not witnesses.
+//! The same writes set the topology hints that keep traffic at its provider (`policy`). Control plane nodes set these
+//! hints even if they are not witnesses.
 //!
 //! A write applies only to the version of the slice that the witness has read, so two witnesses with different views
 //! cannot remove all endpoints of a Service.
@@ -43,14 +43,15 @@ pub(crate) const UNDO_MARKER: UndoMarker =
 /// The pause after a round, which doubles while nothing is left to do.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-/// The pause while machines are avoided, because a Service may need its avoided pods back.
+/// The pause while machines are avoided. It is short, because a Service whose other pods fail needs its avoided pods
+/// back.
 const AVOIDING_PAUSE: Duration = Duration::from_secs(2);
 
 /// How long a round may start new writes to slices, and then to pods. After that, the listed objects are out of date.
 const SLICES_BUDGET: Duration = Duration::from_secs(8);
 const PODS_BUDGET: Duration = Duration::from_secs(2);
 
-/// systemd gives `undo` 90 s.
+/// The time limit for [`undo`]. It is below the 90 s after which systemd kills the stopping agent.
 const UNDO_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Witness {
@@ -63,7 +64,7 @@ struct Witness {
     work_share: WorkShare,
     /// The expected share of requests from each provider, if Services get topology hints.
     caller_shares: Option<BTreeMap<String, u32>>,
-    /// `None` while the agent shuts down, because the shutdown has a deadline.
+    /// The rate limit for writes that only change hints. `None` during [`undo`], which has a deadline.
     pacing: Option<Pacing>,
     /// The pods that this witness has marked as not ready, by UID, with their nodes.
     marked_pods: BTreeMap<String, Ipv4Addr>,
@@ -140,7 +141,7 @@ impl Witness {
         }
     }
 
-    /// Returns whether any witness had something to do.
+    /// Lists the objects, and sends this witness's share of the patches. Returns whether any witness had work to do.
     async fn round(&mut self) -> io::Result<bool> {
         let needs_removal = |it: PeerHealth| it.is_lost() || it == PeerHealth::Avoided;
         let client = self.client.take();
@@ -159,21 +160,30 @@ impl Witness {
         self.list_duration = started.elapsed();
         let lists = lists?;
         self.client = Some(client.clone());
-        let current = self.situation.borrow_and_update().clone();
-        let changes = lists.changes(&current);
+        let current_situation = self.situation.borrow_and_update().clone();
+        let changes = lists.changes(&current_situation);
         self.removed_pods.send_replace(changes.removed_pods);
         let has_patches = !changes.services.is_empty();
         let has_hints = self.caller_shares.is_some() || !changes.hints.is_empty();
-        if !has_patches && !has_hints && current.states.is_empty() {
+        if !has_patches && !has_hints && current_situation.states.is_empty() {
             UNDO_MARKER.remove()?;
         }
-        // Marking a pod makes Kubernetes' controllers write too. This must not delay the slices, unless they are stuck.
-        let count = changes.services.len();
-        let previous = std::mem::replace(&mut self.pending_services, has_patches.then_some(count));
-        let slices_go_first = has_patches && previous.is_none_or(|previous| count < previous);
+        // Marking a pod makes Kubernetes' controllers write too. That must not delay the patches of slices, so pods are
+        // marked only when those patches are done or make no progress.
+        let service_count = changes.services.len();
+        let previous_count = std::mem::replace(
+            &mut self.pending_services,
+            has_patches.then_some(service_count),
+        );
+        let slices_go_first = has_patches
+            && previous_count.is_none_or(|previous_count| service_count < previous_count);
         let services = changes.services.into_iter();
-        let services =
-            services.map(|(name, patches)| (current.is_assigned_to(self.own_ip, &name), patches));
+        let services = services.map(|(name, patches)| {
+            (
+                current_situation.is_assigned_to(self.own_ip, &name),
+                patches,
+            )
+        });
         let mut services = self.work_share.select(services);
         services.extend(match &mut self.pacing {
             Some(pacing) => pacing.select_due(self.own_ip, changes.hints),
@@ -195,23 +205,24 @@ impl Witness {
         }
         let has_leader = self.writer.await_leader(client, &webhook::path()).await;
         let deadline = Instant::now() + SLICES_BUDGET;
-        let written = self.writer.send_all(client, services, deadline).await;
+        let write_outcome = self.writer.send_all(client, services, deadline).await;
         eprintln!(
             "Services whose endpoints were updated: {}",
-            written.finished.len()
+            write_outcome.finished.len()
         );
-        written.error.map_or(has_leader, Err)
+        write_outcome.error.map_or(has_leader, Err)
     }
 
-    /// Marks pods as not ready, and returns whether there were any. Kubernetes marks a failed witness's pods.
+    /// Marks pods as not ready, and returns whether there were any. The pods that are assigned to a failed witness are
+    /// left for Kubernetes to mark.
     async fn mark_pods(&mut self, client: &Client, pods: &[PodRef<'_>]) -> io::Result<bool> {
-        let current = self.situation.borrow().clone();
-        let state = |node: Ipv4Addr| current.state_of(Some(node));
+        let current_situation = self.situation.borrow().clone();
+        let state = |node: Ipv4Addr| current_situation.state_of(Some(node));
         self.marked_pods
             .retain(|_, node| state(*node) >= PeerHealth::Unknown);
         let pods = pods.iter().filter(|it| {
             state(it.node) == PeerHealth::Gone
-                && current.is_assigned_to(self.own_ip, it.uid)
+                && current_situation.is_assigned_to(self.own_ip, it.uid)
                 && !self.marked_pods.contains_key(it.uid)
         });
         let pods: Vec<_> = pods.collect();
@@ -219,14 +230,14 @@ impl Witness {
             .iter()
             .map(|it| vec![not_ready_patch(it.namespace, it.name, it.uid)]);
         let deadline = Instant::now() + PODS_BUDGET;
-        let written = self
+        let write_outcome = self
             .writer
             .send_all(client, patches.collect(), deadline)
             .await;
-        let marked = written.finished.iter().map(|at| pods[*at]);
+        let marked = write_outcome.finished.iter().map(|at| pods[*at]);
         self.marked_pods
             .extend(marked.map(|it| (it.uid.to_owned(), it.node)));
-        written.error.map_or(Ok(!pods.is_empty()), Err)
+        write_outcome.error.map_or(Ok(!pods.is_empty()), Err)
     }
 }
 

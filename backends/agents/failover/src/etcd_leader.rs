@@ -18,10 +18,10 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 const STATUS_POLL: Duration = Duration::from_millis(200);
-/// An older status comes from an agent that hangs.
+/// An older status file is ignored, because the agent that writes it must be hanging.
 const STATUS_AGE_MAX: Duration = Duration::from_secs(5);
 const LEADER_POLL: Duration = Duration::from_secs(1);
-/// The healthy helpers act one after another, so that their elections do not compete.
+/// The helpers on healthy machines act one after another, this far apart, so that their elections do not compete.
 const SLOT_DURATION: Duration = Duration::from_millis(1_500);
 /// How long a candidate has to win. It loses if another member has a longer log.
 const ELECTION_WAIT: Duration = Duration::from_millis(400);
@@ -52,7 +52,8 @@ fn read_status() -> Option<AgentStatus> {
     (written.elapsed().unwrap_or_default() < STATUS_AGE_MAX).then_some(status)
 }
 
-/// Counts an attempt before requesting a change from etcd, so that a pause follows even if the request fails.
+/// Moves the leader if it is on an avoided machine. Increments `attempts` before it requests a change from etcd, so
+/// that a pause follows even if the request fails.
 async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
     let own_ip = StoredConfig::read()?.settings.address;
     let local = Member::connect(own_ip)?;
@@ -73,7 +74,7 @@ async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
         local.transfer_to(successor).await?;
     } else if let Some(slot) = successors.iter().position(|it| it.address == own_ip) {
         sleep(Duration::from_millis(TRANSFER_WAIT_MS) + SLOT_DURATION * slot as u32).await;
-        if local.status().await?.follows_no_other_than(leader) {
+        if local.status().await?.has_no_leader_except(leader) {
             let candidates = candidates(leader, voters).await?;
             *attempts += 1;
             elect(leader, &candidates).await?;
@@ -125,7 +126,7 @@ async fn elect(leader: Voter, candidates: &[Member]) -> io::Result<()> {
     let mut term = 0;
     for candidate in candidates {
         let status = candidate.status().await?;
-        if !status.follows_no_other_than(leader) {
+        if !status.has_no_leader_except(leader) {
             break;
         }
         eprintln!(

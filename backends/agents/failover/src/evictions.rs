@@ -1,4 +1,5 @@
-//! A witness deletes the stateless pods of gone (long lost) nodes, as Kubernetes does five minutes later.
+//! A witness deletes the stateless pods of nodes that are gone (lost for a long time). Kubernetes would wait five
+//! minutes longer.
 
 use crate::api;
 use crate::situation::Situation;
@@ -25,11 +26,15 @@ pub(crate) async fn run_loop(
     let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let (evicts, current) = (config.borrow().duties.evicts, situation.borrow().clone());
-        if let Some(toleration) = evicts
-            && current.has(|it| it == PeerHealth::Gone)
+        let (default_toleration_s, current_situation) =
+            (config.borrow().duties.evicts, situation.borrow().clone());
+        if let Some(toleration) = default_toleration_s
+            && current_situation.has(|it| it == PeerHealth::Gone)
         {
-            errors.check("evict pods", round(own_ip, &current, toleration).await);
+            errors.check(
+                "evict pods",
+                round(own_ip, &current_situation, toleration).await,
+            );
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Reports between agents: an agent sends its report as JSON to each peer that connects.
 //!
-//! An agent reads only from connections that it has opened itself. Pods send with the address of their node, so any
-//! other connection could come from a pod.
+//! An agent reads only from connections that it has opened itself. Traffic from pods is masqueraded to the address of
+//! their node, so an incoming connection could come from a pod.
 
 use quorate_failover::AgentReport;
 use serde::de::DeserializeOwned;
@@ -21,7 +21,7 @@ const MAX_REPORT_BYTES: u64 = 1 << 20;
 /// The addresses of the pods that were removed from the endpoints, by node.
 pub(crate) type RemovedPods = BTreeMap<Ipv4Addr, BTreeSet<Ipv4Addr>>;
 
-/// Agents of different releases exchange this message, so new fields need a default.
+/// The report of an agent. Agents of different releases exchange this message, so new fields need a default.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AgentMessage {
     pub(crate) machines: AgentReport,

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A fence expires after this time unless it is renewed, both in the kernel and when its witness stops responding.
 const FENCE_TTL: Duration = Duration::from_secs(15);
 
-/// Queries the fences of another agent. An agent of an earlier release has none.
+/// Queries the fences of another agent. Returns `None` if it does not respond, or is from a release without fences.
 pub(crate) async fn query(agent: Ipv4Addr) -> Option<(Ipv4Addr, Fences)> {
     let (_, message) = exchange::query::<AgentMessage>(agent, FAILOVER_PORT).await?;
     Some((agent, message.fences?))
@@ -69,7 +69,8 @@ pub(crate) async fn undo() -> io::Result<()> {
     run("nft -f -", &delete_rules()).await.map(drop)
 }
 
-/// Returns the fences that have stopped a packet. After an error, no fence counts as installed.
+/// Installs or renews the desired fences, and returns those that have stopped a packet. After an error, no fence counts
+/// as installed.
 async fn enforce(
     installed: &mut BTreeSet<Ipv4Addr>,
     desired: BTreeSet<Ipv4Addr>,
@@ -88,7 +89,8 @@ async fn enforce(
     } else {
         eprintln!("fenced database primaries: [{}]", list(&desired));
         run("nft -f -", &rules(&desired, marks_probes)).await?;
-        // A replica that waits in a handshake sends nothing, and would never connect to the new primary.
+        // Probe the open connections, so that they are reset: a replica that waits in a handshake sends nothing, and
+        // would never connect to the new primary.
         let open = list_tracked("ESTABLISHED").await?.into_iter();
         probe(open.filter(|it| desired.contains(it.server.ip())))?;
     }
@@ -113,8 +115,9 @@ fn renewal_rules(primaries: &BTreeSet<Ipv4Addr>) -> String {
     format!("flush set {TABLE} primaries\nadd element {TABLE} primaries {{ {primaries} }}\n")
 }
 
-/// TCP resets pass the fence, so that a primary that shuts down does not wait for its replicas. The hook precedes the
-/// hook of `connections`, which would hide the packets for a lost node from the counters.
+/// Returns the nftables rules of the fences. TCP resets pass a fence, so that a primary that shuts down does not wait
+/// for its replicas. The hook precedes the hook of `connections`, which would hide the packets for a lost node from the
+/// counters.
 fn rules(primaries: &BTreeSet<Ipv4Addr>, marks_probes: bool) -> String {
     let (no_rules, renewal, ttl) = (
         delete_rules(),

@@ -1,5 +1,5 @@
-//! Deletes the admission policy with which agents of earlier releases kept the pods of avoided nodes not ready. Their
-//! kubelets then make these pods ready again.
+//! Deletes the admission policy with which agents of earlier releases kept the pods of avoided nodes not ready. The
+//! kubelets then mark these pods as ready again.
 
 use crate::api;
 use crate::system::{ErrorLog, StoredConfig, UndoMarker};

@@ -2,7 +2,7 @@
 //!
 //! It maintains the agent's ServiceAccount and ClusterRole, stores a token for the agent, serves the webhook, and moves
 //! the etcd leader. It runs in a separate unit and listens only on loopback, so that the agent, which talks to every
-//! machine, can be confined.
+//! machine, can be sandboxed.
 
 use crate::api::{self, ServiceAccountToken};
 use crate::endpoints::webhook;
@@ -24,11 +24,11 @@ const RBAC: &str = "rbac.authorization.k8s.io";
 
 /// A token must outlast a long loss of etcd's quorum, during which no new token can be issued.
 const TOKEN_TTL: Duration = Duration::from_secs(7 * 24 * 3600);
-/// The API server may be configured to issue tokens for at most an hour.
+/// How often the token is renewed. This is short, because an API server may limit tokens to an hour.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(20 * 60);
 /// How often the agent's credentials are checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// How often they are checked while they do not work.
+/// How often the credentials are checked while they do not work.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the identity helper until its process is stopped.
@@ -61,7 +61,8 @@ async fn credentials_loop() -> Infallible {
     }
 }
 
-/// `last_setup` records when everything was last set up, and whether that included the webhook.
+/// Sets up the RBAC objects, the webhook and the token, if they are missing or due for renewal. `last_setup` records
+/// when they were last set up, and whether that included the webhook.
 async fn round(last_setup: &mut Option<(Instant, bool)>) -> io::Result<()> {
     let config = StoredConfig::read()?;
     let own_ip = config.settings.address;

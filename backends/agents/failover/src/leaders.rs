@@ -1,9 +1,9 @@
 //! A witness lets databases and controllers fail over sooner than Kubernetes would.
 //!
-//! If pods opt in with a label, it marks them as not ready once their node is *gone* (lost for a long time), even if a
-//! Service has no other pod. When such a pod's Lease has expired, it releases the Lease, so that a successor does not
-//! wait for it again. With `failover.pods` it does the same for a stateless controller, and evicts its pod. When
-//! CloudNativePG has promoted a successor, it adds the successor to the Service for writes.
+//! If pods opt in with a label, the witness marks them as not ready once their node is *gone* (lost for a long time),
+//! even if a Service has no other pod. When such a pod's Lease has expired, it releases the Lease, so that a successor
+//! does not wait for it again. With `failover.pods` it does the same for a stateless controller, and evicts its pod.
+//! When CloudNativePG has promoted a successor, it adds the successor to the Service for writes.
 
 mod leases;
 mod primaries;
@@ -33,8 +33,9 @@ pub(crate) use taints::UNDO_MARKER;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The pause between rounds, which is short until Kubernetes has also noticed the last loss.
+/// The pause between rounds, until Kubernetes has also noticed the last loss.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The pause between rounds after [`KUBERNETES_DETECTION_TIME`] has passed.
 const LATE_PAUSE: Duration = Duration::from_secs(10);
 const KUBERNETES_DETECTION_TIME: Duration = Duration::from_secs(90);
 
@@ -59,7 +60,7 @@ pub(crate) async fn run_loop(
     removed_pods: watch::Sender<RemovedPods>,
 ) -> Infallible {
     let mut witness = Witness::new(config.borrow().settings.address, removed_pods);
-    let lost = |now: &Situation| {
+    let lost_machines = |now: &Situation| {
         let lost = now.states.iter().filter(|(_, state)| state.is_lost());
         lost.map(|(machine, state)| (*machine, *state))
             .collect::<Vec<_>>()
@@ -67,7 +68,10 @@ pub(crate) async fn run_loop(
     let (mut errors, mut last_change) = (ErrorLog::default(), Instant::now());
     let mut label_errors = ErrorLog::default();
     loop {
-        let (toleration_s, last_lost) = (config.borrow().duties.evicts, lost(&situation.borrow()));
+        let (toleration_s, last_lost) = (
+            config.borrow().duties.evicts,
+            lost_machines(&situation.borrow()),
+        );
         let started = Instant::now();
         errors.check(
             "fail over from lost pods",
@@ -76,11 +80,11 @@ pub(crate) async fn run_loop(
         // A slow API server gets fewer requests.
         sleep(started.elapsed().saturating_sub(PAUSE)).await;
         let is_recent = last_change.elapsed() < KUBERNETES_DETECTION_TIME;
-        let change = situation.wait_for(|now| lost(now) != last_lost);
+        let change = situation.wait_for(|now| lost_machines(now) != last_lost);
         let pause = if is_recent { PAUSE } else { LATE_PAUSE };
         let change = async { timeout(pause, change).await.is_ok() };
-        let (has_changed, labelled) = tokio::join!(change, witness.label_primaries());
-        label_errors.check("label a promoted primary", labelled);
+        let (has_changed, label_result) = tokio::join!(change, witness.label_primaries());
+        label_errors.check("label a promoted primary", label_result);
         if has_changed {
             last_change = Instant::now();
         }
@@ -134,18 +138,23 @@ impl Witness {
             api::list::<Lease>(&client, leases::LIST_URL),
         )?;
         self.leases.observe(leases);
-        let (current, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
-        let marked = self.mark_pods(&client, &pods, &addresses, &current).await;
-        self.failovers = primaries::failovers(&pods, &addresses, &current, self.own_ip);
-        let mut result = taints::remove(&client, &nodes, &current).await.and(marked);
+        let (current_situation, addresses) =
+            (situation.borrow().clone(), api::mesh_addresses(&nodes));
+        let mark_result = self
+            .mark_pods(&client, &pods, &addresses, &current_situation)
+            .await;
+        self.failovers = primaries::failovers(&pods, &addresses, &current_situation, self.own_ip);
+        let mut result = taints::remove(&client, &nodes, &current_situation)
+            .await
+            .and(mark_result);
         let expired = self.leases.expired();
-        if !expired.is_empty() && current.has(|it| it == PeerHealth::Gone) {
+        if !expired.is_empty() && current_situation.has(|it| it == PeerHealth::Gone) {
             self.await_etcd(&client).await;
         }
         for lease in expired {
-            let current = situation.borrow().clone();
-            if current.has(|it| it == PeerHealth::Gone) {
-                match hand_over(&client, &lease, &nodes, &current, toleration_s).await {
+            let current_situation = situation.borrow().clone();
+            if current_situation.has(|it| it == PeerHealth::Gone) {
+                match hand_over(&client, &lease, &nodes, &current_situation, toleration_s).await {
                     Ok(()) => self.leases.finish(&lease),
                     Err(error) => result = Err(error),
                 }
@@ -155,14 +164,14 @@ impl Witness {
         result
     }
 
-    /// Waits until etcd has a leader, which the lost node may have been. A write that is forwarded to a lost leader
-    /// gets no response, even after the election, and would delay the failover by its whole timeout.
+    /// Waits until etcd has a leader, because the lost node may have been its leader. A write that is forwarded to a
+    /// lost leader gets no response, even after the election, and would delay the failover by its whole timeout.
     async fn await_etcd(&mut self, client: &Client) {
         // The writes that follow report their own errors.
         let _ = self.writer.await_leader(client, &webhook::path()).await;
     }
 
-    /// Runs during the short pause between two rounds.
+    /// Labels the promoted primaries of the failovers that the last round found. Runs in the pause between two rounds.
     async fn label_primaries(&mut self) -> io::Result<()> {
         let failovers = std::mem::take(&mut self.failovers);
         let Some(client) = &self.client else {
@@ -185,7 +194,8 @@ impl Witness {
                 continue;
             };
             let state = situation.state_of(Some(node));
-            // An operator would wait for its open connections to the pod.
+            // Publish the pod's address, so that connections to it are reset. Otherwise an operator would wait for
+            // them.
             let address = status
                 .pod_ip
                 .as_ref()
@@ -242,7 +252,7 @@ fn choose_handover(
     situation: &Situation,
     toleration_s: Option<u64>,
 ) -> Handover {
-    // The expired Lease stands in for Kubernetes' own verdict on the node.
+    // The Lease has expired, so a gone node counts as unreachable even before Kubernetes has tainted it.
     let states = nodes
         .iter()
         .filter_map(|it| evictions::node_state(it, situation));

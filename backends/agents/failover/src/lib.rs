@@ -1,13 +1,13 @@
 //! The failover agent on a real machine: `quorate failover run`.
 //!
-//! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes the desired state. Tasks
-//! apply that state, each at its own pace, so that nothing slow delays a ping: `tunnels` sets relays, `endpoints` takes
-//! pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders` lets
-//! databases and controllers fail over sooner. `services` sets up the load balancer ports for Services and UDP.
-//! `identity` is a separate process, which gives the agent its credentials and runs `etcd_leader`. `fences` protects
-//! the switchover of a database, and `respread` moves pods back after an outage.
+//! The crate [`quorate_failover`] makes all decisions. `driver` gives it ticks, pings and reports, and publishes the
+//! desired state. Tasks apply that state, each at its own pace, so that nothing slow delays a ping: `tunnels` sets
+//! relays, `endpoints` takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them
+//! later. `leaders` lets databases and controllers fail over sooner. `services` sets up the load balancer ports for
+//! Services and UDP. `identity` is a separate process, which gives the agent its credentials and runs `etcd_leader`.
+//! `fences` protects the switchover of a database, and `respread` moves pods back after an outage.
 //!
-//! This crate knows neither the manifest nor the state: it reads files that `quorate_hosts` stores on the machine.
+//! This crate reads neither the manifest nor the state, but only files that `quorate_hosts` stores on the machine.
 
 mod api;
 mod checksum;

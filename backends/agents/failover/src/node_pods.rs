@@ -24,7 +24,7 @@ const WORKLOAD_SLICES: &str = "/apis/discovery.k8s.io/v1/endpointslices?resource
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Nodes and workloads are listed once in this many rounds.
-const ROUNDS_PER_COUNT: u32 = 30;
+const ROUNDS_PER_NODE_LIST: u32 = 30;
 
 /// The pod to ping and the number of ready pods, by the mesh address of each node.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -73,7 +73,7 @@ async fn follow_dns_pods(
     nodes: &NodeAddresses,
     pods: &watch::Sender<NodePods>,
 ) -> io::Result<()> {
-    for _ in 0..ROUNDS_PER_COUNT {
+    for _ in 0..ROUNDS_PER_NODE_LIST {
         let slices = timeout(PAUSE * 3, list(client, DNS_SLICES)).await??;
         pods.send_modify(|it| it.probes = serving_pods(&slices, nodes).into_iter().collect());
         sleep(PAUSE).await;
@@ -81,7 +81,8 @@ async fn follow_dns_pods(
     Ok(())
 }
 
-/// Returns the node address and pod address of each serving pod. Pods removed from a degraded node still count.
+/// Returns the node address and pod address of each serving pod. A pod that a witness has removed from the endpoints
+/// because its node is degraded is still serving, and so counts.
 fn serving_pods(slices: &[EndpointSlice], nodes: &NodeAddresses) -> BTreeSet<(Ipv4Addr, Ipv4Addr)> {
     let addresses = |endpoint: &Endpoint| {
         let is_serving = endpoint.conditions.as_ref()?.serving != Some(false);

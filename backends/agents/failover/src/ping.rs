@@ -30,11 +30,11 @@ pub(crate) struct Ping {
     pub(crate) machine: Ipv4Addr,
     pub(crate) kind: PingKind,
     pub(crate) sequence: u16,
-    /// When it was sent, according to [`Pinger::micros`].
+    /// When the ping was sent, according to [`Pinger::micros`].
     sent_micros: u32,
 }
 
-/// A raw socket, which supports the same calls as a UDP socket.
+/// A raw ICMP socket. It is wrapped in Tokio's `UdpSocket`, which makes the same system calls.
 struct EchoSocket {
     socket: UdpSocket,
     /// Random bytes that a reply must repeat. A pod learns the token of its pings, so machines get a different one.
@@ -57,7 +57,7 @@ impl Pinger {
         })
     }
 
-    /// A ping that cannot be sent counts as a ping without a reply.
+    /// Sends the pings of one tick. A ping that cannot be sent counts as a ping without a reply.
     pub(crate) fn send(&self, messages: &AgentMessages, relays: &Relays) {
         // Bind each time, because a restart of the mesh creates a new interface.
         if SockRef::from(&self.machines.socket)

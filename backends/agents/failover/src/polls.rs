@@ -1,7 +1,7 @@
 //! Polls for the witnesses' ballots (their votes), over UDP: under heavy loss, a TCP handshake hardly ever completes.
 //!
-//! A poll is a random token, and its response is that token followed by a ballot as JSON. Pods send with the address
-//! of their node, but they never see the token, so they cannot forge a ballot.
+//! A poll is a random token, and its response is that token followed by a ballot as JSON. Traffic from pods has the
+//! address of their node, but pods never see the token, so they cannot forge a ballot.
 
 use crate::system::{INTERFACE, Token, random_token};
 use quorate_failover::Ballot;
@@ -38,7 +38,7 @@ impl PollSocket {
         })
     }
 
-    /// Errors are ignored, because polls are repeated.
+    /// Asks each witness for its ballot. Errors are ignored, because polls are repeated.
     pub(crate) fn poll(&self, witnesses: &[Ipv4Addr]) {
         // Bind each time, because a restart of the mesh creates a new interface.
         let is_bound = self.socket.bind_device(Some(INTERFACE.as_bytes())).is_ok();

@@ -1,5 +1,5 @@
-//! Marks a pod of a gone (long lost) node as not ready, as Kubernetes does almost a minute later. The kubelet reverts
-//! this when it reaches the API server again.
+//! Marks a pod as not ready once its node is gone (lost for a long time), almost a minute before Kubernetes would. The
+//! kubelet reverts this when it reaches the API server again.
 
 use crate::writes::ObjectPatch;
 use k8s_openapi::api::core::v1::Pod;

@@ -1,7 +1,8 @@
 //! Spreads the pods of Deployments again after an outage has moved them to fewer providers.
 //!
-//! The witnesses record in a ConfigMap, the *ledger*, which Deployments had pods on a gone (long lost) node. When all
-//! machines are healthy again, they evict the replacements one at a time, and check where each new pod is scheduled.
+//! The witnesses record in a ConfigMap, the *ledger*, which Deployments had pods on a node that is gone (lost for a
+//! long time). When all machines are healthy again, they evict the replacements one at a time, and check where each new
+//! pod is scheduled.
 
 pub(crate) mod ledger;
 #[cfg(test)]
@@ -42,26 +43,32 @@ pub(crate) async fn run_loop(
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
     let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
-    let (mut last_incident, mut recorded) = (Instant::now(), BTreeSet::new());
+    let (mut last_incident, mut recorded_machines) = (Instant::now(), BTreeSet::new());
     let mut gone_since = None;
     loop {
         sleep(INTERVAL).await;
-        let (evicts, current) = (config.borrow().duties.evicts, situation.borrow().clone());
-        let Some(toleration) = evicts else { continue };
-        if current.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
+        let (default_toleration_s, current_situation) =
+            (config.borrow().duties.evicts, situation.borrow().clone());
+        let Some(toleration) = default_toleration_s else {
+            continue;
+        };
+        if current_situation.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
             last_incident = Instant::now();
         }
-        let gone = current.states.iter().filter(|it| *it.1 == PeerHealth::Gone);
+        let gone = current_situation
+            .states
+            .iter()
+            .filter(|it| *it.1 == PeerHealth::Gone);
         let gone: BTreeSet<_> = gone.map(|it| *it.0).collect();
         let now = jiff::Timestamp::now().as_second();
         gone_since = gone_since
             .or(Some(now - DETECTION_SECONDS))
             .filter(|_| !gone.is_empty());
-        recorded.retain(|it| gone.contains(it));
+        recorded_machines.retain(|it| gone.contains(it));
         let work = async {
-            if let Some(since) = gone_since.filter(|_| gone != recorded) {
+            if let Some(since) = gone_since.filter(|_| gone != recorded_machines) {
                 if record_displaced(&api::connect(own_ip).await?, &gone, since).await? {
-                    recorded = gone;
+                    recorded_machines = gone;
                 }
             } else if last_incident.elapsed().as_secs() >= RESPREAD_CALM_SECONDS {
                 round(&api::connect(own_ip).await?, toleration, now).await?;
@@ -72,7 +79,8 @@ pub(crate) async fn run_loop(
     }
 }
 
-/// Records the Deployments on these machines, whose pods stay listed after an eviction. Returns false after a conflict.
+/// Records the Deployments that have pods on these machines. Evicted pods are included, because they stay Terminating
+/// while their node is gone. Returns false if another witness has written the ledger first.
 async fn record_displaced(
     client: &Client,
     gone: &BTreeSet<Ipv4Addr>,
@@ -159,7 +167,8 @@ async fn round(client: &Client, toleration_s: u64, now: i64) -> io::Result<()> {
     ledger.store(client).await.map(drop)
 }
 
-/// Tries a dry run, because a refusal by a PodDisruptionBudget or a webhook must not count as a failed eviction.
+/// Whether a dry run of the eviction succeeds. It is tried first, because a refusal by a PodDisruptionBudget or a
+/// webhook must not count as a failed eviction.
 async fn may_evict(client: &Client, pod: &Pod) -> bool {
     let result = evict(client, pod, "?dryRun=All").await;
     ErrorLog::default().check(&format!("evict {} yet", pod.name_any()), result) == Some(true)

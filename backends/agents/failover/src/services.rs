@@ -1,9 +1,10 @@
 //! Implements Services of type LoadBalancer, and UDP listeners.
 //!
 //! Each control plane node builds a table of which Service has which port (`claims`), and writes the Services' status
-//! (`controller`). All reach the same result, so they need no leader. Each load balancer, which has no API credentials,
-//! fetches a table and sets up HAProxy (`forwarder`) and the kernel (`udp`). `weights` keeps new connections away from
-//! *avoided* machines: those that are not lost, but should get no traffic, such as at a degraded provider.
+//! (`controller`). All control plane nodes compute the same table, so they need no leader. Each load balancer, which
+//! has no API credentials, fetches a table and sets up HAProxy (`forwarder`) and the kernel (`udp`). `weights` keeps
+//! new connections away from *avoided* machines: those that are not lost, but should get no traffic, such as at a
+//! degraded provider.
 
 mod claims;
 mod controller;
@@ -66,27 +67,27 @@ struct EntryPoint {
 }
 
 pub(crate) async fn run_loop(
-    stored: watch::Receiver<StoredConfig>,
+    config: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
 ) -> Infallible {
     let (report, udp) = (watch::Sender::default(), watch::Sender::default());
     let weights = watch::Sender::default();
     tokio::select! {
-        never = controller::run_loop(&stored, &report) => never,
-        never = forwarder::run_loop(&stored, &report, &udp) => never,
+        never = controller::run_loop(&config, &report) => never,
+        never = forwarder::run_loop(&config, &report, &udp) => never,
         never = udp::run_loop(udp.subscribe(), weights.subscribe()) => never,
-        never = weights::run_loop(&stored, &avoidance, &weights) => never,
+        never = weights::run_loop(&config, &avoidance, &weights) => never,
         never = weights::serve(weights.subscribe()) => never,
-        never = serve_reports(&stored, &report) => never,
+        never = serve_reports(&config, &report) => never,
     }
 }
 
 /// Serves this agent's report, and starts to listen as soon as there is something to report.
 async fn serve_reports(
-    stored: &watch::Receiver<StoredConfig>,
+    config: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
 ) -> Infallible {
-    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     let mut updates = report.subscribe();
     loop {
         drop(
@@ -96,10 +97,10 @@ async fn serve_reports(
         );
         if let Some(listener) = errors.check(
             "report Services",
-            exchange::listen(own, SERVICES_PORT).await,
+            exchange::listen(own_ip, SERVICES_PORT).await,
         ) {
             while let Ok((stream, from)) = listener.accept().await {
-                if stored
+                if config
                     .borrow()
                     .routes
                     .machines()
@@ -116,13 +117,15 @@ async fn serve_reports(
 /// Returns the reports of the machines that respond, and this agent's own report.
 async fn query_all(
     machines: &[Ipv4Addr],
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
     report: &watch::Sender<ServiceReport>,
 ) -> BTreeMap<Ipv4Addr, ServiceReport> {
-    let others = machines.iter().filter(|it| **it != own);
+    let others = machines.iter().filter(|it| **it != own_ip);
     let queries: tokio::task::JoinSet<_> = others
         .map(|it| exchange::query(*it, SERVICES_PORT))
         .collect();
     let responses = queries.join_all().await.into_iter().flatten();
-    responses.chain([(own, report.borrow().clone())]).collect()
+    responses
+        .chain([(own_ip, report.borrow().clone())])
+        .collect()
 }

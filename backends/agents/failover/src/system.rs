@@ -14,7 +14,7 @@ pub(crate) const INTERFACE: &str = "quorate0";
 const SETTINGS_FILE: &str = "/var/lib/quorate/failover.json";
 const LINKS_FILE: &str = "/var/lib/quorate/mesh/links";
 
-/// A script may wait 10 s for the machine's lock.
+/// The time limit for a program. It allows for a script that waits 10 s for the machine's lock.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The configuration that Quorate has stored on the machine.

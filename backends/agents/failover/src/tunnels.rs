@@ -8,10 +8,12 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
+/// The file that lists the active relays. It exists as long as the interface may differ from the stored mesh links.
+/// Observations and `quorate status` read it.
 const RELAYS_FILE: &str = "/run/quorate-failover/detours";
 
-/// Marks the agent's routes. They are in the table `local`, because the stored mesh links define the routes in `main`.
+/// The table and protocol number that identify the agent's routes. The routes are in the table `local`, because the
+/// stored mesh links define the routes in `main`.
 const OWN_ROUTES: &str = "table local proto 113";
 
 /// A restart of the mesh removes all relays, so they are set again at this interval.
@@ -32,19 +34,19 @@ pub(crate) async fn run_loop(mut desired: watch::Receiver<Relays>) -> Infallible
 }
 
 async fn set(relays: &Relays) -> io::Result<()> {
-    let stored = StoredConfig::read()?;
+    let config = StoredConfig::read()?;
     let lines: String = relays
         .iter()
         .map(|(to, relay_node)| format!("{to} {relay_node}\n"))
         .collect();
     replace_file(RELAYS_FILE, &lines)?;
-    let own = tunnel_address(stored.settings.address);
-    let mut routes = format!("route replace local {own} dev lo {OWN_ROUTES}\n");
+    let own_tunnel_ip = tunnel_address(config.settings.address);
+    let mut routes = format!("route replace local {own_tunnel_ip} dev lo {OWN_ROUTES}\n");
     for to in relays.keys().copied().map(tunnel_address) {
-        routes += &format!("route replace {to} dev {INTERFACE} src {own} {OWN_ROUTES}\n");
+        routes += &format!("route replace {to} dev {INTERFACE} src {own_tunnel_ip} {OWN_ROUTES}\n");
     }
     run("ip -batch -", &routes).await?;
-    set_allowed_ips(&stored, relays).await
+    set_allowed_ips(&config, relays).await
 }
 
 pub(crate) async fn undo() -> io::Result<()> {
@@ -56,9 +58,9 @@ pub(crate) async fn undo() -> io::Result<()> {
     std::fs::remove_file(RELAYS_FILE)
 }
 
-async fn set_allowed_ips(stored: &StoredConfig, relays: &Relays) -> io::Result<()> {
+async fn set_allowed_ips(config: &StoredConfig, relays: &Relays) -> io::Result<()> {
     let live = run(&format!("wg show {INTERFACE} allowed-ips"), "").await?;
-    let changes = changes(&live, &stored.routes.allowed(relays))?;
+    let changes = changes(&live, &config.routes.allowed(relays))?;
     if !changes.is_empty() {
         run(&format!("wg set {INTERFACE}{changes}"), "").await?;
         let relays = relays

@@ -12,8 +12,9 @@ use tokio::time::{Instant, sleep, timeout};
 /// The API server records this name with each change, and passes it to webhooks.
 pub(crate) const FIELD_MANAGER: &str = "quorate-failover";
 
-/// The times at which a request without a response is sent, in milliseconds. A request that went to a lost etcd leader
-/// gets no response for seconds. Earlier attempts continue, because the cluster may only be slow.
+/// The times at which a request is sent while it has no response, in milliseconds after the first attempt. A request
+/// that went to a lost etcd leader gets no response for seconds. Earlier attempts continue, because the cluster may
+/// only be slow.
 const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
 
 /// The initial and the maximum number of writes in flight.
@@ -58,6 +59,7 @@ pub(crate) struct WriteOutcome {
 }
 
 pub(crate) struct Writer {
+    /// The current limit on writes in flight.
     window: usize,
     /// How long the last successful write took.
     write_latency: Duration,
@@ -95,6 +97,7 @@ impl Writer {
         self.pace(sequences.len(), write, deadline).await
     }
 
+    /// Repeats a request at the times in [`ATTEMPTS_MS`] until it gets a response, unless the API server is slow.
     async fn send_hedged<F>(&mut self, attempt: impl Fn() -> F) -> io::Result<()>
     where
         F: Future<Output = io::Result<()>> + Send + 'static,

@@ -32,14 +32,15 @@ pub(super) async fn run_loop(
             .keys()
             .copied()
             .collect();
-        let next = to_block(own_ip, &servers, &avoided, is_ready).await;
-        blocked.send_if_modified(|it| std::mem::replace(it, next) != *it);
+        let servers_to_block = to_block(own_ip, &servers, &avoided, is_ready).await;
+        blocked.send_if_modified(|it| std::mem::replace(it, servers_to_block) != *it);
         drop(timeout(CHECK_INTERVAL, avoidance.changed()).await);
     }
 }
 
-/// Returns the API servers on avoided (degraded) machines, if another remote one is ready: an upgrade takes the local
-/// one out of the API proxy. An avoided machine itself blocks nothing, because its other links are no better.
+/// Returns the API servers on avoided (degraded) machines, provided that an API server on another remote machine is
+/// ready. The local API server does not count, because an upgrade takes it out of the API proxy. An avoided machine
+/// itself blocks nothing, because its other links are no better.
 async fn to_block<F: Future<Output = bool>>(
     own_ip: Ipv4Addr,
     servers: &[Ipv4Addr],

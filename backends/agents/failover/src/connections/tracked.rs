@@ -1,4 +1,5 @@
-//! The TCP connections that the kernel tracks: lists and deletes their entries, and sends *probes* to idle clients.
+//! The TCP connections that the kernel tracks: lists and deletes their entries, and sends *probes* to idle clients. A
+//! probe is a packet that makes the client send an ACK, which can then be answered with a reset.
 
 use crate::checksum::internet_checksum;
 use crate::system::run;

@@ -25,6 +25,7 @@ const TOPOLOGY_MODES: [&str; 2] = [
 /// A Service with more slices gets no hints, because the controller writes every slice with hints when one pod changes.
 const MAX_HINTED_SLICES: usize = 10;
 
+/// The objects that a witness lists in one round.
 pub(super) struct ClusterLists {
     /// The mesh address of each node.
     pub(super) nodes: BTreeMap<String, Ipv4Addr>,
@@ -59,7 +60,7 @@ pub(super) struct Changes<'a> {
     pub(super) hints: Vec<(String, PatchSequence)>,
     /// The ready pods of nodes that are gone (lost for a long time), once they are removed from all their Services.
     pub(super) gone_pods: Vec<PodRef<'a>>,
-    /// The pods of lost nodes that none of their Services needs.
+    /// The pods of lost nodes that are removed from the endpoints of all their Services.
     pub(super) removed_pods: RemovedPods,
 }
 
@@ -83,8 +84,10 @@ struct SliceGroup<'a> {
 #[derive(Default)]
 struct LostPod<'a> {
     addresses: BTreeSet<&'a str>,
+    /// Whether any Service keeps the pod in its endpoints.
     is_needed: bool,
     gets_traffic: bool,
+    /// Whether the record of any slice lists the pod as removed.
     is_recorded: bool,
 }
 
@@ -262,7 +265,8 @@ impl<'a> SliceGroup<'a> {
         Some(policy)
     }
 
-    /// Returns the pods that are still removed, or `None` if hints cannot reserve the draining provider's pods.
+    /// Returns `removed_pods` without the pods of the draining provider, or `None` if hints cannot reserve those pods
+    /// for callers at that provider.
     fn without_reserved(
         &self,
         policy: &Policy,
@@ -300,8 +304,8 @@ impl<'a> SliceGroup<'a> {
     /// Returns the patches, and whether they are urgent.
     ///
     /// Each patch is refused if its slice has changed since it was read, so two witnesses with different views cannot
-    /// both change a slice. A slice is emptied only after a write to the slice that takes over its traffic. So if each
-    /// of two witnesses relies on the slice that the other empties, one of them is refused too.
+    /// both change a slice. A slice is emptied only after a write to the slice that takes over its traffic. That write
+    /// makes one witness's patch fail if each of two witnesses empties the slice that the other relies on.
     fn patches(
         &self,
         removed_pods: &BTreeMap<&str, Cause>,
@@ -309,7 +313,7 @@ impl<'a> SliceGroup<'a> {
     ) -> (PatchSequence, bool) {
         let mut is_urgent = policy.is_some_and(|it| it.draining.is_some());
         let (mut serving, mut emptied, mut others) = (Vec::new(), Vec::new(), Vec::new());
-        let mut unchanged = None;
+        let mut unchanged_serving_slice = None;
         for (slice, record) in &self.slices {
             let (mut desired, mut serves) = (Record::default(), false);
             for endpoint in slice.endpoints().iter().filter(|it| it.is_ready(record)) {
@@ -331,17 +335,20 @@ impl<'a> SliceGroup<'a> {
                 };
                 list.push(patch(slice, &desired, has_label, policy));
             } else if serves {
-                unchanged = Some((slice, record));
+                unchanged_serving_slice = Some((slice, record));
             }
         }
         if serving.is_empty() && !emptied.is_empty() {
-            serving.extend(unchanged.map(|(slice, record)| patch(slice, record, true, policy)));
+            serving.extend(
+                unchanged_serving_slice.map(|(slice, record)| patch(slice, record, true, policy)),
+            );
         }
         ([serving, emptied, others].concat(), is_urgent)
     }
 }
 
-/// A stored policy stays as long as it gives the right hints. Otherwise, each new node would change every slice.
+/// Whether the slice's stored policy has to be replaced. A policy that still gives the right hints is kept, because
+/// otherwise each new node would change every slice.
 fn is_outdated(slice: &Slice, record: &Record, policy: Option<&Policy>) -> bool {
     let stored = slice.policy();
     let mode = |it: &Policy| (it.counts.is_some(), it.overrides);

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// After this many writes in an interval, an agent starts on no further Service.
+/// After this many writes in an interval, the remaining Services wait for the next interval.
 const WRITES_PER_INTERVAL: usize = 8;
 pub(super) const INTERVAL: Duration = Duration::from_secs(5);
 

@@ -11,15 +11,17 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The hint of an endpoint that no caller prefers. An empty hint would disable the hints of all other endpoints.
-const NOBODY: &str = "none.quorate.dev";
+const NO_CALLER_HINT: &str = "none.quorate.dev";
 
 /// The number of ready endpoints at each provider.
 pub(super) type EndpointCounts = BTreeMap<String, u16>;
 
-/// Agents of different releases read this format, so new fields need a default.
+/// The input from which a slice's hints are calculated. Agents of different releases read this format, so new fields
+/// need a default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Policy {
+    /// The zone and node names with which a hint addresses the callers at each provider.
     pub(super) providers: BTreeMap<String, HintNames>,
     /// The expected share of requests that come from each provider, in parts per million.
     pub(super) shares: BTreeMap<String, u32>,
@@ -79,7 +81,7 @@ impl Policy {
 }
 
 fn name_list(names: &BTreeSet<String>) -> Value {
-    let nobody = names.is_empty().then_some(NOBODY);
+    let nobody = names.is_empty().then_some(NO_CALLER_HINT);
     let names = names.iter().map(String::as_str).chain(nobody);
     names.map(|it| json!({"name": it})).collect()
 }

@@ -16,7 +16,8 @@ pub(super) const RECORD_KEY: &str = "quorate.dev/withdrawn";
 /// The key of the annotation with the [`Policy`], and of the label without which the policy does not count.
 pub(super) const HINTS_KEY: &str = "quorate.dev/topology-hints";
 
-/// Only the fields that are needed, because a witness reads all slices of the cluster in each round.
+/// An EndpointSlice with only the fields that are needed, because a witness reads all slices of the cluster in each
+/// round.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Slice {
@@ -76,6 +77,7 @@ pub(super) struct Record {
     pub(super) others_serve: bool,
 }
 
+/// Why an endpoint was removed: its node is lost, or is avoided because it is degraded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Cause {
@@ -83,7 +85,7 @@ pub(super) enum Cause {
     Avoided,
 }
 
-/// Returns `None` if the provider of an endpoint is unknown.
+/// Counts the endpoints at each provider. Returns `None` if the provider of an endpoint is unknown.
 pub(super) fn count_endpoints<'a>(
     policy: &Policy,
     endpoints: impl Iterator<Item = &'a Endpoint>,
@@ -148,7 +150,7 @@ impl Slice {
         serde_json::from_str(self.metadata.annotations.get(HINTS_KEY)?).ok()
     }
 
-    /// Whether it has hints that Kubernetes' controller has set.
+    /// Whether the slice has hints that Kubernetes' controller has set.
     pub(super) fn has_native_hints(&self) -> bool {
         !self.metadata.labels.contains_key(HINTS_KEY)
             && self.endpoints().iter().any(|it| it.hints.is_some())
@@ -169,7 +171,8 @@ impl Slice {
     }
 
     /// Returns the JSON patch operations after which exactly the endpoints in `desired` are removed, and the others
-    /// have the policy's hints. Without a stamp, the label and the record are deleted.
+    /// have the policy's hints. `stamp` is the value of the record's label; without it, the label and the record are
+    /// deleted.
     pub(super) fn operations(
         &self,
         desired: &Record,
@@ -221,8 +224,8 @@ impl Slice {
     }
 }
 
-/// An avoided pod appears to be terminating. kube-proxy then keeps its connections, and still uses it if the traffic
-/// policy of a Service leaves no other pod.
+/// Returns the conditions of an endpoint. An avoided pod is shown as terminating but serving. kube-proxy then keeps its
+/// connections, and still uses it if the traffic policy of a Service leaves no other pod.
 fn conditions(removal: Option<Cause>) -> Value {
     json!({
         "ready": removal.is_none(),

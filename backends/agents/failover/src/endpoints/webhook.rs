@@ -1,7 +1,8 @@
 //! The admission webhook that keeps endpoint removals and topology hints when Kubernetes' controller writes a slice.
 //!
 //! Each API server calls the `identity` process on its own machine, and only for slices with removals or a hint policy.
-//! The webhook adds no removal and refuses nothing. If it does not respond, the controller's write goes through as is.
+//! The webhook never removes an additional endpoint, and never denies a request. If it does not respond, the
+//! controller's write goes through as is.
 
 use super::slice::{Cause, HINTS_KEY, RECORD_KEY, Record, Slice};
 use crate::api;
@@ -81,7 +82,8 @@ pub(crate) fn registration(ca: &str) -> ObjectPatch {
         "sideEffects": "None",
         "admissionReviewVersions": ["v1"],
     });
-    // A selector cannot match either of two labels. One call is enough for a slice that has both.
+    // A label selector cannot express "either of two labels", so there is a second webhook for slices with hints. It
+    // skips slices that have both labels, for which the first webhook is called.
     let mut for_hints = webhook.clone();
     for_hints["name"] = json!("topology-hints.quorate.dev");
     for_hints["objectSelector"]["matchExpressions"] = json!([
@@ -134,10 +136,10 @@ fn review_response(request: &Request) -> Value {
 /// Returns the operations that repeat the old slice's removals, as far as the new slice can spare those endpoints. They
 /// also apply the old slice's hint policy, unless Kubernetes now sets hints that the policy does not override.
 pub(super) fn reapply_removals(old: &Slice, new: &Slice) -> Vec<Value> {
-    let (previous, written) = (old.record(), new.record());
-    let ready = new.endpoints().iter().filter(|it| it.is_ready(&written));
-    let ready = ready.map(|it| Some((&it.target_ref.uid, previous.cause(it)?)));
-    let other_slice_pod = previous.others_serve.then_some(None);
+    let (old_record, new_record) = (old.record(), new.record());
+    let ready = new.endpoints().iter().filter(|it| it.is_ready(&new_record));
+    let ready = ready.map(|it| Some((&it.target_ref.uid, old_record.cause(it)?)));
+    let other_slice_pod = old_record.others_serve.then_some(None);
     let endpoints = ready.chain(other_slice_pod).map(|pod| ServiceEndpoint {
         pod,
         ready: true,
@@ -153,7 +155,7 @@ pub(super) fn reapply_removals(old: &Slice, new: &Slice) -> Vec<Value> {
         .flatten();
     let desired = Record {
         pods: pods.map(|(uid, cause)| (uid.clone(), cause)).collect(),
-        others_serve: previous.others_serve,
+        others_serve: old_record.others_serve,
     };
     let policy = old
         .policy()
@@ -196,9 +198,9 @@ impl axum::serve::Listener for TlsListener {
     }
 }
 
-/// The files are read for each connection, because they may have been renewed.
+/// Returns a TLS acceptor. The certificate and key are read for each connection, because they may have been renewed.
 fn acceptor() -> io::Result<TlsAcceptor> {
-    // The parser's error could quote the key.
+    // The parser's error is not shown, because it could quote the private key.
     let unusable = |_| io::Error::other(format!("{CERTIFICATE} or its key cannot be used"));
     let chain = CertificateDer::pem_file_iter(CERTIFICATE).and_then(Iterator::collect);
     let key = PrivateKeyDer::from_pem_file(KEY).map_err(unusable)?;

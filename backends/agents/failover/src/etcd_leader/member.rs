@@ -38,7 +38,7 @@ impl MemberStatus {
         (self.term + u64::from(self.leader == 0)).max(previous_term + 1)
     }
 
-    pub(super) fn follows_no_other_than(&self, leader: Voter) -> bool {
+    pub(super) fn has_no_leader_except(&self, leader: Voter) -> bool {
         self.leader == 0 || self.leader == leader.id
     }
 }
@@ -66,14 +66,15 @@ impl Member {
         })
     }
 
-    /// The member responds from its own state, without a quorum.
+    /// Lists the voting members. The member responds from its own state, so this needs no quorum.
     pub(super) async fn voters(&self) -> io::Result<Vec<Voter>> {
         let list = self.post("/v3/cluster/member/list", json!({})).await?;
         parse_voters(&list)
             .ok_or_else(|| io::Error::other("a member's peer URL has no mesh address"))
     }
 
-    /// Only the leader accepts this request. It drops proposals during the transfer, for at most an election timeout.
+    /// Transfers the leadership. Only the leader accepts this request. It drops proposals during the transfer, for at
+    /// most an election timeout.
     pub(super) async fn transfer_to(&self, successor: Voter) -> io::Result<()> {
         let body = json!({"targetID": successor.id.to_string()});
         self.post("/v3/maintenance/transfer-leadership", body)
@@ -118,7 +119,7 @@ fn client(address: Ipv4Addr, port: u16) -> io::Result<Client> {
     config.auth_info.client_certificate = Some(format!("{PKI}/peer.crt"));
     config.auth_info.client_key = Some(format!("{PKI}/peer.key"));
     config.default_retry = false;
-    // The parser's error could quote the key.
+    // The parser's error is not shown, because it could quote the private key.
     Client::try_from(config)
         .map_err(|_| io::Error::other(format!("the peer certificate in {PKI} cannot be used")))
 }

@@ -97,7 +97,8 @@ pub(super) async fn release(client: &Client, lease: &Lease) -> io::Result<()> {
     Ok(())
 }
 
-/// Passes the Lease of a pod to its successor without waiting for it to expire. The pod must be fenced.
+/// Passes the Lease of a pod to its successor without waiting for it to expire. The caller must have fenced the pod
+/// `from`.
 pub(super) async fn transfer(client: &Client, name: &str, from: &Pod, to: &str) -> io::Result<()> {
     let namespace = from.namespace().unwrap_or_default();
     let url = format!(

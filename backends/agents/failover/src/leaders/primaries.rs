@@ -30,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) struct DatabaseFailover {
     /// The API path of the Cluster.
     pub(super) cluster_path: String,
-    /// Its instances on nodes that are not lost.
+    /// The Cluster's instances on nodes that are not lost.
     pub(super) candidates: Vec<Pod>,
 }
 
@@ -102,6 +102,7 @@ impl DatabaseFailover {
     }
 }
 
+/// Makes `primary` the endpoint in the EndpointSlices of the Service for writes.
 pub(super) async fn replace_endpoint(
     client: &Client,
     service: &str,

@@ -44,12 +44,12 @@ const STALE_FENCES_TIMEOUT: Duration = Duration::from_secs(30);
 enum Outcome {
     Idle,
     InProgress,
-    /// The primary stays for this reason.
+    /// The primary is not moved, for this reason.
     Refused(String),
 }
 
 /// The state of a witness while machines are avoided.
-struct Incident {
+struct AvoidancePeriod {
     started: Instant,
     last_read: Instant,
     client: Option<Client>,
@@ -73,7 +73,7 @@ pub(crate) async fn run_loop(
     };
     loop {
         sleep(SHORT_PAUSE).await;
-        let mut incident = Incident {
+        let mut period = AvoidancePeriod {
             started: Instant::now(),
             last_read: Instant::now(),
             client: None,
@@ -84,14 +84,11 @@ pub(crate) async fn run_loop(
             let view = View {
                 situation: situation.borrow().clone(),
                 avoided: avoidance.borrow().machines.keys().copied().collect(),
-                incident_duration: incident.started.elapsed(),
+                incident_duration: period.started.elapsed(),
                 node_addresses: BTreeMap::new(),
             };
-            let is_busy = errors.check(
-                "move a database primary",
-                incident.round(own_ip, view).await,
-            );
-            if incident.last_read.elapsed() > STALE_FENCES_TIMEOUT {
+            let is_busy = errors.check("move a database primary", period.round(own_ip, view).await);
+            if period.last_read.elapsed() > STALE_FENCES_TIMEOUT {
                 fences.send_modify(|it| it.desired.clear());
             }
             let is_busy = is_busy.unwrap_or_else(|| !fences.borrow().desired.is_empty());
@@ -100,7 +97,7 @@ pub(crate) async fn run_loop(
     }
 }
 
-impl Incident {
+impl AvoidancePeriod {
     /// Returns whether a switchover is in progress.
     async fn round(&mut self, own_ip: Ipv4Addr, view: View) -> io::Result<bool> {
         let client = match self.client.take() {
@@ -160,7 +157,7 @@ impl Incident {
     }
 }
 
-/// Reads from the API server's cache, so that fences are lifted in time even without etcd.
+/// Reads the databases from the API server's cache, so that fences are lifted in time even without etcd.
 async fn read_databases(client: &Client, mut view: View) -> io::Result<Vec<Database>> {
     let (pods, mut databases) = (labelled_pods(client).await?, Vec::new());
     if !pods.is_empty() {
@@ -202,7 +199,7 @@ async fn step(
             patch_metadata(client, primary, json!({"annotations": {ATTEMPT_KEY: now}})).await?;
         }
         Stage::Fencing(primary) => match replicas::successor(database, replicas).await {
-            // The replicas may have taken so long that the fences are about to expire.
+            // Check the stage again: the replicas may have responded so slowly that the fences are about to expire.
             Ok(target) if matches!(database.stage(), Stage::Fencing(_)) => {
                 request_switchover(client, database, primary, &target).await?;
             }
@@ -217,7 +214,8 @@ async fn step(
         Stage::Promoting { former, is_late } => {
             remove_role(client, former).await?;
             if is_late {
-                // A fenced primary acknowledges nothing, but could hold its Lease for an hour while it archives its log.
+                // A fenced primary cannot commit writes, so passing its Lease on is safe. Otherwise it could hold the
+                // Lease for an hour while it archives its WAL.
                 let lease = database.cluster["metadata"]["name"]
                     .as_str()
                     .unwrap_or_default();

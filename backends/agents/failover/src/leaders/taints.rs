@@ -32,7 +32,7 @@ pub(super) async fn remove(
     nodes: &[Node],
     situation: &Situation,
 ) -> io::Result<()> {
-    // Another witness may have set the taint, and may itself be lost before the node returns.
+    // Every witness creates the undo marker, because the one that set the taint may be lost before the node returns.
     let is_any_tainted = nodes
         .iter()
         .any(|it| taints(it).any(|it| it.key == LOST_TAINT));
@@ -41,8 +41,8 @@ pub(super) async fn remove(
     } else if UNDO_MARKER.exists() && !situation.has(PeerHealth::is_lost) {
         UNDO_MARKER.remove()?;
     }
-    let stays = |state, is_tainted| is_tainted && state >= PeerHealth::Unknown;
-    send(client, patches(nodes, situation, stays)).await
+    let keeps_taint = |state, is_tainted| is_tainted && state >= PeerHealth::Unknown;
+    send(client, patches(nodes, situation, keeps_taint)).await
 }
 
 fn taints(node: &Node) -> impl Iterator<Item = &Taint> {

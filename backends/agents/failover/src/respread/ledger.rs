@@ -25,6 +25,7 @@ pub(super) struct Entry {
     /// The providers at which the Deployment lost pods.
     pub(super) providers: BTreeSet<String>,
     pub(super) budget: RespreadBudget,
+    /// The earliest time at which the entry is processed again.
     pub(super) not_before: i64,
     /// The eviction whose result is not known yet.
     pub(super) eviction: Option<Eviction>,
@@ -40,7 +41,9 @@ pub(super) struct Eviction {
 pub(super) struct Ledger {
     /// The keys have the form `NAMESPACE_DEPLOYMENT`.
     pub(super) entries: BTreeMap<String, Entry>,
+    /// The entries as they were read, from which the changes are computed.
     original: BTreeMap<String, Entry>,
+    /// The ConfigMap's resource version.
     version: Value,
 }
 

@@ -50,7 +50,7 @@ fn replica_set_of(pod: &Pod) -> Option<&str> {
 impl<'a> Workload<'a> {
     pub(super) async fn read(client: &Client, key: &str, nodes: &'a [Node]) -> io::Result<Self> {
         let namespace = format!("namespaces/{}", key.split('_').next().unwrap_or_default());
-        // The cache could still have a pod that was evicted or has failed.
+        // Bypass the API server's cache, which could still have a pod that was evicted or has failed.
         let url = format!("/api/v1/{namespace}/pods?labelSelector={TEMPLATE_HASH}");
         let mut pods: Vec<Pod> = api::list(client, &url).await?;
         pods.retain(|it| key_of(it).is_some_and(|it| it == key));

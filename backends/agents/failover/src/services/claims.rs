@@ -20,7 +20,8 @@ use std::net::Ipv4Addr;
 
 /// Followed by the name of a load balancer, this is a `loadBalancerClass`, and the type of Quorate's condition.
 const PREFIX: &str = "quorate.dev/";
-/// Follows [`PREFIX`] if the Service has no load balancer. No real name can be equal, because names are lowercase.
+/// Takes the place of the load balancer's name if a Service has none. It cannot collide with a real name, because names
+/// are lowercase.
 const NO_BALANCER: &str = "LoadBalancer";
 const PROXY_PROTOCOL: &str = "quorate.dev/proxy-protocol";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
@@ -54,7 +55,7 @@ pub(super) fn assign_ports<'a>(
     services: &'a [Service],
     balancers: &'a [ServiceBalancer],
 ) -> Vec<PortAssignment<'a>> {
-    let ours = services.iter().filter_map(|service| {
+    let managed_services = services.iter().filter_map(|service| {
         let spec = service.spec.as_ref()?;
         let is_ours = spec
             .load_balancer_class
@@ -63,10 +64,10 @@ pub(super) fn assign_ports<'a>(
         let may_serve = current_balancer(service).is_some() || ingress(service).is_empty();
         (is_ours && may_serve).then_some((service, spec))
     });
-    let mut ours: Vec<_> = ours.collect();
-    ours.sort_by_key(|(it, _)| (it.creation_timestamp(), it.uid()));
+    let mut managed_services: Vec<_> = managed_services.collect();
+    managed_services.sort_by_key(|(it, _)| (it.creation_timestamp(), it.uid()));
     let mut owners = Owners::new();
-    for (service, _) in &ours {
+    for (service, _) in &managed_services {
         let current_ports = ingress(service).iter().flat_map(|it| &it.ports).flatten();
         let current_ports = current_ports.filter_map(|it| port_of(it.port, &it.protocol));
         for key in current_ports.filter_map(|port| Some((current_balancer(service)?, port))) {
@@ -83,10 +84,10 @@ pub(super) fn assign_ports<'a>(
             .filter(|it| class.is_none_or(|name| name == it.name));
         let offers = allowed.map(|balancer| assignment_at(service, spec, balancer, &owners));
         let best = offers.min_by_key(|it| {
-            let stays = it
+            let is_current_balancer = it
                 .balancer
                 .is_some_and(|it| Some(&*it.name) == current_balancer(service));
-            Reverse((stays, it.ports.len()))
+            Reverse((is_current_balancer, it.ports.len()))
         });
         let best = best.unwrap_or_else(|| PortAssignment {
             service,
@@ -99,7 +100,7 @@ pub(super) fn assign_ports<'a>(
         }
         best
     };
-    ours.into_iter().map(claim).collect()
+    managed_services.into_iter().map(claim).collect()
 }
 
 /// Returns the assignment that a Service would get at one load balancer.
@@ -201,7 +202,8 @@ fn conditions(service: &Service) -> impl Iterator<Item = &Condition> {
         .flatten()
 }
 
-/// Returns the load balancer in Quorate's condition. If there is none, another controller set the status' addresses.
+/// Returns the load balancer in Quorate's condition. Without that condition, any addresses in the status were set by
+/// another controller.
 fn current_balancer(service: &Service) -> Option<&str> {
     let name = conditions(service).find_map(|it| it.type_.strip_prefix(PREFIX));
     name.filter(|it| *it != NO_BALANCER)
@@ -235,7 +237,7 @@ impl PortAssignment<'_> {
         } else {
             ("False", "PortsRefused")
         };
-        let own = Condition {
+        let own_condition = Condition {
             type_: format!(
                 "{PREFIX}{}",
                 self.balancer.map_or(NO_BALANCER, |it| &it.name)
@@ -246,28 +248,29 @@ impl PortAssignment<'_> {
             last_transition_time: now,
             observed_generation: None,
         };
-        let existing =
-            conditions(self.service).find(|it| it.type_ == own.type_ && it.message == own.message);
+        let existing = conditions(self.service)
+            .find(|it| it.type_ == own_condition.type_ && it.message == own_condition.message);
         if existing.is_some() && ingress(self.service) == desired {
             return None;
         }
         let others = conditions(self.service).filter(|it| !it.type_.starts_with(PREFIX));
-        let conditions: Vec<_> = others.chain([existing.unwrap_or(&own)]).collect();
+        let conditions: Vec<_> = others.chain([existing.unwrap_or(&own_condition)]).collect();
         Some(json!({
             "metadata": {"resourceVersion": self.service.resource_version()},
             "status": {"loadBalancer": {"ingress": desired}, "conditions": conditions},
         }))
     }
 
-    /// Returns the status' addresses. An address is added once it forwards all ports. None is removed while a load
-    /// balancer is unreachable, because another control plane node may reach it and would add the address again.
+    /// Returns the addresses for the Service's status. An address is added once its load balancer forwards all ports.
+    /// No address is removed while a load balancer is unreachable, because another control plane node may reach it and
+    /// would add the address again.
     fn addresses<'a>(&'a self, entries: &'a BTreeMap<Ipv4Addr, EntryPoint>) -> BTreeSet<&'a str> {
         let machines = self.balancer.iter().flat_map(|it| &it.machines);
         let entries: Vec<_> = machines.map(|it| entries.get(it)).collect();
         let current = ingress(self.service)
             .iter()
             .filter_map(|it| it.ip.as_deref().or(it.hostname.as_deref()));
-        let kept = current.filter(|address| {
+        let kept_addresses = current.filter(|address| {
             entries
                 .iter()
                 .any(|it| it.is_none_or(|it| it.address == *address))
@@ -277,14 +280,15 @@ impl PortAssignment<'_> {
                 .iter()
                 .all(|it| entry.open.contains(&(it.port, it.node_port)))
         };
-        kept.chain(
-            entries
-                .iter()
-                .flatten()
-                .filter(serves)
-                .map(|it| &*it.address),
-        )
-        .collect()
+        kept_addresses
+            .chain(
+                entries
+                    .iter()
+                    .flatten()
+                    .filter(serves)
+                    .map(|it| &*it.address),
+            )
+            .collect()
     }
 }
 

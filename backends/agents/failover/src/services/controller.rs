@@ -19,7 +19,8 @@ use tokio::sync::watch;
 
 const EXCLUDE_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
-/// Bypasses the cache, so that a control plane node that is cut off has no table rather than an outdated one.
+/// The URL of all Services. It bypasses the API server's cache, so that a control plane node that is cut off has no
+/// table rather than an outdated one.
 const SERVICES: &str = "/api/v1/services";
 const BY_TYPE: &str = "?fieldSelector=spec.type%3DLoadBalancer";
 
@@ -33,22 +34,22 @@ struct Session {
 }
 
 pub(super) async fn run_loop(
-    stored: &watch::Receiver<StoredConfig>,
+    config: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
 ) -> Infallible {
-    let (own, mut session) = (stored.borrow().settings.address, None);
+    let (own_ip, mut session) = (config.borrow().settings.address, None);
     let (mut read_errors, mut write_errors) = (ErrorLog::default(), ErrorLog::default());
     loop {
-        let balancers = stored.borrow().duties.balancers.clone();
+        let balancers = config.borrow().duties.balancers.clone();
         let read = if balancers.is_empty() {
             None
         } else {
-            read_errors.check("read Services", read(own, session.take()).await)
+            read_errors.check("read Services", read(own_ip, session.take()).await)
         };
-        if let Some((active, services)) = read {
-            let written = reconcile(&active, &services, &balancers, own, report).await;
+        if let Some((active_session, services)) = read {
+            let written = reconcile(&active_session, &services, &balancers, own_ip, report).await;
             write_errors.check("write the status of a Service", written);
-            session = Some(active);
+            session = Some(active_session);
         } else {
             report.send_modify(|it| it.table = None);
         }
@@ -56,11 +57,11 @@ pub(super) async fn run_loop(
     }
 }
 
-async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, Vec<Service>)> {
+async fn read(own_ip: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, Vec<Service>)> {
     let session = match session.filter(|it| it.created.elapsed() < SESSION_TTL) {
         Some(session) => session,
         None => {
-            let client = api::connect(own).await?;
+            let client = api::connect(own_ip).await?;
             let nodes: Vec<Node> = api::list_cached(&client, "/api/v1/nodes").await?;
             let node = |it: &Node| {
                 Some((
@@ -98,12 +99,12 @@ async fn reconcile(
     session: &Session,
     services: &[Service],
     balancers: &[ServiceBalancer],
-    own: Ipv4Addr,
+    own_ip: Ipv4Addr,
     report: &watch::Sender<ServiceReport>,
 ) -> io::Result<()> {
-    let claims = assign_ports(services, balancers);
+    let assignments = assign_ports(services, balancers);
     let table = ServiceTable {
-        ports: claims.iter().flat_map(|it| it.ports.clone()).collect(),
+        ports: assignments.iter().flat_map(|it| it.ports.clone()).collect(),
         nodes: session.nodes.clone(),
     };
     report.send_modify(|it| it.table = Some(table));
@@ -111,24 +112,24 @@ async fn reconcile(
         .iter()
         .flat_map(|it| it.machines.clone())
         .collect();
-    let reports = query_all(&machines, own, report).await.into_iter();
+    let reports = query_all(&machines, own_ip, report).await.into_iter();
     let entries = reports
         .filter_map(|(at, it)| Some((at, it.entry?)))
         .collect();
     let mut result = Ok(());
-    for claim in &claims {
-        result = result.and(write_status(&session.client, claim, &entries).await);
+    for assignment in &assignments {
+        result = result.and(write_status(&session.client, assignment, &entries).await);
     }
     result
 }
 
 async fn write_status(
     client: &Client,
-    claim: &PortAssignment<'_>,
+    assignment: &PortAssignment<'_>,
     entries: &BTreeMap<Ipv4Addr, EntryPoint>,
 ) -> io::Result<()> {
-    let (service, now) = (claim.service, Time(jiff::Timestamp::now()));
-    let Some(patch) = claim.status_patch(entries, now.clone()) else {
+    let (service, now) = (assignment.service, Time(jiff::Timestamp::now()));
+    let Some(patch) = assignment.status_patch(entries, now.clone()) else {
         return Ok(());
     };
     let namespace = format!(
@@ -137,10 +138,10 @@ async fn write_status(
     );
     let path = format!("{namespace}/services/{}/status", service.name_any());
     // Also create an Event, because `kubectl describe` does not show the conditions of a Service.
-    if api::send(client, Method::PATCH, &path, &patch).await? && !claim.refusals.is_empty() {
+    if api::send(client, Method::PATCH, &path, &patch).await? && !assignment.refusals.is_empty() {
         let event = json!({
             "metadata": {"generateName": "quorate-"}, "involvedObject": service.object_ref(&()),
-            "type": "Warning", "reason": "PortsRefused", "message": claim.refusals.join("; "),
+            "type": "Warning", "reason": "PortsRefused", "message": assignment.refusals.join("; "),
             "source": {"component": "quorate"}, "firstTimestamp": now, "lastTimestamp": now,
         });
         api::send(client, Method::POST, &format!("{namespace}/events"), &event).await?;

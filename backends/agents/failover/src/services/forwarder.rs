@@ -22,16 +22,16 @@ const PID_FILE: &str = "/run/quorate-services.pid";
 pub(super) type OpenPorts = Vec<(ForwardedPort, ServiceOptions)>;
 
 pub(super) async fn run_loop(
-    stored: &watch::Receiver<StoredConfig>,
+    config: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> Infallible {
-    let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
+    let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
     let mut table: Option<ServiceTable> = read(TABLE_FILE, |it| serde_json::from_str(it).ok()).ok();
-    let mut in_haproxy = None;
+    let mut haproxy_ports = None;
     loop {
-        let controllers = stored.borrow().duties.controllers.clone();
-        let reports = query_all(&controllers, own, report).await;
+        let controllers = config.borrow().duties.controllers.clone();
+        let reports = query_all(&controllers, own_ip, report).await;
         if let Some(new) = reports.into_values().find_map(|it| it.table)
             && !controllers.is_empty()
             && table.as_ref() != Some(&new)
@@ -39,7 +39,7 @@ pub(super) async fn run_loop(
             errors.check("store the Services", store(&new));
             table = Some(new);
         }
-        let entry = set_up(table.as_ref(), &mut in_haproxy, udp).await;
+        let entry = set_up(table.as_ref(), &mut haproxy_ports, udp).await;
         report.send_modify(|it| it.entry = errors.check("forward ports", entry).flatten());
         tokio::time::sleep(INTERVAL).await;
     }
@@ -54,7 +54,7 @@ fn store(table: &ServiceTable) -> io::Result<()> {
 /// Applies the listeners to HAProxy and to the UDP rules. Returns `None` on a machine without listeners for Services.
 async fn set_up(
     table: Option<&ServiceTable>,
-    in_haproxy: &mut Option<OpenPorts>,
+    haproxy_ports: &mut Option<OpenPorts>,
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> io::Result<Option<EntryPoint>> {
     let read_line = |path| read(path, |text| Some(text.trim().to_owned()));
@@ -78,11 +78,12 @@ async fn set_up(
         .collect();
     udp.send_replace(Some(over_udp));
     let has_stopped = !over_tcp.is_empty() && !haproxy_runs();
-    // On any other machine, the agent's systemd unit does not let it change HAProxy.
+    // Only a machine that has or had listeners for Services is touched: on any other, the agent's systemd unit does not
+    // let it change HAProxy.
     let manages_haproxy = (has_services && table.is_some()) || (!has_services && haproxy_runs());
-    if manages_haproxy && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp)) {
+    if manages_haproxy && (has_stopped || haproxy_ports.as_ref() != Some(&over_tcp)) {
         run("sh", &services_script(&read_line(OWNER_FILE)?, &over_tcp)).await?;
-        *in_haproxy = Some(over_tcp);
+        *haproxy_ports = Some(over_tcp);
     }
     has_services
         .then(|| read_line(PUBLIC_ADDRESS_FILE).map(|address| EntryPoint { address, open }))
@@ -109,7 +110,8 @@ fn with_service(
         if listener.backends.iter().any(|it| it.address == address) {
             listener.avoided.extend((!is_included).then_some(address));
         } else if service.options.health_port.is_some() && *is_included {
-            // Workers are removed from a listener before they are drained, and may have the only pods until then.
+            // A worker is removed from the listener before it is drained, and until then it may have the Service's only
+            // pods. So it is added back as an avoided backend, which HAProxy uses only as a last resort.
             let machine = ResourceId::new(format!("node/{address}"));
             listener.backends.push(ProxyBackend { machine, address });
             listener.avoided.push(address);

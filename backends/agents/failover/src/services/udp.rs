@@ -32,9 +32,10 @@ struct Translation {
     port: u16,
     target_port: u16,
     backends: BTreeSet<Ipv4Addr>,
-    /// The backends at the load balancer's own provider, and how many of 1,000 new flows are reserved for them.
+    /// The backends at the load balancer's own provider.
     local: BTreeSet<Ipv4Addr>,
-    reserved: usize,
+    /// How many of 1,000 new flows are reserved for the `local` backends.
+    local_per_mille: usize,
     sticky: bool,
     sources: Option<Vec<IpNet>>,
 }
@@ -95,14 +96,15 @@ async fn run_checks(previous: &Checks, ports: &OpenPorts, timing: BackendCheck) 
         .collect()
 }
 
+/// Changes the health only after `rise` or `fall` consecutive checks have differed from it, as HAProxy does.
 fn debounce(previous: Option<(Health, u8)>, current: Health, timing: BackendCheck) -> (Health, u8) {
     let (settled, count) = previous.unwrap_or((current, 0));
-    let needed = if current < settled {
+    let threshold = if current < settled {
         timing.rise
     } else {
         timing.fall
     };
-    if current != settled && count + 1 < needed {
+    if current != settled && count + 1 < threshold {
         (settled, count + 1)
     } else {
         (current, 0)
@@ -131,7 +133,7 @@ fn translation(
     Translation {
         port: port.port,
         target_port: port.target_port,
-        reserved: preferred.map_or(0, |it| it.reserved_per_mille(local.len(), remote)),
+        local_per_mille: preferred.map_or(0, |it| it.reserved_per_mille(local.len(), remote)),
         backends,
         local,
         sticky: port.sticky,
@@ -164,7 +166,7 @@ fn rules(ports: &[Translation]) -> String {
             Some("") => continue,
             Some(some) => format!("ip saddr {{ {some} }} "),
         };
-        if let Some(last) = it.reserved.checked_sub(1) {
+        if let Some(last) = it.local_per_mille.checked_sub(1) {
             let local = pick(&it.local, it.sticky);
             dnat += &format!(
                 "{sources}udp dport {port} numgen random mod 1000 <= {last} dnat to {local} : {target}\n"
@@ -226,11 +228,11 @@ fn outdated_flows(previous: &[Translation], current: &[Translation]) -> Vec<(u16
     for old in previous {
         let key = |it: &Translation| (it.port, it.target_port, it.sources.clone());
         let same = current.iter().find(|it| key(it) == key(old));
-        let gone = old
+        let removed_backends = old
             .backends
             .iter()
             .filter(|it| same.is_none_or(|new| !new.backends.contains(it)));
-        flows.extend(gone.map(|backend| (old.port, *backend)));
+        flows.extend(removed_backends.map(|backend| (old.port, *backend)));
     }
     flows
 }

@@ -22,8 +22,10 @@ const MAX_REQUEST_BYTES: u64 = 32;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Weights {
-    /// The milliseconds since each machine with a reduced weight was last bypassed.
+    /// For each machine with a reduced weight, the milliseconds since its weight was last 0. The weight then rises
+    /// gradually.
     reduced: BTreeMap<Ipv4Addr, u64>,
+    /// Whether this load balancer itself is avoided.
     is_self_avoided: bool,
 }
 
@@ -56,16 +58,16 @@ impl Weights {
 }
 
 pub(super) async fn run_loop(
-    stored: &watch::Receiver<StoredConfig>,
+    config: &watch::Receiver<StoredConfig>,
     avoidance: &watch::Receiver<Avoidance>,
     weights: &watch::Sender<Weights>,
 ) -> Infallible {
     loop {
         weights.send_modify(|it| {
-            let stored = stored.borrow();
+            let config = config.borrow();
             it.tick(
-                stored.settings.address,
-                &stored.duties.providers,
+                config.settings.address,
+                &config.duties.providers,
                 &avoidance.borrow(),
             );
         });

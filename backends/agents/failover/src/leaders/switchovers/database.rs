@@ -36,7 +36,9 @@ pub(super) struct View {
     pub(super) node_addresses: BTreeMap<String, Ipv4Addr>,
 }
 
+/// A CloudNativePG Cluster with its pods.
 pub(super) struct Database {
+    /// The API path of the Cluster.
     pub(super) path: String,
     pub(super) cluster: Value,
     pub(super) pods: Vec<Pod>,
@@ -45,18 +47,21 @@ pub(super) struct Database {
 
 pub(super) enum Stage<'a> {
     Idle,
-    /// This primary is on an avoided machine.
+    /// This primary is on an avoided machine, so an attempt should start.
     Due(&'a Pod),
     /// The primary is on an avoided machine, but a switchover was already attempted.
     AlreadyAttempted,
     /// The nodes disconnect the replicas from this primary.
     Fencing(&'a Pod),
-    /// It is too late to send a request, but a request may still be in flight.
+    /// It is too late to request the switchover, but the primary stays fenced because a request may be in flight.
     Expiring(&'a Pod),
+    /// The switchover was requested, and the replica is not the primary yet. `is_late` is true once the attempt is
+    /// older than [`REQUEST_SECONDS`].
     Promoting {
         former: &'a Pod,
         is_late: bool,
     },
+    /// The replica is now the primary, and the role labels and endpoints are being updated.
     Promoted {
         former: &'a Pod,
         primary: &'a Pod,
@@ -86,7 +91,8 @@ impl Database {
             .is_some_and(|it| self.view.avoided.contains(&it))
     }
 
-    /// Returns the pod of the latest attempt, and the attempt's age in seconds. Another witness's clock may be ahead.
+    /// Returns the pod of the latest attempt, and the attempt's age in seconds. The age is an absolute value, because
+    /// the clock of the witness that started the attempt may be ahead.
     fn attempt(&self) -> Option<(&Pod, u64)> {
         let attempts = self.pods.iter().filter_map(|pod| {
             let started: Timestamp = pod.annotations().get(ATTEMPT_KEY)?.parse().ok()?;
@@ -219,7 +225,7 @@ fn is_running(pod: &Pod) -> bool {
     is_ready(pod) && pod.metadata.deletion_timestamp.is_none()
 }
 
-/// A pod in the host's network has no address of its own.
+/// Returns the pod's IP address, or `None` if it uses the host's network and so cannot be fenced separately.
 fn address_of(pod: &Pod) -> Option<Ipv4Addr> {
     let status = pod.status.as_ref().filter(|it| it.pod_ip != it.host_ip)?;
     status.pod_ip.as_ref()?.parse().ok()

@@ -31,7 +31,8 @@ pub(super) struct LiveReplicas {
 impl Replicas for LiveReplicas {
     async fn status(&self, pod: Ipv4Addr) -> Option<Value> {
         let mut config = Config::new(format!("https://{pod}:{STATUS_PORT}").parse().ok()?);
-        // The database's CA is in a Secret. The mesh authenticates the pod's node, and the request has no credentials.
+        // The certificate cannot be verified, because the database's CA is in a Secret that the agent cannot read. That
+        // is acceptable: the mesh authenticates the pod's node, and the request has no credentials.
         config.accept_invalid_certs = true;
         config.root_cert = Some(Vec::new());
         let client = Client::try_from(config).ok()?;
@@ -81,23 +82,28 @@ pub(super) async fn successor(
             return Err(format!("{name} may still be connected to the primary"));
         }
     }
-    // An instance reads its WAL position before its WAL receiver's state, so only the next status is final.
+    // An instance reads its WAL position before its WAL receiver's state, so the status above may have an outdated
+    // position, and is read again.
     most_advanced(database, replicas).await
 }
 
 async fn most_advanced(database: &Database, replicas: &impl Replicas) -> Result<String, String> {
     database.obstacle().map_or(Ok(()), Err)?;
-    let (healthy, mut logs) = (database.healthy_replicas(), Vec::new());
+    let (healthy, mut positions) = (database.healthy_replicas(), Vec::new());
     for (name, address, _) in &healthy {
         let why = format!(
             "the control plane nodes cannot read the status of {name} on port {STATUS_PORT}"
         );
-        logs.extend(wal_positions(
+        positions.extend(wal_positions(
             name,
             &replicas.status(*address).await.ok_or(why)?,
         ));
     }
-    let target = switchover_target(database.instances(), database.synchronous_replicas(), &logs);
+    let target = switchover_target(
+        database.instances(),
+        database.synchronous_replicas(),
+        &positions,
+    );
     target.map(str::to_owned).map_err(|why| why.to_string())
 }
 
