@@ -30,10 +30,11 @@ use search::{CandidateDesign, DesignSearch};
 use serde::Serialize;
 use std::sync::Arc;
 
-/// How far the search goes.
+/// The limits of the search for better designs.
 #[derive(Debug, Clone, Copy)]
 pub struct SearchLimits {
-    /// The maximum number of changes in a proposal, unless each further change brings the missed objectives closer.
+    /// The maximum number of changes in a proposal, unless each further change brings the design closer to objectives
+    /// that it still misses.
     pub depth: usize,
     /// The number of designs that are expanded at each depth.
     pub width: usize,
@@ -176,8 +177,8 @@ pub fn advice(
 }
 
 /// The designs that no other beats in both price and availability. Designs with an unknown price are omitted.
-fn pareto_front(tried: &[CandidateDesign]) -> Vec<DesignFigures> {
-    let mut points: Vec<&DesignFigures> = tried.iter().map(|tried| &tried.figures).collect();
+fn pareto_front(candidates: &[CandidateDesign]) -> Vec<DesignFigures> {
+    let mut points: Vec<&DesignFigures> = candidates.iter().map(|it| &it.figures).collect();
     points.retain(|point| point.extra_cost.is_some());
     points.sort_by(|a, b| {
         let by_price = a.monthly.total_cmp(&b.monthly);

@@ -1,10 +1,10 @@
 //! The availability of a design, its uncertainty, and the assumptions that affect it most.
 //!
-//! Every failure domain is an event with a failure rate and a distribution of outage lengths (`rates`, from assumptions
-//! and published `incidents`). A *subject* is what can be down, such as the API or a workload. Each is a formula over
-//! these events (`subjects`, and `workload_losses` from the failure table), which `reliability` solves. This module
-//! varies the assumptions over their ranges, one at a time and all together. Domains fail independently, so a shared
-//! cause has to be a domain of its own.
+//! Every failure domain is an event with a failure rate and a distribution of outage lengths (the module `rates`
+//! derives them from assumptions and from the published outages in `incidents`). A *subject* is what can be down, such
+//! as the API or a workload. Each is a formula over these events (`subjects`, and `workload_losses` from the failure
+//! table), which `reliability` solves. This module varies the assumptions over their ranges, one at a time and all
+//! together. Domains fail independently, so a shared cause has to be a domain of its own.
 
 mod assumed_values;
 mod claim;
@@ -48,12 +48,13 @@ pub struct AvailabilityOptions {
     pub samples: u32,
     /// Outages to simulate for each subject; fewer if its formula is large.
     pub outages: u32,
-    /// Also evaluate both ends of every assumption's range.
+    /// Whether to also evaluate both ends of every assumption's range.
     pub sensitivity: bool,
     /// The limits within which formulas are solved exactly.
     pub limits: SolverLimits,
     /// For each workload, in manifest order, the domains whose loss alone takes it down, as returned by
-    /// [`workload_losses()`]. Where this is `None`, only the nodes on which pods can run are counted.
+    /// [`workload_losses()`]. `None` marks a workload that has too few pods even without a loss. For a workload without
+    /// an entry, only the capacity of the nodes is counted.
     pub workload_losses: Vec<Option<Vec<FailureEventId>>>,
     /// Formulas that replace the default for when a workload is down, by workload name. Event n is the n-th domain of
     /// the design.
@@ -94,8 +95,11 @@ pub fn availability(
     let order = event_order(design);
     let can_fail = |domain: usize| classes.by_domain[domain].is_some();
     let model = DesignFormulas::new(design, can_fail, &options.workload_losses);
-    let queries = subjects::subjects(&model, &options.workloads, &options.volumes);
-    let formulas: Vec<&FailureFormula> = queries.iter().map(|query| &query.down).collect();
+    let subject_formulas = subjects::subjects(&model, &options.workloads, &options.volumes);
+    let formulas: Vec<&FailureFormula> = subject_formulas
+        .iter()
+        .map(|formula| &formula.down)
+        .collect();
     let study = AvailabilityStudy {
         design,
         assumed,
@@ -105,21 +109,25 @@ pub fn availability(
         order,
         options,
     };
-    let (samples, mut ranges) = study.ranges(queries.len());
+    let (samples, mut ranges) = study.ranges(subject_formulas.len());
     let mut effects = if options.sensitivity {
-        study.assumption_effects(queries.len())
+        study.assumption_effects(subject_formulas.len())
     } else {
-        vec![Vec::new(); queries.len()]
+        vec![Vec::new(); subject_formulas.len()]
     };
     let window_years = incidents::window_years(data);
-    let unseen = claim::unseen_share(window_years, study.assumed.value("unseen.outage"));
-    let subjects = queries.into_iter().enumerate().map(|(at, query)| {
-        let range = ranges[at].take();
-        let sensitivity = std::mem::take(&mut effects[at]);
-        let mut subject = study.subject(at, query, range, unseen);
-        subject.sensitivity = sensitivity;
-        subject
-    });
+    let unobserved_share =
+        claim::unobserved_outage_share(window_years, study.assumed.value("unseen.outage"));
+    let subjects = subject_formulas
+        .into_iter()
+        .enumerate()
+        .map(|(at, formula)| {
+            let range = ranges[at].take();
+            let sensitivity = std::mem::take(&mut effects[at]);
+            let mut subject = study.subject(at, formula, range, unobserved_share);
+            subject.sensitivity = sensitivity;
+            subject
+        });
     Availability {
         subjects: subjects.collect(),
         rates: study
@@ -130,7 +138,7 @@ pub fn availability(
             .collect(),
         window_years,
         samples,
-        rule: claim::rule_text(window_years, unseen),
+        rule: claim::rule_text(window_years, unobserved_share),
     }
 }
 

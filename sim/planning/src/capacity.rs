@@ -93,7 +93,7 @@ fn named_loss(design: &Design, domain: usize) -> NamedLoss {
 }
 
 /// Kinds of domains that contain nodes, the largest first.
-const KINDS: [DomainKind; 5] = [
+const DOMAIN_KINDS: [DomainKind; 5] = [
     DomainKind::Group,
     DomainKind::Provider,
     DomainKind::Region,

@@ -18,7 +18,7 @@ mod summary;
 
 pub use data::{DataForecast, VolumeTolerance};
 pub use egress::MoveEgress;
-pub(crate) use kept_volumes::{design_after, kept_sentence};
+pub(crate) use kept_volumes::{design_after, kept_volumes_sentence};
 pub use prices::price_sentence;
 pub use simulated::SimulatedChange;
 
@@ -171,14 +171,14 @@ pub fn forecast_change(
     let currency = data.terms.currency;
     let month = |design: &Design| normal_month(design, data, currency);
     let (old_month, new_month) = (month(&before), month(&after));
-    let both = old_month.combined_with(&new_month, data, currency);
-    let extra_cost = both.max_extra_cost(&old_month);
+    let both_designs = old_month.combined_with(&new_month, data, currency);
+    let extra_cost = both_designs.max_extra_cost(&old_month);
     let unpriced = (old_month.unknown.len(), new_month.unknown.len());
     // Do not simulate a refused change, because the simulated world does not know the refusal rules.
     let seeds = if problems.is_empty() { seeds } else { 0 };
-    let expected = critical_path(&plan.steps);
-    let hours = expected.0 as f64 / 3.6e12;
-    let volumes = DataForecast::of(&plan, kept_sentence(&after));
+    let expected_duration = critical_path(&plan.steps);
+    let hours = expected_duration.0 as f64 / 3.6e12;
+    let volumes = DataForecast::of(&plan, kept_volumes_sentence(&after));
     let egress = MoveEgress::of(&plan.volume_moves, &designs.map(|it| &it.topology), data);
     let mut overview = overview.sentences();
     overview.extend(egress.as_ref().map(MoveEgress::sentence));
@@ -196,7 +196,7 @@ pub fn forecast_change(
         least_failure_tolerance: risk.least_failure_tolerance,
         zero_tolerance_minutes: risk.zero_tolerance_minutes,
         quorum_risk: risk.quorum_risk,
-        double_running: (both.total - old_month.total).max(0.0) * hours / MONTH_HOURS,
+        double_running: (both_designs.total - old_month.total).max(0.0) * hours / MONTH_HOURS,
         double_running_known: plan.steps.is_empty() || extra_cost.is_some(),
         monthly: (old_month.total, new_month.total),
         monthly_unpriced: unpriced,
@@ -208,9 +208,10 @@ pub fn forecast_change(
     })
 }
 
+/// Describes what the user has to do by hand before the change, if anything.
 fn prerequisite(before: &Design, new: &Manifest) -> Option<String> {
     let port = new.spec.ssh.port;
-    // Existing hosts have their own `sshPort`.
+    // `spec.ssh.port` applies only to machines that Quorate creates: existing hosts have their own `sshPort`.
     let has_machines = before.nodes().iter().any(|node| node.existing.is_none());
     (has_machines && port != before.manifest.spec.ssh.port).then(|| {
         format!(

@@ -1,7 +1,7 @@
 //! Compares designs (resolved manifests) with the same data and the same random events.
 //!
-//! Random streams are named after what they decide, so parts that both designs share get the same events, and any
-//! difference comes from the designs.
+//! Each stream of random numbers is seeded with the name of what it decides, such as a loss. Parts that both designs
+//! share therefore get the same events, and any difference comes from the designs.
 
 mod columns;
 mod headlines;
@@ -37,7 +37,7 @@ pub fn section(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Page
             ..table
         })
     }));
-    // Only the second design has sections of its own.
+    // The rest of the page describes only the second design, so list the first design's problems here.
     let problems = a.problems(usize::MAX);
     if !problems.is_empty() {
         blocks.push(PageBlock::Heading(format!("Findings for {}", names[0])));
@@ -116,7 +116,7 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
                 .count() as f64,
         )
     };
-    let missed = |report: &PlanningReport| {
+    let missed_objectives = |report: &PlanningReport| {
         Some(
             report
                 .objectives
@@ -136,7 +136,7 @@ fn figures(a: &PlanningReport, b: &PlanningReport) -> Vec<ComparedFigure> {
     let mut figures = vec![
         ComparedFigure::new(
             TableCell::text("objectives missed"),
-            both.map(missed),
+            both.map(missed_objectives),
             count,
         ),
         ComparedFigure::new(

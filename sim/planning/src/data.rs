@@ -1,5 +1,4 @@
-//! The data of a report: prices, published outages, and assumptions, each row with its source and
-//! date.
+//! The input data of a report: prices, published outages, and assumptions, each row with its source and date.
 //!
 //! The tables are compiled in, and rows in the user's files replace built-in rows. Every row has a date, and reports
 //! warn about old rows. Reading order: `table` (the files, and rows as text), `read` (parsing a file, including
@@ -259,7 +258,7 @@ pub struct PlanningData {
     pub machines: MachinePrices,
     /// Prices of traffic.
     pub egress: Vec<EgressPrice>,
-    /// Prices of addresses, disks, zones.
+    /// Prices of addresses, disks, DNS zones and buckets.
     pub others: Vec<OtherPrice>,
     /// The value of one euro in each other currency, with the source.
     pub rates: BTreeMap<Currency, (f64, DataSource)>,
@@ -289,7 +288,7 @@ impl PlanningData {
     /// Returns the assumption with this key.
     ///
     /// # Panics
-    /// If there is none with this name. Files replace rows and never remove any.
+    /// If no assumption has this key. The user's files replace rows and never remove any.
     #[must_use]
     pub fn assumption(&self, key: &str) -> &Assumption {
         let found = self.assumptions.iter().find(|row| row.key == key);

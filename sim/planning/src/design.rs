@@ -41,12 +41,13 @@ pub struct Design {
 pub struct KeptVolumes {
     /// The node of each volume, keyed by the index of its workload and the ordinal of its pod.
     pub pods: BTreeMap<(usize, usize), usize>,
-    /// The nodes that the cluster had before. The volumes could equally be on any of them.
+    /// The nodes that the cluster had before. The manifest does not say where the volumes really are, so they could be
+    /// on any of these nodes.
     pub old_nodes: BTreeSet<usize>,
 }
 
 impl Design {
-    /// Resolves a validated manifest, after its autoscaler has settled.
+    /// Resolves a validated manifest, with autoscaled pools at the sizes that the workloads need.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there are nodes.
@@ -91,7 +92,7 @@ impl Design {
         }
     }
 
-    /// Its nodes.
+    /// The design's nodes.
     #[must_use]
     pub fn nodes(&self) -> &[Node] {
         &self.topology.nodes
@@ -110,7 +111,7 @@ impl Design {
             .map(|(at, _)| at)
     }
 
-    /// Index of a domain.
+    /// The index in `domains` of the failure domain with this kind and name.
     #[must_use]
     pub fn domain(&self, kind: DomainKind, name: &str) -> Option<usize> {
         self.domains
@@ -118,7 +119,7 @@ impl Design {
             .position(|domain| domain.kind == kind && domain.name == name)
     }
 
-    /// The nodes and DNS services that are lost with these domains, by index.
+    /// The nodes and DNS services that are lost with the failure domains at these indices.
     #[must_use]
     pub fn lost(&self, domains: &[usize]) -> LostParts {
         let mut lost = LostParts::default();
@@ -134,7 +135,7 @@ impl Design {
 /// Lost nodes and DNS services.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct LostParts {
-    /// Indices of nodes.
+    /// The indices of the lost nodes.
     pub nodes: BTreeSet<usize>,
     /// Providers whose DNS service is lost.
     pub dns: BTreeSet<String>,

@@ -62,7 +62,7 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// The latency within a machine.
+    /// No latency, as between two processes on one machine.
     pub(crate) const NONE: Self = Self {
         ms: 0.0,
         measured: true,
@@ -84,7 +84,7 @@ impl Latency {
         }
     }
 
-    /// The mean; none for an empty list.
+    /// Returns the mean, or `None` for an empty list.
     pub(crate) fn mean(all: &[Self]) -> Option<Self> {
         let sum: f64 = all.iter().map(|one| one.ms).sum();
         (!all.is_empty()).then(|| Self {
@@ -122,6 +122,9 @@ pub fn distance(design: &Design, data: &PlanningData) -> DistanceCosts {
         databases: databases::database_latencies(design, &placement, data, &storage),
         storage,
         mesh: mesh::mesh_flows(design, data, &in_use),
-        used: keys.iter().map(|key| data.assumption(key).used()).collect(),
+        used: keys
+            .iter()
+            .map(|key| data.assumption(key).to_used_row())
+            .collect(),
     }
 }

@@ -110,7 +110,7 @@ pub(crate) fn month_cell(month: &MonthPrice, currency: Currency) -> TableCell {
     amount_cell(month.total, month.unknown.is_empty(), currency)
 }
 
-/// Returns a table that fits a phone, or none if it has no rows.
+/// Returns a table whose cells are stacked on a narrow screen, or `None` if there are no rows.
 pub(crate) fn stacked_table<const N: usize>(
     id: &str,
     caption: &str,
@@ -127,7 +127,7 @@ pub(crate) fn stacked_table<const N: usize>(
     (!table.rows.is_empty()).then_some(PageBlock::Table(table))
 }
 
-/// Returns the items of a month, and the items without a price.
+/// Returns a table of a month's items, and a table of the items without a price.
 pub(crate) fn price_tables(id: &str, month: &MonthPrice) -> Vec<PageBlock> {
     let lines = month.lines.iter().map(|line| {
         let quantity = format!("{:.1} {}", line.quantity, line.unit);

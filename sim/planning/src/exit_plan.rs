@@ -73,7 +73,7 @@ impl ExitPlan {
             .as_ref()
             .map(|it| steps::all(new, it, old.ties.as_ref()));
         let sets = new.spec.migration.iter().flat_map(|it| &it.data_sets);
-        let unfinished = sets
+        let with_placeholders = sets
             .clone()
             .filter(|it| commands::have_placeholder(&it.commands));
         Self {
@@ -85,7 +85,7 @@ impl ExitPlan {
             rehearsed,
             not_rehearsed,
             unmatched,
-            placeholders: unfinished.map(|it| it.name.clone()).collect(),
+            placeholders: with_placeholders.map(|it| it.name.clone()).collect(),
             has_commands: sets.count() > 0,
         }
     }

@@ -1,7 +1,7 @@
 //! The failure table: the impact of losing each failure domain, and of losing two.
 //!
 //! Every domain has a row. A pair has a row if it takes something down that neither domain takes down alone. A loss is
-//! assumed to last long enough for every reaction, and nothing that is lost comes back by itself.
+//! assumed to last until all automatic failovers have finished, and nothing that is lost comes back by itself.
 
 mod actions;
 mod any_two;

@@ -38,8 +38,9 @@ pub struct ObjectiveResult {
     pub shortfall: f64,
 }
 
-/// Evaluates the loss objectives of `spec.resilience`. Only domains up to the size in `survive` count, by default
-/// nodes. For `rpo`, the loss of all spot machines also counts, because they never come back.
+/// Evaluates the loss objectives of `spec.resilience`. Only losses of the kind of domain in `survive`, and of smaller
+/// kinds, count. The default is a node. For `rpo`, the loss of all spot machines also counts, because they never come
+/// back.
 #[must_use]
 pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<ObjectiveResult> {
     let resilience = &design.manifest.spec.resilience;
@@ -89,21 +90,21 @@ pub fn availability_objective(
             shortfall: UNQUANTIFIED_SHORTFALL,
         });
     };
-    let allowed = 1.0 - target.fraction();
-    let met = worst.unavailability <= allowed;
+    let allowed_unavailability = 1.0 - target.fraction();
+    let met = worst.unavailability <= allowed_unavailability;
     Some(ObjectiveResult {
         objective: format!("be available {target} of the time"),
         met,
         shortfall: if met {
             0.0
         } else {
-            libm::log10(worst.unavailability / allowed.max(1e-9))
+            libm::log10(worst.unavailability / allowed_unavailability.max(1e-9))
         },
         achieved: format!(
             "{}: the mean downtime is {:.0} min per year, and {:.0} min are allowed",
             worst.title(),
             worst.minutes_per_year,
-            allowed * YEAR_MINUTES
+            allowed_unavailability * YEAR_MINUTES
         ),
     })
 }
@@ -149,11 +150,12 @@ fn missing_parts(impact: &ClusterImpact) -> f64 {
     entries as f64 + pods.sum::<f64>()
 }
 
-/// Evaluates `rpo`, with `limit` in seconds. etcd snapshots count; volume backups do not, as no simulation checks them.
+/// Evaluates `rpo`, with `limit` in seconds. etcd snapshots count; volume backups do not, because no simulation checks
+/// those backups.
 fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
     let objective = format!("lose no more than {objective} of data");
-    let mut loses_volumes = rows.iter().flat_map(|row| &row.impact.volumes);
-    if let Some(volume) = loses_volumes.find(|volume| volume.without_capacity > 0) {
+    let mut volumes = rows.iter().flat_map(|row| &row.impact.volumes);
+    if let Some(volume) = volumes.find(|volume| volume.without_capacity > 0) {
         return ObjectiveResult {
             objective,
             met: false,
@@ -164,7 +166,7 @@ fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> Objective
             shortfall: UNQUANTIFIED_SHORTFALL,
         };
     }
-    let lossy = rows.iter().filter(|row| {
+    let lossy_failures = rows.iter().filter(|row| {
         let loses_volumes = row.impact.volumes.iter().any(|volume| volume.data_lost);
         let etcd = row.recovery.etcd_data;
         let exceeds_limit =
@@ -173,17 +175,17 @@ fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> Objective
         let lags = failovers.any(|(_, replication)| replication.lag.0.0 as f64 / 1e9 > limit);
         loses_volumes || lags || etcd.is_some_and(exceeds_limit)
     });
-    let lossy: Vec<String> = lossy
+    let lossy_failures: Vec<String> = lossy_failures
         .map(|row| crate::failures::loss_name(&row.domains))
         .collect();
     ObjectiveResult {
         objective,
-        met: lossy.is_empty(),
-        shortfall: lossy.len() as f64,
-        achieved: if !lossy.is_empty() {
+        met: lossy_failures.is_empty(),
+        shortfall: lossy_failures.len() as f64,
+        achieved: if !lossy_failures.is_empty() {
             format!(
                 "more data is lost if one of these fails permanently: {}",
-                lossy.join(", ")
+                lossy_failures.join(", ")
             )
         } else if limit == 0.0 {
             "no acknowledged write is lost".to_owned()

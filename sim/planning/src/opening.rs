@@ -1,4 +1,5 @@
-//! The opening of an HTML page about one manifest: headline figures, first steps, and a picture that replays runs.
+//! The opening (the top part) of an HTML page about one manifest: headline figures, first steps, and a picture that
+//! replays runs.
 //!
 //! This file builds the opening of a standard suite; `report/opening.rs` builds that of a report. Reading order: `run`
 //! (a failure with its verdict), `items` (a recording as items of the picture), `steps`, `cost`.
@@ -48,13 +49,13 @@ pub fn suite_opening(
         chains: Vec::new(),
         answers,
         objectives: Vec::new(),
-        about_steps: about_steps(steps.is_empty(), "chaos"),
+        about_steps: advice_sentence(steps.is_empty(), "chaos"),
         steps,
         runs: picture_runs(manifest, &failures, |_| None),
         about_runs: format!(
             "Verdicts and times cover all runs of a failure; the diagram and the events show its \
              worst run. {}",
-            about_strips()
+            success_bars_sentence()
         ),
         cautions: unknowns::cautions(manifest),
         is_calculated: false,
@@ -74,8 +75,8 @@ pub(crate) fn with_uncertainty(mut answer: PageAnswer, manifest: &Manifest) -> P
     answer
 }
 
-/// The sentence below the steps. `command` is the subcommand that can search for advice.
-pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
+/// The sentence below the recommended first steps. `command` is the subcommand that can search for advice.
+pub(crate) fn advice_sentence(is_empty: bool, command: &str) -> String {
     if is_empty {
         "No necessary change was found.".to_owned()
     } else {
@@ -86,7 +87,7 @@ pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
 }
 
 /// The sentence that explains the bars of request success rates.
-pub(crate) fn about_strips() -> String {
+pub(crate) fn success_bars_sentence() -> String {
     format!(
         "Each bar shows the requests of a run in intervals of {SUCCESS_WINDOW_S} seconds: \
          successful requests are blue, and failed requests are orange."

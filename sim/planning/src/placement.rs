@@ -42,10 +42,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The seed that breaks ties between nodes. No result should depend on it: `luck` covers the other choices.
+/// The seed that breaks ties between nodes. No result should depend on this seed, because the `luck` module also
+/// evaluates other placements.
 const SEED: u64 = 1;
 
-/// The nodes of all pods and volumes.
+/// Where all pods and volume replicas of a design are.
 #[derive(Debug, Clone, Serialize)]
 pub struct PodPlacement {
     /// The node of each pod, by workload and ordinal. `None` if the pod is pending, or stays on a lost node. A pod's
@@ -62,7 +63,8 @@ pub struct PodPlacement {
     queue: Vec<Pod>,
     #[serde(skip)]
     cluster: Cluster,
-    /// Empty in a placement without volumes, which only determines whether pods fit.
+    /// Decides what a loss does to pods. It is empty in a placement without volumes, which is used only to test whether
+    /// pods fit.
     #[serde(skip)]
     evaluator: Arc<Evaluator>,
     /// The state of Ceph, if it is the storage engine.
@@ -85,7 +87,8 @@ pub struct PodCounts {
     pub pending: u32,
 }
 
-/// The design with autoscaled pools at their maximum size. Its nodes have different indices.
+/// The design with autoscaled pools at their maximum size. Node indices of the original design are not valid in the
+/// result.
 ///
 /// # Errors
 /// If the mesh has fewer addresses than there are nodes.
@@ -164,8 +167,9 @@ impl PodPlacement {
         next
     }
 
-    /// Schedules the pods for the first time. Autoscaled pools are only just large enough, so their pods may fit only
-    /// in the way that the autoscaler packed them.
+    /// Schedules the pods for the first time. Autoscaled pools are only just large enough, so the scheduler's own
+    /// choices may leave pods pending. In that case, this also tries what the autoscaler does: it fills the original
+    /// nodes, and then packs the largest pods first onto the added nodes.
     fn deploy(&mut self) {
         let input = Arc::clone(&self.input);
         let initial = (!input.added_nodes.is_empty()).then(|| self.clone());
@@ -173,23 +177,23 @@ impl PodPlacement {
         let Some(mut packed) = initial.filter(|_| self.pending() > 0) else {
             return;
         };
-        let added = input.added_nodes.iter().copied().map(NodeId);
-        for node in added.clone() {
+        let added_nodes = input.added_nodes.iter().copied().map(NodeId);
+        for node in added_nodes.clone() {
             packed.cluster.set_state(node, NodeState::Deleted);
         }
-        let daemons: Vec<Pod> = packed
+        let daemon_set_pods: Vec<Pod> = packed
             .queue
             .extract_if(.., |pod| !input.needs_node(*pod))
             .collect();
         packed.schedule(Vec::new(), SEED);
-        packed.queue.extend(daemons);
+        packed.queue.extend(daemon_set_pods);
         packed
             .queue
             .sort_by_key(|pod| Reverse(input.requests[pod.template.0].pod));
-        for node in added.clone() {
+        for node in added_nodes.clone() {
             packed.cluster.set_state(node, self.cluster.state(node));
         }
-        packed.first_fit(added);
+        packed.first_fit(added_nodes);
         if packed.pending() < self.pending() {
             *self = packed;
         }

@@ -239,7 +239,8 @@ impl UnknownPrice {
         }
     }
 
-    /// The machines in one line of the bill. `owner` is their node pool, or their type if they have no pool.
+    /// The unknown price of the machines in one line of the bill. `owner` is their node pool, or their type if they
+    /// have no pool.
     fn machines(owner: &str, line: &str, machine_type: String, fix: String) -> Self {
         Self {
             what: format!("machines of {line}"),
@@ -285,10 +286,10 @@ pub fn price(design: &Design, data: &PlanningData, options: &PriceOptions) -> De
     }
     let currencies = months.iter().flatten().flat_map(|it| it.totals.keys());
     for foreign in currencies.filter(|it| **it != options.currency) {
-        used.extend(data.rate_used(*foreign));
-        used.extend(data.rate_used(options.currency));
+        used.extend(data.exchange_rate_row(*foreign));
+        used.extend(data.exchange_rate_row(options.currency));
     }
-    let aged = options.today.as_ref().map_or_else(Vec::new, |today| {
+    let stale_rows = options.today.as_ref().map_or_else(Vec::new, |today| {
         let old = used
             .iter()
             .filter_map(|row| row.older_than(STALE_DAYS, today));
@@ -300,9 +301,9 @@ pub fn price(design: &Design, data: &PlanningData, options: &PriceOptions) -> De
             .map(|it| normal.total - normal_month(&it, data, options.currency).total),
         normal,
         failover,
-        regimes: tariff::discount_regimes(design, data),
+        regimes: tariff::egress_discounts(design, data),
         used: used.into_iter().collect(),
-        aged,
+        aged: stale_rows,
         has_private_pools: design
             .manifest
             .spec

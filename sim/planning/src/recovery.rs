@@ -20,7 +20,7 @@ use quorate_model::random::Seed;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The number of simulated losses for each table row. 20 of them are above the 99th percentile.
+/// The number of simulated losses for each table row. With this many, 20 samples are above the 99th percentile.
 pub const LOSS_SAMPLES: usize = 2_000;
 
 /// The distribution of a time over all instants at which the loss may happen, in seconds.
@@ -119,7 +119,7 @@ pub struct DisplacedPod {
 pub struct InterruptedWorkload {
     /// How many of `pods` must be ready before the workload is available again.
     pub missing: usize,
-    /// Its pods that move.
+    /// The workload's pods that move to other nodes.
     pub pods: Vec<DisplacedPod>,
 }
 
@@ -128,7 +128,8 @@ pub struct InterruptedWorkload {
 pub struct LostPrimary {
     /// The duration of the failover.
     pub failover: Span,
-    /// The operator that promotes the replica, if any. `failover` starts once it runs and knows of the loss.
+    /// The operator that promotes the replica, if any. The failover starts once the operator runs and knows of the
+    /// loss.
     pub operator: Option<PromotingOperator>,
 }
 
@@ -137,7 +138,8 @@ pub struct LostPrimary {
 pub struct PromotingOperator {
     /// Whether the operator learns of the loss from failover agents, and not only from Kubernetes.
     pub is_notified_early: bool,
-    /// The time until its Lease is free. Zero unless one of its pods is lost, which may have been its leader.
+    /// The time until another pod can take the operator's leader election Lease. Zero if the operator has lost no pod;
+    /// any lost pod may have been its leader.
     pub takeover: Span,
     /// The operator's own workload, if too few of its pods are left.
     pub interrupted: Option<InterruptedWorkload>,
@@ -146,7 +148,7 @@ pub struct PromotingOperator {
 /// The impact of a loss on pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PodLosses {
-    /// The order in which the pods' delays assume that nodes are tainted.
+    /// The order of node taints on which the `delay` of each displaced pod is based.
     pub taints: TaintOrder,
     /// All pods that move; empty if their recovery time is not requested.
     pub displaced: Vec<DisplacedPod>,
@@ -175,11 +177,12 @@ pub fn recovery(
     let leaderless: Vec<_> = (0..LOSS_SAMPLES).map(|_| leader.draw(&mut rng)).collect();
     let detected = pods::detection_times(design, lost, leader_lost, seed, loss_name);
     let detected = detected.as_deref();
-    // A Service's last pods are not removed from its endpoints.
+    // Failover agents do not remove the last pods of a Service from its endpoints, so their faster reaction counts only
+    // if no workload is interrupted.
     let endpoints_removed = detected.filter(|_| losses.interrupted.is_empty());
     let endpoints_removed =
         endpoints_removed.and_then(|_| pods::endpoint_removal_times(design, &leaderless));
-    let unrouted = endpoints_removed.as_deref().or(detected);
+    let traffic_stopped = endpoints_removed.as_deref().or(detected);
     let until_ready = |interrupted: &[InterruptedWorkload]| {
         pods::workload_recovery(
             design,
@@ -193,9 +196,10 @@ pub fn recovery(
     let until_primary = |database: &LostPrimary| {
         let start = match &database.operator {
             Some(operator) => {
-                let early =
+                let marked_not_ready =
                     pods::marking_times(design, &leaderless).filter(|_| operator.is_notified_early);
-                let notified = RecoveryTimes::of(early.or(detected.map(<[Span]>::to_vec))?)?;
+                let notified =
+                    RecoveryTimes::of(marked_not_ready.or(detected.map(<[Span]>::to_vec))?)?;
                 notified
                     .at_least(RecoveryTimes::of(vec![operator.takeover])?)
                     .at_least(until_ready(operator.interrupted.as_slice())?)
@@ -208,7 +212,7 @@ pub fn recovery(
         leader_lost,
         leader: RecoveryTimes::of(leaderless.iter().copied().flatten().collect()),
         write: client_access::first_write(design, lost, &leaderless, seed, loss_name),
-        clean: client_access::ingress_recovery(design, lost, unrouted, seed, loss_name),
+        clean: client_access::ingress_recovery(design, lost, traffic_stopped, seed, loss_name),
         names: client_access::dns_recovery(design, lost, seed, loss_name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
         workloads: until_ready(&losses.interrupted).and_then(|ready| {

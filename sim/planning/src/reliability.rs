@@ -1,10 +1,10 @@
 //! Exact availability of repairable systems.
 //!
 //! Events fail and are repaired independently of each other. A formula says which combinations of failed events cause
-//! an outage; a common cause is an event that occurs several times in it. This module knows no cluster: `availability`
-//! builds the formulas. Reading order: `diagram` (a formula as a decision diagram), `forest` (probabilities and
-//! importances), `cut_sets`, `solve` (all results for one formula), `bounds` (for formulas that are too large for a
-//! diagram), `outage_lengths` and `simulation` (how long outages last).
+//! an outage; a common cause is an event that occurs several times in it. This module does not depend on clusters: the
+//! `availability` module builds the formulas. Reading order: `diagram` (a formula as a decision diagram), `forest`
+//! (probabilities and importances), `cut_sets`, `solve` (all results for one formula), `bounds` (for formulas that are
+//! too large for a diagram), `outage_lengths` and `simulation` (how long outages last).
 
 mod arena;
 mod bounds;

@@ -147,7 +147,7 @@ fn build_report(
     objectives.extend(objectives::availability_objective(&design, &availability));
     let json = serde_json::to_string(manifest.as_ref()).expect("a manifest is plain data");
     let limits = advice::SearchLimits::for_design(&design);
-    let searched = options
+    let found_advice = options
         .advice
         .then(|| advice(manifest, data, options.seed, limits, progress));
     Ok(PlanningReport {
@@ -166,7 +166,7 @@ fn build_report(
         distance: distance(&design, data),
         price: price(&design, data, &price_options),
         volume_backups: estimate_backups(&design, data),
-        advice: searched,
+        advice: found_advice,
         data: data.clone(),
         map: failure_domain_map(&design),
         manifest: Arc::clone(manifest),

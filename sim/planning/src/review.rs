@@ -105,8 +105,8 @@ impl ReviewedDesign {
     ) -> Result<Self, MeshFull> {
         let design = Design::of(manifest)?;
         let members: Vec<usize> = design.nodes_with_role(Role::ControlPlane).collect();
-        let spare = members.len() as i64 - quorum(members.len()) as i64;
-        let tolerance = |lost: usize| spare - lost as i64;
+        let spare_members = members.len() as i64 - quorum(members.len()) as i64;
+        let tolerance = |lost: usize| spare_members - lost as i64;
         let providers = design.domains.iter();
         let providers = providers.filter(|domain| domain.kind == DomainKind::Provider);
         let lost = providers.map(|domain| {
@@ -137,8 +137,8 @@ impl ReviewedDesign {
     }
 }
 
-fn count_cell(count_cell: usize) -> TableCell {
-    TableCell::figure(count_cell as f64, count_cell.to_string())
+fn count_cell(count: usize) -> TableCell {
+    TableCell::figure(count as f64, count.to_string())
 }
 
 #[cfg(test)]

@@ -64,7 +64,8 @@ impl<'a> RequestRoutes<'a> {
         self.endpoints(workload, spec.external_routing(&spec.workloads[workload]))
     }
 
-    /// A database ignores `routing`: all calls go to its primary, and each of its pods is the primary equally often.
+    /// The endpoints of a workload's Service. A database ignores `routing`: all calls go to its primary, and each of
+    /// its pods is the primary equally often.
     fn endpoints(&self, workload: usize, routing: ServiceRouting) -> ServiceEndpoints<'_> {
         let routing = if self.design.manifest.spec.workloads[workload].is_database() {
             ServiceRouting::AnyPod
@@ -105,7 +106,8 @@ impl<'a> RequestRoutes<'a> {
         Some(hops.filter(|hop| hop.rate() > 0.0).collect())
     }
 
-    /// A load balancer reserves a share of its connections for its own provider, and spreads the rest over all backends.
+    /// Returns two shares of a load balancer's connections, each with its backends: the share that is reserved for its
+    /// own provider, and the rest, which is spread over all backends.
     fn backend_shares(
         &self,
         entry: usize,
@@ -125,7 +127,8 @@ impl<'a> RequestRoutes<'a> {
     }
 }
 
-/// Returns the design with `trafficDistribution: PreferSameProvider`, if it has clients and `quorate check` suggests that field.
+/// Returns the design with `trafficDistribution: PreferSameProvider`, if the design has clients and `quorate check`
+/// suggests that field.
 pub(crate) fn preferring_same_provider(design: &Design) -> Option<Design> {
     let mut workloads = design.manifest.spec.workloads.iter();
     if workloads.all(|it| it.traffic.is_none()) || locality_hint(&design.manifest).is_none() {

@@ -1,8 +1,8 @@
 //! Checks rows of the failure table by simulating the same loss as a scenario.
 //!
-//! The loss lasts until everything has reacted, and then for a few more minutes in which the results are measured.
-//! Clients use every entry point and workload. The orchestrator repairs nothing in that time, because the failure table
-//! also assumes no repairs.
+//! The loss lasts until all automatic failovers have finished, and then for a few more minutes in which the results are
+//! measured. Clients use every entry point and workload. The orchestrator repairs nothing in that time, because the
+//! failure table also assumes no repairs.
 
 mod responses;
 mod volumes;
@@ -206,8 +206,8 @@ fn run_loss_scenario(
 ) -> (Scenario, RunOutcome) {
     let faults = faults(manifest, domain);
     // A destroyed machine stays destroyed. Every other fault ends with its phase, so it is injected again.
-    let mut repeated = faults.clone();
-    repeated.retain(|fault| fault["do"] != DESTROY_FAULT);
+    let mut repeated_faults = faults.clone();
+    repeated_faults.retain(|fault| fault["do"] != DESTROY_FAULT);
     let clients = clients(manifest);
     let availability = clients.iter().map(
         |client| json!({"measure": "availability", "of": client["name"], "in": "lasting", "atLeast": "0%"}),
@@ -220,7 +220,7 @@ fn run_loss_scenario(
         "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "loss", "manifest": "cluster",
         "clients": clients, "orchestrator": {"heals": false},
         "phases": [{"name": "reacting", "for": "25m", "faults": faults},
-                   {"name": "lasting", "for": "5m", "faults": repeated}],
+                   {"name": "lasting", "for": "5m", "faults": repeated_faults}],
         "expect": expect,
     });
     let scenario: Scenario = serde_json::from_value(document).expect("a valid scenario");

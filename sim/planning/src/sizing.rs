@@ -57,18 +57,20 @@ pub fn worker_pools(
         group_workloads.retain(|it| group_of(it).unwrap_or(0) == at);
         // The first group stores the volumes of all groups.
         let stores_volumes = at == 0 && manifest.spec.storage.is_some();
-        let stored = if stores_volumes {
+        let stored_workloads = if stores_volumes {
             workloads.as_slice()
         } else {
             &[]
         };
         let mut offers = group_offers(manifest, group, &group_workloads, domains, data)?;
-        // A pod that no machine can run must not keep the others from getting nodes. The verdict names it.
+        // A pod that no machine can run must not keep the others from getting nodes. The verdict reports its workload.
         group_workloads.retain(|it| {
-            let alone = GroupDemand::of(manifest, &[*it], &[]);
-            offers.iter().any(|offer| alone.fits_on(&offer.allocatable))
+            let demand = GroupDemand::of(manifest, &[*it], &[]);
+            offers
+                .iter()
+                .any(|offer| demand.fits_on(&offer.allocatable))
         });
-        let demand = GroupDemand::of(manifest, &group_workloads, stored);
+        let demand = GroupDemand::of(manifest, &group_workloads, stored_workloads);
         offers.retain(|it| {
             demand.fits_on(&it.allocatable) && (at == 0 || !group_workloads.is_empty())
         });

@@ -26,7 +26,7 @@ pub struct SuiteCheck {
 }
 
 /// The table's prediction for one part of a cluster.
-struct TableClaim {
+struct TablePrediction {
     part: ObstacleKind,
     /// `None` if the outcome depends on chance.
     is_down: Option<bool>,
@@ -39,9 +39,9 @@ impl SuiteCheck {
     /// If the mesh has fewer addresses than there are nodes.
     pub fn of(manifest: &Manifest) -> Result<Self, MeshFull> {
         // Without objectives the table skips recovery times, which are the slowest part to compute.
-        let mut bare = manifest.clone();
-        bare.spec.resilience = Resilience::default();
-        let design = Design::of(&Arc::new(bare))?;
+        let mut without_objectives = manifest.clone();
+        without_objectives.spec.resilience = Resilience::default();
+        let design = Design::of(&Arc::new(without_objectives))?;
         let elections = &mut Elections::default();
         let table = failure_table_for_search(&design, Seed(1), elections, &mut |_, _| ());
         Ok(Self { design, table })
@@ -59,18 +59,18 @@ impl SuiteCheck {
         };
         let intact = self.predictions(&self.table.intact, aftermath);
         let (mut compared, mut differences) = (0, Vec::new());
-        for (claim, intact) in self
+        for (prediction, intact) in self
             .predictions(&row.impact, aftermath)
             .into_iter()
             .zip(intact)
         {
-            let Some(is_down) = claim.is_down.filter(|_| intact.is_down == Some(false)) else {
+            let Some(is_down) = prediction.is_down.filter(|_| intact.is_down == Some(false)) else {
                 continue;
             };
             compared += 1;
             let (part, recovered) = (
-                part_name(&claim.part),
-                !aftermath.down.contains(&claim.part),
+                part_name(&prediction.part),
+                !aftermath.down.contains(&prediction.part),
             );
             match (is_down, aftermath.is_repaired) {
                 (true, true) => run.diagnosis.needs_orchestrator |= recovered,
@@ -79,7 +79,7 @@ impl SuiteCheck {
                         "{part} is down according to the failure table, but works in the run"
                     ));
                 }
-                (false, false) if aftermath.persistent.contains(&claim.part) => {
+                (false, false) if aftermath.persistent.contains(&prediction.part) => {
                     differences.push(format!(
                         "{part} works according to the failure table, but stays down in the run"
                     ));
@@ -98,12 +98,16 @@ impl SuiteCheck {
     }
 
     /// Returns the table's predictions. They cover the same parts in the same order for every impact.
-    fn predictions(&self, impact: &ClusterImpact, aftermath: &LossAftermath) -> Vec<TableClaim> {
-        let claim = |part, is_down| TableClaim { part, is_down };
-        let mut claims = vec![claim(ObstacleKind::Leader, Some(!impact.has_quorum()))];
+    fn predictions(
+        &self,
+        impact: &ClusterImpact,
+        aftermath: &LossAftermath,
+    ) -> Vec<TablePrediction> {
+        let prediction = |part, is_down| TablePrediction { part, is_down };
+        let mut predictions = vec![prediction(ObstacleKind::Leader, Some(!impact.has_quorum()))];
         let entries = impact.api.iter().chain(&impact.ingress);
         for entry in entries.filter(|entry| aftermath.entries.contains(&entry.name)) {
-            claims.push(claim(
+            predictions.push(prediction(
                 ObstacleKind::Entry(entry.name.clone()),
                 is_cut_off(entry),
             ));
@@ -120,14 +124,18 @@ impl SuiteCheck {
         {
             let [at_worst, at_best] =
                 [predicted.placed, predicted.placed_at_best].map(|it| it < predicted.needs);
-            // Pods keep their arbitrary placement if there is no quorum, or if they have volumes.
-            let stays = workload.is_stateful() || workload.is_stateful_set_without_data();
+            // Lost pods are not rescheduled if there is no quorum, or if they have volumes. The outcome then depends on
+            // where they happened to run.
+            let keeps_placement = workload.is_stateful() || workload.is_stateful_set_without_data();
             let is_certain =
-                at_worst == at_best && has_same_capacity && impact.has_quorum() && !stays;
+                at_worst == at_best && has_same_capacity && impact.has_quorum() && !keeps_placement;
             let is_down = Some(at_worst).filter(|_| is_certain && workload.replicas > 0);
-            claims.push(claim(ObstacleKind::Pods(workload.name.clone()), is_down));
+            predictions.push(prediction(
+                ObstacleKind::Pods(workload.name.clone()),
+                is_down,
+            ));
         }
-        claims
+        predictions
     }
 }
 

@@ -15,7 +15,9 @@ use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 const DAY_SECONDS: f64 = 86_400.0;
+/// The assumption for the share of a volume that changes per day.
 const CHANGE_KEY: &str = "backup.change";
+/// The assumption for the speed of backups and restores, in Mbit/s.
 const RATE_KEY: &str = "backup.rate";
 
 /// Estimates for the backups of local volumes. A figure is null if it is unknown.
@@ -71,7 +73,7 @@ pub fn estimate_backups(design: &Design, data: &PlanningData) -> Option<BackupEs
         fails_with: bucket.as_ref().map(|it| it.fails_with(design)),
         not_counted: BTreeSet::new(),
         used: [CHANGE_KEY, RATE_KEY]
-            .map(|key| data.assumption(key).used())
+            .map(|key| data.assumption(key).to_used_row())
             .into(),
     };
     let volumes = estimate.find_volumes(design, settings, data);
@@ -135,24 +137,25 @@ impl BackupEstimate {
     ) {
         let seconds = |gb: f64| gb * 8_000.0 / data.assumption(RATE_KEY).value;
         let per_day = (DAY_SECONDS / self.interval_seconds).max(1.0);
-        let recent = f64::from(settings.keep);
+        let recent_backups = f64::from(settings.keep);
         // The recent backups also count as the daily backups of the days that they cover.
-        let daily = (f64::from(settings.keep_daily) - recent / per_day).max(0.0);
+        let daily_backups = (f64::from(settings.keep_daily) - recent_backups / per_day).max(0.0);
         let stored = volumes.iter().map(|it| {
             it.gb
-                + (recent - 1.0).max(0.0) * it.changed_gb
-                + daily * it.gb.min(it.changed_gb * per_day)
+                + (recent_backups - 1.0).max(0.0) * it.changed_gb
+                + daily_backups * it.gb.min(it.changed_gb * per_day)
         });
         let mut by_node = BTreeMap::new();
         for volume in volumes {
             *by_node.entry(volume.node.map(|it| &it.id)).or_insert(0.0) += volume.gb;
         }
         let total = by_node.values().sum();
-        let longest = seconds(by_node.into_values().fold(0.0, f64::max));
+        let longest_backup = seconds(by_node.into_values().fold(0.0, f64::max));
         self.volume_gb = Some(total);
         self.stored_gb = Some(stored.sum());
         // A backup that takes longer than the interval delays the next one.
-        self.recovery_point_seconds = Some(self.interval_seconds.max(longest) + longest);
+        self.recovery_point_seconds =
+            Some(self.interval_seconds.max(longest_backup) + longest_backup);
         self.recovery_time_seconds = Some(seconds(total));
     }
 
@@ -160,14 +163,14 @@ impl BackupEstimate {
         let gb = self.stored_gb?;
         let mut monthly = |item| {
             let row = data.other_price(bucket.kind, item, None, bucket.region.as_deref())?;
-            self.used.insert(row.used());
+            self.used.insert(row.to_used_row());
             Some(data.exchange(row.monthly, row.currency, self.currency))
         };
         let price = gb * monthly(BilledItem::Bucket)?;
         Some(price.max(monthly(BilledItem::BucketMinimum).unwrap_or(0.0)))
     }
 
-    /// All uploads count as traffic to the internet.
+    /// Returns the monthly price of the uploads, which all count as traffic to the internet.
     fn price_uploads(
         &mut self,
         volumes: &[Volume],

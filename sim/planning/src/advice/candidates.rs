@@ -58,25 +58,25 @@ pub fn single_changes(
     changes
 }
 
-/// Returns the best multi-step changes that come closer to the objectives. If `survive` is not set, the objective is to
-/// survive the loss of a node, as in the standard suite.
+/// Returns the best multi-step changes that come closer to the objectives. If `spec.resilience.survive` is not set, the
+/// objective is to survive the loss of a node, as in the standard suite.
 #[must_use]
 pub fn longer_changes(
     manifest: &Arc<Manifest>,
     data: &PlanningData,
     seed: u64,
 ) -> Vec<CandidateChange> {
-    let mut with_default = Manifest::clone(manifest);
-    with_default
+    let mut with_objective = Manifest::clone(manifest);
+    with_objective
         .spec
         .resilience
         .survive
         .get_or_insert(Domain::Node);
-    let with_default = Arc::new(with_default);
+    let with_objective = Arc::new(with_objective);
     let mut search = DesignSearch::new(data, seed);
-    let start = search.evaluate(Vec::new(), Arc::clone(&with_default));
+    let start = search.evaluate(Vec::new(), Arc::clone(&with_objective));
     let (Ok(design), Some(start)) = (
-        Design::of(&with_default),
+        Design::of(&with_objective),
         start.filter(|it| it.figures.missed > 0),
     ) else {
         return Vec::new();

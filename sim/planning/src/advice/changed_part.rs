@@ -15,7 +15,7 @@ pub(super) enum ChangedPart {
     /// A change in the number of nodes with a role.
     Nodes {
         role: Role,
-        /// For example, `at aws` or `in workers-aws`.
+        /// The provider or pool, such as `at aws` or `in workers-aws`.
         location: String,
         /// The number of added nodes; negative if nodes are removed.
         delta: i32,
@@ -36,6 +36,7 @@ impl ChangedPart {
         }
     }
 
+    /// One more node with this role at a provider.
     pub(super) fn more_at(provider: &str, role: Role) -> Self {
         Self::Nodes {
             role,
@@ -44,6 +45,7 @@ impl ChangedPart {
         }
     }
 
+    /// One node fewer in a pool.
     pub(super) fn one_fewer_in(pool: &str, role: Role) -> Self {
         Self::Nodes {
             role,

@@ -44,6 +44,7 @@ impl ManifestChange {
     }
 }
 
+/// Lists the single changes that the design search tries on this manifest.
 pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<ManifestChange> {
     let mut moves = Vec::new();
     let regions = candidate_regions(manifest, data);

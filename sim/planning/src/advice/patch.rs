@@ -1,4 +1,5 @@
-//! The JSON Patch (RFC 6902) operations that manifest changes need. The report schema has only these.
+//! The JSON Patch (RFC 6902) operations that manifest changes need. The JSON schema of reports has only these
+//! operations.
 
 use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;
@@ -38,7 +39,7 @@ pub fn apply(manifest: &Manifest, patch: &[PatchOperation]) -> Option<Manifest> 
     serde_json::from_value(patched(value, patch)?).ok()
 }
 
-/// Applies the patch as reports print it, so that other programs get the same result.
+/// Applies the patch in the JSON form that reports print, so that other JSON Patch tools get the same result.
 fn patched(mut value: Value, patch: &[PatchOperation]) -> Option<Value> {
     let printed = serde_json::to_value(patch).expect("a patch is plain data");
     let patch: json_patch::Patch = serde_json::from_value(printed).ok()?;

@@ -28,8 +28,9 @@ use std::sync::Arc;
 /// The maximum number of greedy steps after the beam search.
 const MAX_GREEDY_STEPS: usize = 12;
 
-/// The limits on proposals, and on the designs that are simulated to find them.
+/// The maximum number of proposals in a report.
 const MAX_PROPOSALS: usize = 3;
+/// The maximum number of designs that are simulated to find the proposals.
 const MAX_VERIFIED: usize = 8;
 
 /// The number of runs of each failure that test a proposal.
@@ -38,6 +39,7 @@ const TRIAL_SEEDS: u64 = 2;
 /// A design that the search has evaluated.
 #[derive(Debug, Clone)]
 pub(super) struct CandidateDesign {
+    /// The changes that lead from the user's manifest to this design.
     pub(super) moves: Vec<ManifestChange>,
     pub(super) manifest: Arc<Manifest>,
     pub(super) figures: DesignFigures,
@@ -149,7 +151,8 @@ impl<'a> DesignSearch<'a> {
         next
     }
 
-    /// None if the patch does not apply, the manifest is invalid, or it was evaluated before.
+    /// Evaluates `parent` with one more change. Returns `None` if the patch does not apply, or if the resulting
+    /// manifest is invalid or was evaluated before.
     pub(super) fn try_change(
         &mut self,
         parent: &CandidateDesign,
@@ -161,6 +164,8 @@ impl<'a> DesignSearch<'a> {
         self.evaluate(moves, manifest)
     }
 
+    /// Evaluates the manifest that results from `moves`. Returns `None` if it was evaluated before, or if its mesh has
+    /// too few addresses.
     pub(super) fn evaluate(
         &mut self,
         moves: Vec<ManifestChange>,
@@ -253,8 +258,7 @@ impl<'a> DesignSearch<'a> {
         chosen
     }
 
-    /// Builds a proposal. `None` if the plan check rejects the change, or if machines are blocked because of their
-    /// data.
+    /// Builds a proposal. `None` if the plan check rejects the change, or if the data guard blocks a machine.
     fn verify(&mut self, start: &CandidateDesign, candidate: &CandidateDesign) -> Option<Proposal> {
         let change = change::forecast_change(
             &start.manifest,
@@ -274,12 +278,12 @@ impl<'a> DesignSearch<'a> {
             .resilience
             .survive
             .unwrap_or(Domain::Provider);
-        let of_kind = design
+        let domains_of_kind = design
             .domains
             .iter()
             .filter(|d| d.kind == DomainKind::from(level));
         let mut cluster = IntactCluster::with_seed(self.seed);
-        let losses: Vec<SimulatedLoss> = of_kind
+        let losses: Vec<SimulatedLoss> = domains_of_kind
             .filter_map(|domain| {
                 let row = table.row_of(domain)?;
                 Some(simulate_loss(&design.manifest, domain, row, &mut cluster))
@@ -308,14 +312,15 @@ impl<'a> DesignSearch<'a> {
         Some(proposal)
     }
 
-    /// Replaces a proposal's figures with those of the running cluster, if it misses more objectives than a new one.
+    /// Replaces a proposal's figures with those of the running cluster, if that cluster misses more objectives than a
+    /// new cluster would. `after` is the running cluster after the change.
     fn assess_in_place(&mut self, proposal: &mut Proposal, after: &Design) {
         let (objectives, minutes_per_year) = self.assess(after);
         let missed = objectives.iter().filter(|it| !it.met).count();
         if missed <= proposal.point.missed {
             return;
         }
-        let why = change::kept_sentence(after);
+        let why = change::kept_volumes_sentence(after);
         proposal.only_for_new_cluster = Some(format!(
             "This applies only to a new cluster: a running cluster misses {} after this change. {}",
             count_text(missed, "objective"),
@@ -328,7 +333,7 @@ impl<'a> DesignSearch<'a> {
 }
 
 fn is_valid(manifest: &Manifest) -> bool {
-    // The search has to consider designs that miss their objectives.
+    // Validate without the objectives, because the search has to consider designs that miss them.
     let mut without_objectives = manifest.clone();
     without_objectives.spec.resilience = Resilience::default();
     let found = validate(&without_objectives);

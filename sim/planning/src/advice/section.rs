@@ -24,7 +24,7 @@ impl Advice {
         blocks.push(PageBlock::Table(self.front_table()));
         let first = self.proposals.first();
         let caveat = first.and_then(|it| it.only_for_new_cluster.clone());
-        let mut lead: Vec<_> = [self.lead()].into_iter().chain(caveat).collect();
+        let mut lead: Vec<_> = [self.lead_text()].into_iter().chain(caveat).collect();
         if self.reachable {
             blocks.insert(1, PageBlock::Text(self.provider_limits.clone()))
         } else {
@@ -33,7 +33,7 @@ impl Advice {
         PageSection::new("advice", "Advice", lead.join(" "), blocks)
     }
 
-    fn lead(&self) -> String {
+    fn lead_text(&self) -> String {
         let evaluated = format!("{} designs were evaluated", self.looked_at);
         match (self.proposals.first(), self.now.missed, self.reachable) {
             (None, 0, _) => {

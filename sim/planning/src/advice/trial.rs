@@ -12,9 +12,10 @@ const FIRST_SEEDS: usize = 2;
 /// Runs each scenario with its seeds, and returns for each whether all runs pass.
 pub type FailureRunner<'a> = dyn Fn(&[(&PreparedScenario, &[u64])]) -> Vec<bool> + 'a;
 
-/// A failure of the suite, with its result if that is known.
+/// A failure of the standard suite, with its result if that is known.
 struct TriedFailure {
     scenario: PreparedScenario,
+    /// Whether the manifest requires the cluster to survive this failure.
     is_required: bool,
     seeds: Vec<u64>,
     survives: Option<bool>,
@@ -53,7 +54,8 @@ impl SuiteTrial {
         }
     }
 
-    /// Whether the cluster survives a failure; `None` if the suite does not have it. `first` are seeds likely to fail.
+    /// Whether the cluster survives a failure; `None` if the suite does not have it. The seeds in `first` run before
+    /// the others, because they are likely to fail.
     pub fn survives(
         &mut self,
         name: &str,

@@ -1,4 +1,4 @@
-//! Values of assumptions: as given, changed, or drawn from their ranges.
+//! The values of assumptions: as in the data tables, with one value changed, or sampled from their ranges.
 //!
 //! A range is a two-piece lognormal distribution: the median is the value, and `low` and `high` are the 5th and 95th
 //! percentiles. Shares are capped at 1.

@@ -30,11 +30,11 @@ const LEVELS: [(f64, &str); 8] = [
 ];
 
 impl AvailabilityClaim {
-    /// `likely` is the unavailability that at most 5 % of cases exceed. `unseen` is the share of time that unobserved
-    /// causes may add.
-    pub(super) fn from_unavailability(likely: f64, unseen: f64) -> Self {
+    /// Returns the highest level that both arguments allow. `p95_unavailability` is the 95th percentile over the
+    /// sampled assumptions. `unobserved_share` is the share of time that unobserved causes of outages may cost.
+    pub(super) fn from_unavailability(p95_unavailability: f64, unobserved_share: f64) -> Self {
         let level = |share: f64| LEVELS.iter().find(|level| share <= 1.0 - level.0 + 1e-12);
-        let claimed = level(likely.max(unseen));
+        let claimed = level(p95_unavailability.max(unobserved_share));
         let words = match claimed {
             Some((_, words)) => format!("at least {words}"),
             None => "less than 90 % cannot be ruled out".to_owned(),
@@ -42,20 +42,20 @@ impl AvailabilityClaim {
         Self {
             at_least: claimed.map(|level| level.0),
             words,
-            is_capped: level(likely) != claimed,
+            is_capped: level(p95_unavailability) != claimed,
         }
     }
 }
 
 /// The share of time that a cause of total outages may cost although it was not observed in `years` years. Uses the
 /// rate at which it would have appeared with 95 % probability (rule of three), and outages of `minutes` each.
-pub(super) fn unseen_share(years: f64, minutes: f64) -> f64 {
+pub(super) fn unobserved_outage_share(years: f64, minutes: f64) -> f64 {
     let per_year = -libm::log(0.05) / years.max(1.0);
     per_year * minutes / YEAR_MINUTES
 }
 
-pub(super) fn rule_text(years: f64, unseen: f64) -> String {
-    let cap = AvailabilityClaim::from_unavailability(0.0, unseen)
+pub(super) fn rule_text(years: f64, unobserved_share: f64) -> String {
+    let cap = AvailabilityClaim::from_unavailability(0.0, unobserved_share)
         .at_least
         .unwrap_or(0.0);
     format!(
@@ -64,7 +64,7 @@ pub(super) fn rule_text(years: f64, unseen: f64) -> String {
          published outage in {years:.1} years affected all providers at once, but a cause of \
          {:.0} minutes of downtime per year could have gone unobserved in that time.",
         100.0 * cap,
-        unseen * YEAR_MINUTES
+        unobserved_share * YEAR_MINUTES
     )
 }
 
@@ -74,7 +74,9 @@ mod tests {
 
     #[test]
     fn claim_is_limited_by_unseen_outages() {
-        let words = |likely, unseen| AvailabilityClaim::from_unavailability(likely, unseen).words;
+        let words = |p95_unavailability, unobserved_share| {
+            AvailabilityClaim::from_unavailability(p95_unavailability, unobserved_share).words
+        };
         assert_eq!(words(0.000_8, 0.0), "at least 99.9 %");
         assert_eq!(words(0.001, 0.0), "at least 99.9 %");
         assert_eq!(words(0.001_1, 0.0), "at least 99.5 %");
@@ -88,6 +90,6 @@ mod tests {
     #[test]
     fn unseen_share_follows_the_rule_of_three() {
         // Three outages in ten years, of 100 minutes each: 30 of 525 960 minutes a year.
-        assert!((unseen_share(10.0, 100.0) * YEAR_MINUTES - 29.957).abs() < 0.001);
+        assert!((unobserved_outage_share(10.0, 100.0) * YEAR_MINUTES - 29.957).abs() < 0.001);
     }
 }

@@ -1,4 +1,4 @@
-//! The gamma distribution of a failure rate, before and after outages are counted.
+//! The gamma distribution of a failure rate: the Bayesian prior, and the posterior after outages are counted.
 //!
 //! The incomplete gamma function uses the series and the continued fraction from Numerical Recipes. Sampling follows
 //! Marsaglia and Tsang (2000).
@@ -73,7 +73,8 @@ impl GammaDistribution {
     }
 
     pub(super) fn draw(self, stream: &mut SeededRng) -> f64 {
-        // The method needs a shape of at least 1. For a smaller shape, a power of a uniform number corrects it.
+        // The method needs a shape of at least 1. A smaller shape is raised by 1, and the sample is then corrected by a
+        // power of a uniform random number.
         let boost = if self.shape < 1.0 { 1.0 } else { 0.0 };
         let d = self.shape + boost - 1.0 / 3.0;
         let c = 1.0 / libm::sqrt(9.0 * d);
@@ -138,7 +139,7 @@ mod tests {
 
     #[test]
     fn quantile_matches_published_tables() {
-        // Half of chi-squared with 4 degrees of freedom: 0.710723 and 9.487729.
+        // This is the chi-squared distribution with 4 degrees of freedom: 0.710723 and 9.487729.
         let gamma = GammaDistribution {
             shape: 2.0,
             rate: 0.5,

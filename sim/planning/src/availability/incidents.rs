@@ -16,6 +16,7 @@ pub(super) struct IncidentCount {
     /// Outage counts. The key is the name of the assumption that weights their impact, and whether only a share of
     /// these outages affects name servers.
     by_impact: BTreeMap<(&'static str, bool), usize>,
+    /// The length of the period in which the outages were counted.
     years: f64,
     /// The key of the assumption for the number of such domains. `None` if there is only one domain.
     domains_key: Option<String>,
@@ -26,7 +27,8 @@ pub(super) struct IncidentCount {
 /// The first year whose published outages are counted.
 const FIRST_YEAR: f64 = 2019.0;
 
-/// `None` if the number of domains is unknown, or the list of published outages has nothing about the provider.
+/// Counts the published outages of one kind of domain at a vendor. Returns `None` if the vendor's number of zones or
+/// regions is unknown. For providers and DNS, it returns `None` if the list has no outage of the vendor.
 pub(super) fn count_incidents(
     data: &PlanningData,
     vendor: &str,
@@ -53,7 +55,7 @@ pub(super) fn count_incidents(
             (DomainKind::Dns, Some(_)) if is_dns => 1,
             (DomainKind::Dns, Some(DomainKind::Provider)) => usize::from(is_edge_provider(vendor)),
             (DomainKind::Zone, Some(DomainKind::Zone)) => incident.scope.split(';').count(),
-            (asked, found) => usize::from(found == Some(asked)),
+            (requested_scope, found) => usize::from(found == Some(requested_scope)),
         };
         if let (Some(impact), true) = (impact(incident), times > 0) {
             let is_partial = scope == DomainKind::Dns && !is_dns;
@@ -101,6 +103,7 @@ impl IncidentCount {
         self.years * domains * assumed.value(self.published_key)
     }
 
+    /// The keys of the assumptions that this count depends on.
     pub(super) fn keys(&self) -> Vec<String> {
         let mut keys = vec![self.published_key.to_owned()];
         keys.extend(self.domains_key.clone());
@@ -119,6 +122,7 @@ impl IncidentCount {
     }
 }
 
+/// The key of the assumption that weights this outage, or `None` if it had no impact on the data plane.
 fn impact(incident: &Incident) -> Option<&'static str> {
     match incident.data_plane_impact.as_str() {
         "full" => Some("impact.full"),
@@ -138,6 +142,7 @@ fn scope_of(incident: &Incident) -> Option<DomainKind> {
     }
 }
 
+/// Whether an outage is recent enough, and no row with a larger scope describes the same event.
 fn is_counted(incident: &Incident, data: &PlanningData) -> bool {
     let is_recent = year_of(&incident.start.0).is_some_and(|year| year >= FIRST_YEAR);
     let is_larger = |other: &&Incident| {

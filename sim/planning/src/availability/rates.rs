@@ -44,15 +44,16 @@ pub struct FailureRate {
     pub assumptions: Vec<String>,
 }
 
-/// A kind of domain at a provider.
+/// The failure domains that share one failure rate: those of one kind at one provider.
 #[derive(Debug, Clone)]
 pub(super) struct FailureClass {
     pub(super) name: String,
-    /// The key of the assumption with its rate.
+    /// The key of the assumption that gives the failure rate.
     pub(super) key: String,
     kind: RateKind,
     /// The published outages. `None` if the user gave the rate, or nothing is published.
     published: Option<IncidentCount>,
+    /// The distribution of the rate before published outages are counted. `None` if `published` is `None`.
     prior: Option<GammaDistribution>,
 }
 
@@ -151,7 +152,7 @@ impl FailureClass {
         posterior.map_or_else(|| assumed.value(&self.key), draw)
     }
 
-    /// The 5th and the 95th percentile of its rate.
+    /// The 5th and the 95th percentile of the failure rate.
     pub(super) fn percentiles(&self, assumed: &AssumedValues<'_>) -> (f64, f64) {
         if let Some(posterior) = self.posterior(assumed) {
             return (posterior.quantile(0.05), posterior.quantile(0.95));
@@ -160,7 +161,7 @@ impl FailureClass {
         row.map_or((0.0, 0.0), |row| (row.low, row.high))
     }
 
-    /// The failure rate with the outage lengths; some kinds add failures of another cause.
+    /// Returns the failure rate and the distribution of outage lengths. For a region, both include its permanent loss.
     pub(super) fn failure_and_repair(
         &self,
         per_year: f64,
@@ -262,6 +263,7 @@ impl FailureClass {
     }
 }
 
+/// Returns the weight, mean and sigma of the outage lengths for one cause, as [`OutageLengths::mixture`] takes them.
 fn lognormal_part(
     assumed: &AssumedValues<'_>,
     cause: &str,
@@ -277,7 +279,7 @@ fn lognormal_part(
     )
 }
 
-/// The failure domains of a design as events, with these rates.
+/// Returns an event for each failure domain. `rates` has the failures per year of each class.
 pub(super) fn events(
     design: &Design,
     classes: &FailureClasses,

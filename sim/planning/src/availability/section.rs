@@ -11,7 +11,7 @@ use sensitivity::{sensitivity_table, tornado_chart};
 use std::collections::BTreeSet;
 
 impl AvailabilitySubject {
-    /// Its kind and name: `ingress web/https`.
+    /// The subject's kind and name, such as `ingress web/https`.
     #[must_use]
     pub fn title(&self) -> String {
         match self.kind {
@@ -63,7 +63,7 @@ impl Availability {
         }
         blocks.push(PageBlock::Text(self.rule.clone()));
         blocks.extend(self.cautions().into_iter().map(PageBlock::Caution));
-        PageSection::new("availability", "Availability", self.lead(), blocks)
+        PageSection::new("availability", "Availability", self.lead_text(), blocks)
     }
 
     /// The component that users notice most: the worst ingress, or else the worst workload, the API or any other.
@@ -86,7 +86,7 @@ impl Availability {
         found.or_else(|| self.subjects.iter().max_by(by_downtime))
     }
 
-    fn lead(&self) -> String {
+    fn lead_text(&self) -> String {
         let Some(subject) = self.headline() else {
             return "The manifest has nothing that clients could use.".to_owned();
         };

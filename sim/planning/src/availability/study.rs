@@ -15,12 +15,14 @@ const SAMPLED_VISITS: usize = 40_000_000;
 /// Percentiles of fewer samples are unreliable.
 pub(super) const MIN_SAMPLES: usize = 100;
 
+/// The inputs that the calculations for all subjects of a design share.
 pub(super) struct AvailabilityStudy<'a> {
     pub(super) design: &'a Design,
     pub(super) assumed: AssumedValues<'a>,
     pub(super) classes: FailureClasses,
     pub(super) forest: DiagramForest,
     pub(super) events: Vec<FailureEvent>,
+    /// The order of the events in the decision diagrams.
     pub(super) order: Vec<FailureEventId>,
     pub(super) options: &'a AvailabilityOptions,
 }
@@ -37,10 +39,10 @@ impl AvailabilityStudy<'_> {
             all.map(|(class, rate)| class.failure_and_repair(*rate, assumed).0.unavailability());
         let by_class: Vec<f64> = by_class.collect();
         let domains = self.classes.by_domain.iter();
-        let failed: Vec<f64> = domains
+        let p_failed: Vec<f64> = domains
             .map(|class| class.map_or(0.0, |at| by_class[at]))
             .collect();
-        self.forest.probabilities(&failed)
+        self.forest.probabilities(&p_failed)
     }
 
     /// Samples all assumptions from their ranges. Returns the number of samples, and each subject's percentiles.
@@ -72,13 +74,14 @@ impl AvailabilityStudy<'_> {
 
     /// Evaluates both ends of the range of each assumption and of each failure rate, with the others unchanged.
     pub(super) fn assumption_effects(&self, subject_count: usize) -> Vec<Vec<AssumptionEffect>> {
-        let base: Vec<f64> = self.rates(&self.assumed);
+        let base_rates: Vec<f64> = self.rates(&self.assumed);
         let rate_keys: Vec<&str> = self.classes.all.iter().map(|c| c.key.as_str()).collect();
         let mut effects = vec![Vec::new(); subject_count];
         type BothEnds = [Vec<Result<f64, DiagramTooLarge>>; 2];
         let mut add = |(name, unit): (&str, &str), ends: (f64, f64), at: BothEnds| {
             let [low, high] = at;
-            // A rate's name is a key and a provider type. A meaning's text after `;` applies only to its own row.
+            // A rate's name is an assumption's key, optionally followed by a provider type. In the `meaning` column,
+            // the text after `;` applies only to that row, so it is cut off.
             let row = name.split(' ').next().and_then(|key| self.assumed.row(key));
             let meaning = row.and_then(|row| row.meaning.split(';').next());
             for (effects, (low, high)) in effects.iter_mut().zip(low.into_iter().zip(high)) {
@@ -98,7 +101,7 @@ impl AvailabilityStudy<'_> {
         for (at, class) in self.classes.all.iter().enumerate() {
             let ends = class.percentiles(&self.assumed);
             let results = [ends.0, ends.1].map(|rate| {
-                let mut rates = base.clone();
+                let mut rates = base_rates.clone();
                 rates[at] = rate;
                 self.unavailabilities(&self.assumed, &rates)
             });

@@ -13,12 +13,13 @@ use std::collections::BTreeMap;
 const SIMULATED_VISITS: usize = 20_000_000;
 
 impl AvailabilityStudy<'_> {
+    /// Solves and simulates the formula at `index`. The caller fills in `sensitivity`.
     pub(super) fn subject(
         &self,
         index: usize,
         formula: SubjectFormula,
         range: Option<DowntimeRange>,
-        unseen: f64,
+        unobserved_share: f64,
     ) -> AvailabilitySubject {
         let system = FailureSystem {
             events: &self.events,
@@ -26,8 +27,8 @@ impl AvailabilityStudy<'_> {
         };
         let solved = system.solve_in(&self.forest, index, &formula.down, self.options.limits);
         let work = formula.down.size() + self.events.len();
-        let affordable = SIMULATED_VISITS / work;
-        let count = (self.options.outages as usize).min(affordable.max(MIN_SAMPLES)) as u32;
+        let max_outages = SIMULATED_VISITS / work;
+        let count = (self.options.outages as usize).min(max_outages.max(MIN_SAMPLES)) as u32;
         let seed = Seed(self.options.seed);
         // A single outage gives no distribution, and the design search requests no outages.
         let simulated = (count > 1)
@@ -62,7 +63,10 @@ impl AvailabilityStudy<'_> {
             mean_minutes: solution.as_ref().and_then(|solution| solution.mean_minutes),
             simulated: simulated.flatten(),
             range,
-            claim: AvailabilityClaim::from_unavailability(p95.max(unavailability), unseen),
+            claim: AvailabilityClaim::from_unavailability(
+                p95.max(unavailability),
+                unobserved_share,
+            ),
             causes: sets.map_or_else(Vec::new, |sets| self.causes(&sets.listed)),
             rest: sets.and_then(|sets| sets.rest),
             cut_sets: sets.map_or_else(Vec::new, |sets| self.named_cut_sets(&sets.listed)),

@@ -50,7 +50,7 @@ pub(super) struct DesignFormulas<'a> {
     pub(super) input: Arc<SchedulerInput>,
     /// The placement of pods and volumes when nothing is lost.
     placement: OnceCell<PodPlacement>,
-    /// When each node is down.
+    /// For each node, the formula for when it is down.
     pub(super) node_down: Vec<FailureFormula>,
     /// Single losses that take each workload down.
     workload_losses: Vec<Vec<FailureFormula>>,
@@ -118,7 +118,8 @@ impl<'a> DesignFormulas<'a> {
         })
     }
 
-    /// None of the load balancer's addresses that clients know responds, or no DNS name resolves to it.
+    /// The formula for when all load balancer addresses that clients know are down, or all DNS providers of its names
+    /// are.
     fn no_entry(&self, balancer: &LoadBalancer) -> FailureFormula {
         let mut causes = vec![self.all_down(self.design.known_load_balancers(balancer))];
         let names = self.design.manifest.spec.dns.iter();
@@ -131,7 +132,7 @@ impl<'a> DesignFormulas<'a> {
         FailureFormula::Any(causes)
     }
 
-    /// A DNS service does not respond, because it or a shared cause has failed.
+    /// The formula for when a DNS provider does not respond, because of its own outage or a shared cause.
     fn dns_down(&self, service: &str) -> FailureFormula {
         let domains = self.design.domains.iter().enumerate();
         let affecting = domains.filter(|(_, domain)| domain.dns.contains(service));
@@ -161,7 +162,7 @@ impl<'a> DesignFormulas<'a> {
         Some(FailureFormula::Any(causes))
     }
 
-    /// All backends of a listener are down.
+    /// The formula for when all backends of a listener are down.
     fn no_backend(&self, listener: &LbRole) -> FailureFormula {
         self.all_down(self.design.backends(listener))
     }
@@ -186,16 +187,17 @@ impl<'a> DesignFormulas<'a> {
         FailureFormula::Any(causes)
     }
 
-    /// The workload is down when fewer pods fit than it needs. A node has a slot for each of the workload's pods that
-    /// runs there, and for as many more as fit beside all other pods. A workload with data also needs its volume.
-    /// Losses that are known to take the workload down also count.
+    /// The formula for when a workload is down, which is when fewer pods fit than it needs. A node has a slot for each
+    /// of the workload's pods that runs there, and for as many more as fit beside all other pods. A workload with data
+    /// also needs its volume. Losses that are known to take the workload down also count.
     fn workload(&self, index: usize, workload: &Workload) -> SubjectFormula {
         let workloads = &self.design.manifest.spec.workloads;
         let pods = workload.needed_pods(workloads);
         let slots = self.pod_slots(index, pods);
         let nodes = self.design.nodes();
-        let unknown = slots.iter().any(|(at, _)| nodes[*at].capacity.is_none());
-        let note = unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
+        let has_unknown_size = slots.iter().any(|(at, _)| nodes[*at].capacity.is_none());
+        let note = has_unknown_size
+            .then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
         let total: u32 = slots.iter().map(|slot| slot.1).sum();
         let slots_down = slots.iter().flat_map(|(at, pods)| {
             std::iter::repeat_n(self.node_down[*at].clone(), *pods as usize)

@@ -51,12 +51,14 @@ impl DesignFormulas<'_> {
         })
     }
 
+    /// The volumes of a workload's pods.
     fn volumes_of(&self, workload: usize) -> impl Iterator<Item = &PlacedVolume> {
         let volumes = self.placement().volumes.iter();
         volumes.filter(move |volume| volume.workload == workload)
     }
 
-    /// The formula for when all nodes with a full replica are down. It is always true for a volume without one.
+    /// The formula for when all nodes with a full replica are down. It is always true for a volume that has no full
+    /// replica.
     fn volume_down(&self, volume: &PlacedVolume) -> FailureFormula {
         self.all_down(volume.nodes().iter().copied())
     }
@@ -70,11 +72,11 @@ impl DesignFormulas<'_> {
                 .map(|at| self.node_down[at].clone())
                 .collect()
         };
-        let damaged = domains.into_iter().map(nodes_down).map(FailureFormula::Any);
+        let domains_with_loss = domains.into_iter().map(nodes_down).map(FailureFormula::Any);
         let monitors = self.input.typical_monitors();
         let has_monitors = monitors.len() == CEPH_MONITORS as usize;
         Some(FailureFormula::Any(vec![
-            FailureFormula::AtLeast(fatal_count, damaged.collect()),
+            FailureFormula::AtLeast(fatal_count, domains_with_loss.collect()),
             FailureFormula::AtLeast(
                 u32::from(has_monitors) * (CEPH_MONITORS - quorum(CEPH_MONITORS) + 1),
                 nodes_down(monitors),
@@ -100,6 +102,7 @@ impl DesignFormulas<'_> {
         let prefer = workload.prefer.as_ref().map(|prefer| &prefer.provider);
         unused.sort_by_key(|at| Some(&nodes[*at].provider) != prefer);
         let mut chosen: Vec<usize> = Vec::new();
+        // Each round holds the domains that have received a replica in it. A domain gets at most one per round.
         let mut rounds: Vec<BTreeSet<String>> = Vec::new();
         while chosen.len() < storage.replicas as usize && !unused.is_empty() {
             let domain_of = |at: usize| nodes[at].domain(storage.spread);

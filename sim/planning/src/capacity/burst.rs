@@ -73,6 +73,7 @@ pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
     }))
 }
 
+/// The autoscaled worker pools that can still add nodes.
 fn pools(design: &Design) -> Vec<BurstPool> {
     let mut found = Vec::new();
     for (at, pool) in design.manifest.spec.node_pools.iter().enumerate() {

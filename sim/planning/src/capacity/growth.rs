@@ -3,7 +3,7 @@
 //! The replica counts are multiplied and all pods are placed again. Placement is not quite monotonic, so the result is
 //! a growth step (a percentage or a month) that fits, next to one that does not.
 
-use super::{KINDS, NamedLoss, named_loss, worker_domains};
+use super::{DOMAIN_KINDS, NamedLoss, named_loss, worker_domains};
 use crate::design::{Design, LostParts};
 use crate::placement::{LossTrial, PodPlacement, SchedulerInput};
 use quorate_manifest::manifest::Workload;
@@ -60,9 +60,10 @@ pub enum GrowthLimit {
 /// The indices of the lost domain, if any, and of the first workload that does not fit.
 type Misfit = (Option<usize>, usize);
 
-/// Steps of growth, with the placements that were tried.
+/// Tests whether the pods fit at a growth step, and caches the placement for each step.
 struct GrowthSteps<'a> {
     design: &'a Design,
+    /// Returns the number of a workload's pods at a growth step.
     pods_at: &'a dyn Fn(&Workload, u32) -> u64,
     placements: BTreeMap<u32, PodPlacement>,
 }
@@ -92,6 +93,7 @@ pub(super) fn growth(design: &Design) -> Vec<Growth> {
     rows.collect()
 }
 
+/// Finds the growth limit between the steps `from` and `to`: first with all nodes, then for each kind of lost domain.
 fn limits(
     design: &Design,
     pods_at: &dyn Fn(&Workload, u32) -> u64,
@@ -113,7 +115,7 @@ fn limits(
     };
     let mut limits = vec![(None, intact)];
     let domains = worker_domains(design, &input);
-    for kind in KINDS {
+    for kind in DOMAIN_KINDS {
         let of_kind = domains.iter().copied();
         let of_kind: Vec<usize> = of_kind
             .filter(|at| design.domains[*at].kind == kind)
@@ -149,7 +151,7 @@ impl GrowthSteps<'_> {
             let free = node.allocatable;
             (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
         });
-        let too_much = |step: u32| {
+        let exceeds_capacity = |step: u32| {
             let mut requested = (0u128, 0u128, 0u64);
             for (request, pods) in input.requests.iter().zip(self.pods(step)) {
                 requested.0 += u128::from(request.pod.0) * u128::from(pods);
@@ -161,7 +163,7 @@ impl GrowthSteps<'_> {
         let (mut low, mut high) = (from, to);
         while low < high {
             let middle = low + (high - low) / 2;
-            if too_much(middle) {
+            if exceeds_capacity(middle) {
                 high = middle;
             } else {
                 low = middle + 1;
@@ -176,24 +178,24 @@ impl GrowthSteps<'_> {
         let Some(misfit) = self.find_misfit(&mut order, to) else {
             return GrowthLimit::Beyond(to);
         };
-        let (mut good, mut bad) = (None, (to, misfit));
+        let (mut last_fitting, mut first_failing) = (None, (to, misfit));
         if to > from {
             match self.find_misfit(&mut order, from) {
-                Some(misfit) => bad = (from, misfit),
-                None => good = Some(from),
+                Some(misfit) => first_failing = (from, misfit),
+                None => last_fitting = Some(from),
             }
         }
-        while let Some(low) = good.filter(|low| low + 1 < bad.0) {
-            let middle = low + (bad.0 - low) / 2;
+        while let Some(low) = last_fitting.filter(|low| low + 1 < first_failing.0) {
+            let middle = low + (first_failing.0 - low) / 2;
             match self.find_misfit(&mut order, middle) {
-                Some(misfit) => bad = (middle, misfit),
-                None => good = Some(middle),
+                Some(misfit) => first_failing = (middle, misfit),
+                None => last_fitting = Some(middle),
             }
         }
-        let (domain, workload) = bad.1;
+        let (domain, workload) = first_failing.1;
         let without = domain.map(|domain| named_loss(self.design, domain));
         let workload = self.design.manifest.spec.workloads[workload].name.clone();
-        match good {
+        match last_fitting {
             Some(step) => GrowthLimit::At {
                 step,
                 without,

@@ -53,7 +53,7 @@ pub struct LargestPod {
 }
 
 impl LargestPod {
-    /// The pod that fills this CPU and memory.
+    /// The largest pod that fits in this free CPU and memory.
     pub(super) fn of((cpu_milli, memory_bytes): (u64, u64)) -> Self {
         Self {
             cpu_milli,
@@ -116,6 +116,7 @@ fn with_pending(packing: PackingResult, pending: usize) -> PackingResult {
     }
 }
 
+/// Counts the lost nodes by pool and zone. Losses with equal counts have the same packing result.
 fn lost_node_shapes(
     design: &Design,
     input: &SchedulerInput,
@@ -196,11 +197,11 @@ pub(super) fn more_pods(capacity: FreeCapacity<'_>, workload: usize) -> u64 {
     let limits = domains
         .values()
         .map(|(placed, more)| placed.saturating_add(*more));
-    let allowed = limits
+    let max_per_domain = limits
         .min()
         .unwrap_or(0)
         .saturating_add(spread.max_skew.into());
     let added = domains.values();
-    let added = added.map(|(placed, more)| allowed.saturating_sub(*placed).min(*more));
+    let added = added.map(|(placed, more)| max_per_domain.saturating_sub(*placed).min(*more));
     added.fold(0, u64::saturating_add)
 }

@@ -41,10 +41,10 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
             "With all of these nodes, {pending}{limit}."
         )));
     }
-    PageSection::new("capacity", "Capacity", lead(capacity), blocks)
+    PageSection::new("capacity", "Capacity", lead_text(capacity), blocks)
 }
 
-fn lead(capacity: &Capacity) -> String {
+fn lead_text(capacity: &Capacity) -> String {
     let now = &capacity.headroom[0];
     let volumes = match capacity.misfits.volumes {
         0 => String::new(),
@@ -156,14 +156,15 @@ fn headroom_table(rows: &[&Headroom]) -> PageTable {
     table
 }
 
+/// Appends the pod's CPU to a cell that shows its memory, or its memory to a cell that shows its CPU.
 fn with_other_resource(cell: TableCell, pod: LargestPod, by_memory: bool) -> TableCell {
-    let other = if by_memory {
+    let other_amount = if by_memory {
         format!("{} cores", cores(pod.cpu_milli).text)
     } else {
         format!("{} GiB", gib(pod.memory_bytes).text)
     };
     TableCell {
-        text: format!("{} with {other}", cell.text),
+        text: format!("{} with {other_amount}", cell.text),
         ..cell
     }
 }

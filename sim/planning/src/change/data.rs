@@ -66,7 +66,7 @@ impl DataForecast {
             .map(|it| it.resource.machine().to_string())
             .collect();
         let steps = plan.steps.iter();
-        let copying = steps.filter(|step| {
+        let replica_waits = steps.filter(|step| {
             step.until
                 .and_then(WaitCondition::completed_disruption)
                 .is_some()
@@ -80,7 +80,7 @@ impl DataForecast {
             lost: claims(|effect| &effect.lost),
             interrupted: claims(|effect| &effect.interrupted),
             blocked_machines: blocked.into_iter().collect(),
-            copy_minutes: copying.fold(0.0, |sum, step| sum + minutes(step.expected)),
+            copy_minutes: replica_waits.fold(0.0, |sum, step| sum + minutes(step.expected)),
             kept: kept_note,
         }
     }

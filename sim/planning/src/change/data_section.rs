@@ -7,8 +7,8 @@ use quorate_manifest::text::{count_text, list_names};
 use quorate_pages::{PageBlock, TableCell, Tone};
 
 impl DataForecast {
-    /// Sentences for the section's lead, worst first, each preceded by a space.
-    pub(super) fn lead(&self) -> String {
+    /// Sentences for the section's opening paragraph, worst first, each preceded by a space.
+    pub(super) fn lead_text(&self) -> String {
         let mut lead = String::new();
         lead.extend(self.blocked_sentence());
         lead.extend(self.kept.iter().map(|kept| format!(" {kept}")));

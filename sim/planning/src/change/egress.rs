@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 pub struct MoveEgress {
     /// The cost of the moves that have a price, without free allowances.
     pub cost: Option<f64>,
-    /// Its currency.
+    /// The currency of `cost`.
     pub currency: Currency,
-    /// The claims whose move has no known price.
+    /// The PersistentVolumeClaims whose move has no known price.
     pub unpriced: BTreeSet<String>,
 }
 

@@ -16,6 +16,7 @@ pub(crate) fn design_after(before: &Design, new: &Arc<Manifest>) -> Result<Desig
     with_kept_volumes(before, new)?.map_or_else(|| Design::of(new), Ok)
 }
 
+/// Like [`design_after`], but returns `None` if no local volume stays or the change is refused.
 fn with_kept_volumes(before: &Design, new: &Arc<Manifest>) -> Result<Option<Design>, MeshFull> {
     let old = &before.manifest.spec;
     if !old.workloads.iter().any(|it| old.has_local_volumes(it)) {
@@ -50,7 +51,7 @@ fn with_kept_volumes(before: &Design, new: &Arc<Manifest>) -> Result<Option<Desi
 }
 
 /// If the change adds workers in zones that had none, explains that local volumes stay and how to move them.
-pub(crate) fn kept_sentence(design: &Design) -> Option<String> {
+pub(crate) fn kept_volumes_sentence(design: &Design) -> Option<String> {
     let (kept, nodes) = (&design.kept_volumes, design.nodes());
     kept.pods.first_key_value()?;
     let location = |at: usize| (&nodes[at].provider, &nodes[at].region, &nodes[at].zone);

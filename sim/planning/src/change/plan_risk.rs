@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const YEAR_MINUTES: f64 = crate::reliability::YEAR_MINUTES;
 
+/// The parts of a forecast that follow from the plan's steps. `ChangeForecast` describes the fields.
 pub(super) struct PlanRisk {
     pub(super) steps: Vec<ForecastStep>,
     pub(super) least_failure_tolerance: Option<i64>,
@@ -21,7 +22,8 @@ pub(super) struct PlanRisk {
     pub(super) quorum_risk: f64,
 }
 
-/// Calculates the risk, step by step in order of earliest start. `designs` and `rates` are the old, then the new.
+/// Calculates the risk, step by step in order of earliest start. `designs` has the old and the new design, and `rates`
+/// has the failures per year of each design's domains.
 pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>]) -> PlanRisk {
     let starts = earliest_starts(plan);
     let mut order: Vec<usize> = (0..plan.steps.len()).collect();
@@ -41,18 +43,18 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
     let end = starts
         .iter()
         .zip(&plan.steps)
-        .map(|(at, step)| *at + length(step))
+        .map(|(at, step)| *at + duration_of(step))
         .max();
     let end = end.unwrap_or(Span::ZERO);
     let domains = member_domains(designs, rates);
-    let copying = copy_times(plan);
+    let copy_time_by_step = copy_times(plan);
     // Cache the fatal failure rates, because thousands of steps leave the members unchanged.
     let mut cache = BTreeMap::<(BTreeSet<ResourceId>, i64), f64>::new();
     for (position, at) in order.iter().enumerate() {
         let step = &plan.steps[*at];
         let start = starts[*at];
         restarts.retain(|(end, _)| *end > start);
-        restarts.extend(restarted(step.change.as_ref()).map(|id| (start + length(step), id)));
+        restarts.extend(restarted(step.change.as_ref()).map(|id| (start + duration_of(step), id)));
         apply_member_change(step.change.as_ref(), &mut voters);
         let tolerance = has_etcd.then(|| failure_tolerance(&voters, &serving(&voters, &restarts)));
         if let Some(tolerance) = tolerance {
@@ -82,7 +84,7 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
             from = until;
         }
         if !is_read_only(step) {
-            let duration = step.expected + copying.get(at).copied().unwrap_or_default();
+            let duration = step.expected + copy_time_by_step.get(at).copied().unwrap_or_default();
             result
                 .steps
                 .push(forecast_step(step, start, duration, tolerance));
@@ -133,14 +135,14 @@ fn earliest_starts(plan: &Plan) -> Vec<Span> {
         let prerequisites = step.after.iter().chain(&step.settled);
         let ends = prerequisites.map(|at| {
             let at = *at as usize;
-            starts[at] + length(&plan.steps[at])
+            starts[at] + duration_of(&plan.steps[at])
         });
         starts.push(ends.max().unwrap_or(Span::ZERO));
     }
     starts
 }
 
-fn length(step: &Step) -> Span {
+fn duration_of(step: &Step) -> Span {
     match step.until {
         Some(WaitCondition::Elapsed(span)) => span.max(step.expected),
         _ => step.expected,
@@ -178,7 +180,7 @@ fn restarted(change: Option<&MemberChange>) -> Option<&ResourceId> {
     }
 }
 
-/// The voters that respond.
+/// The voting members that are not restarting.
 fn serving(
     voters: &BTreeSet<ResourceId>,
     restarts: &[(Span, &ResourceId)],

@@ -1,7 +1,7 @@
 //! The steps of a change, or why it is refused.
 //!
-//! Also applies the checks that `quorate plan` and `quorate apply` make before planning. Those commands check against
-//! the state of the running cluster.
+//! This module also makes the checks that `quorate plan` and `quorate apply` make before planning. Those commands
+//! compare the manifest with the state of the running cluster; this module compares it with the old manifest.
 
 use crate::design::Design;
 use quorate_manifest::manifest::Manifest;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// A plan, and the design that results from it.
 pub(super) struct PlannedChange {
-    /// Without steps if the change is refused.
+    /// The plan, which has no steps if the change is refused before planning.
     pub(super) plan: Plan,
     pub(super) overview: PlanOverview,
     /// The reasons why the plan would not be executed.
@@ -81,8 +81,8 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
             ));
         }
     }
-    let abandoned = providers.iter().filter(|name| !is_declared(name));
-    refusals.extend(abandoned.map(|name| {
+    let undeclared = providers.iter().filter(|name| !is_declared(name));
+    refusals.extend(undeclared.map(|name| {
         format!(
             "provider {name} still has machines of this cluster, but the new manifest does not \
              name it: if it was renamed, give it `previousName: {name}`; otherwise keep `{name}` \

@@ -28,7 +28,7 @@ pub fn price_sentence(
     Some(prices + &missing_sentence(missing.as_deref()))
 }
 
-/// `before` and `after` are each a month's known price and its number of unpriced items.
+/// Describes the two prices. `before` and `after` are each a month's known price and its number of unpriced items.
 pub(super) fn sentence(
     before: Option<(f64, usize)>,
     after: (f64, usize),

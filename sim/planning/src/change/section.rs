@@ -7,7 +7,7 @@ use crate::price::{missing_sentence, price_cell};
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
-/// The limit on the first steps that the report shows, and on later irreversible ones. `quorate plan` shows all.
+/// The report shows this many steps from the start of the plan, and up to this many later steps that are irreversible.
 const MAX_STEPS_SHOWN: usize = 60;
 
 /// The index of the volume tolerance column in the table of steps, next to the column for etcd.
@@ -35,7 +35,7 @@ impl ChangeForecast {
             blocks.push(PageBlock::Heading("Simulation results".to_owned()));
             blocks.push(PageBlock::Table(simulated.table()));
         }
-        PageSection::new("change", "The change", self.lead(), blocks)
+        PageSection::new("change", "The change", self.lead_text(), blocks)
     }
 
     fn shown_steps(&self) -> impl Iterator<Item = &ForecastStep> {
@@ -44,7 +44,7 @@ impl ChangeForecast {
         first.iter().chain(irreversible.take(MAX_STEPS_SHOWN))
     }
 
-    fn lead(&self) -> String {
+    fn lead_text(&self) -> String {
         if self.steps.is_empty() {
             return match (self.problems.is_empty(), self.blocked.is_empty()) {
                 (false, _) => "This change is refused, see below.".to_owned(),
@@ -90,7 +90,7 @@ impl ChangeForecast {
             "The plan has {} and typically takes {}{tolerance}.{}{}",
             count_text(self.steps.len(), "step"),
             duration_text(self.expected_minutes * 60.0),
-            self.data.lead(),
+            self.data.lead_text(),
             clients.unwrap_or_default()
         );
         let mut paragraphs = vec![self.overview.join(" "), price, risk];
@@ -174,15 +174,15 @@ impl ChangeForecast {
             columns,
         );
         for step in self.shown_steps() {
-            let etcd_margin = match step.failure_tolerance {
+            let etcd_tolerance = match step.failure_tolerance {
                 None => TableCell::text("-"),
-                Some(etcd_margin) => {
-                    let tone = if etcd_margin <= 0 {
+                Some(etcd_tolerance) => {
+                    let tone = if etcd_tolerance <= 0 {
                         Tone::Warn
                     } else {
                         Tone::Plain
                     };
-                    members(etcd_margin).toned(tone)
+                    members(etcd_tolerance).toned(tone)
                 }
             };
             let why = match step.loses.as_slice() {
@@ -197,7 +197,7 @@ impl ChangeForecast {
                 TableCell::text(&step.title),
                 minutes(step.start_minutes),
                 minutes(step.duration_minutes),
-                etcd_margin,
+                etcd_tolerance,
                 TableCell::text(&step.reversible),
                 why,
             ];

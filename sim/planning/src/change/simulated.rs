@@ -82,7 +82,8 @@ pub(super) fn simulate_change(
     Some(summarise(&scenario, limit, &runs))
 }
 
-/// A minute without changes, then the change, with clients at every entry point. `limit` is in minutes.
+/// Builds the scenario: a minute without changes, then the change, with clients at every entry point. `limit` is in
+/// minutes.
 fn scenario(old: &Manifest, limit: u64) -> Scenario {
     let until = (limit > LIMIT_MINUTES).then_some("converged");
     let limit = format!("{limit}m");

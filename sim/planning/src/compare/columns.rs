@@ -29,7 +29,7 @@ const DUMP_CAVEAT: &str = "The cost of an existing cluster includes only its mac
 pub enum Compared<'a> {
     /// The report of a manifest.
     Design(&'a PlanningReport),
-    /// The results for a dump.
+    /// The results for a dump of an existing cluster.
     Existing(&'a ExistingCluster),
 }
 

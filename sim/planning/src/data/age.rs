@@ -56,10 +56,14 @@ impl PlanningData {
     #[must_use]
     pub fn price_rows(&self) -> Vec<UsedRow> {
         let mut rows: Vec<UsedRow> = Vec::new();
-        rows.extend(self.machines.all().map(super::MachinePrice::used));
-        rows.extend(self.egress.iter().map(super::EgressPrice::used));
-        rows.extend(self.others.iter().map(super::OtherPrice::used));
-        rows.extend(self.rates.keys().filter_map(|it| self.rate_used(*it)));
+        rows.extend(self.machines.all().map(super::MachinePrice::to_used_row));
+        rows.extend(self.egress.iter().map(super::EgressPrice::to_used_row));
+        rows.extend(self.others.iter().map(super::OtherPrice::to_used_row));
+        rows.extend(
+            self.rates
+                .keys()
+                .filter_map(|it| self.exchange_rate_row(*it)),
+        );
         rows.sort();
         rows.dedup();
         rows
@@ -72,9 +76,9 @@ impl PlanningData {
         rows.filter_map(|row| row.older_than(days, today)).collect()
     }
 
-    /// The exchange rate of a currency as a row. The euro has none.
+    /// Returns a reference to the row with a currency's exchange rate. The euro has no such row.
     #[must_use]
-    pub fn rate_used(&self, currency: Currency) -> Option<UsedRow> {
+    pub fn exchange_rate_row(&self, currency: Currency) -> Option<UsedRow> {
         Some(UsedRow {
             table: DataTable::Rates,
             row: format!("EUR {currency}"),
@@ -86,7 +90,7 @@ impl PlanningData {
 impl super::Assumption {
     /// Returns a reference to this row, for a list of sources.
     #[must_use]
-    pub fn used(&self) -> UsedRow {
+    pub fn to_used_row(&self) -> UsedRow {
         UsedRow {
             table: DataTable::Assumptions,
             row: self.key.clone(),
@@ -98,7 +102,7 @@ impl super::Assumption {
 impl super::MachinePrice {
     /// Returns a reference to this row, for a list of sources.
     #[must_use]
-    pub fn used(&self) -> UsedRow {
+    pub fn to_used_row(&self) -> UsedRow {
         UsedRow {
             table: DataTable::Machines,
             row: row_label(
@@ -113,7 +117,7 @@ impl super::MachinePrice {
 impl super::EgressPrice {
     /// Returns a reference to this row, for a list of sources.
     #[must_use]
-    pub fn used(&self) -> UsedRow {
+    pub fn to_used_row(&self) -> UsedRow {
         let to = variant_name(&self.to);
         let tier = format!("from {:.0} GB", self.tier_from_gb);
         let parts = [
@@ -133,7 +137,7 @@ impl super::EgressPrice {
 impl super::OtherPrice {
     /// Returns a reference to this row, for a list of sources.
     #[must_use]
-    pub fn used(&self) -> UsedRow {
+    pub fn to_used_row(&self) -> UsedRow {
         let item = match self.item {
             BilledItem::Disk => Self::disk_item(self.disk_type.as_deref()),
             BilledItem::Address

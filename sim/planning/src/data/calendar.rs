@@ -5,7 +5,7 @@
 use super::DataDate;
 
 impl DataDate {
-    /// Reads `2026`, `2026-08` or `2026-08-03`; none if there is no such day.
+    /// Parses `2026`, `2026-08` or `2026-08-03`. Returns `None` if the date does not exist.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let date = Self(text.to_owned());
@@ -31,7 +31,7 @@ impl DataDate {
         Some(today.last_day()? - self.last_day()?)
     }
 
-    /// The last possible day, in days since 1970-01-01.
+    /// The last day of this date's year, month or day, in days since 1970-01-01. `None` if the date is invalid.
     fn last_day(&self) -> Option<i64> {
         let parts: Vec<&str> = self.0.split('-').collect();
         let widths = [4, 2, 2];

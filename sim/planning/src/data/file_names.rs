@@ -11,9 +11,9 @@ const OTHER_EXTENSIONS: [&str; 5] = [".txt", ".tsv", ".xls", ".xlsx", ".ods"];
 /// How a file in a user's data directory is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FileUse {
-    /// A table.
+    /// The file has rows of this table.
     Table(DataTable),
-    /// Measured round trips.
+    /// The file has measured round-trip times.
     RoundTrips,
     /// The file is clearly meant to be a table, but would not be read. This is an error.
     Misnamed,
@@ -28,7 +28,7 @@ impl FileUse {
     #[must_use]
     pub fn of(name: &str, siblings: &[String]) -> Self {
         let name = name.to_ascii_lowercase();
-        // Spreadsheets put a hidden or `~` file beside each open one.
+        // Spreadsheet programs create a lock file, whose name starts with `.` or `~`, beside each open file.
         if name.starts_with(['.', '~']) || name.starts_with("readme") {
             return Self::Other;
         }
@@ -58,7 +58,7 @@ impl FileUse {
     }
 }
 
-/// The names that are read, for messages: `assumptions.csv, egress.csv, … or rtt.csv`.
+/// The file names that Quorate reads, for messages: `assumptions.csv, egress.csv, … or rtt.csv`.
 #[must_use]
 pub fn table_names() -> String {
     let names = DataTable::ALL.map(DataTable::file);

@@ -110,7 +110,7 @@ fn certain_mark(number: &str) -> Option<char> {
     }
 }
 
-/// Whether a mark may separate thousands: `1.234`, `12.345.678`, but neither `0.123` nor `1.5`.
+/// Whether `mark` may be a thousands separator in this number: `1.234`, `12.345.678`, but neither `0.123` nor `1.5`.
 fn has_thousands(number: &str, mark: char) -> bool {
     let mut groups = number.split(mark);
     let first = groups.next().unwrap_or_default();

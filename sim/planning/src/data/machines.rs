@@ -1,7 +1,7 @@
 //! Machine prices: the user's rows, with the built-in lists as a fallback.
 //!
 //! The lists have thousands of prices, but a design needs only a few regions, so each list is parsed on first use. This
-//! crate's `data/README.md` describes their file.
+//! crate's `data/README.md` describes the format of `machine_prices.txt`.
 
 use super::{DataRow, DataTable, MachinePrice, values};
 use quorate_manifest::manifest::ProviderKind;
@@ -121,7 +121,7 @@ impl PriceList {
     }
 }
 
-/// The prices of machine types. The default has none.
+/// The prices of machine types. The default value has no prices.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct MachinePrices {
     pub(super) user_rows: Vec<MachinePrice>,
@@ -177,10 +177,11 @@ impl MachinePrices {
         let is_main = |(provider, regions): &(ProviderKind, &[&str])| {
             *provider == kind && regions.contains(&region)
         };
-        let is_own = |row: &MachinePrice| {
+        let is_user_price = |row: &MachinePrice| {
             row.provider == kind && row.region.as_deref().is_none_or(|it| it == region)
         };
-        (self.built_in && MAIN_REGIONS.iter().any(is_main)) || self.user_rows.iter().any(is_own)
+        (self.built_in && MAIN_REGIONS.iter().any(is_main))
+            || self.user_rows.iter().any(is_user_price)
     }
 
     /// All rows, except built-in rows that the user has replaced. This parses every list.

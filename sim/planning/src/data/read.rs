@@ -30,7 +30,7 @@ pub(super) fn read_rows(
         .collect();
     // The user's extra columns may be omitted at the end of a row.
     let min_cells = order.iter().max().map_or(0, |last| last + 1);
-    let extra: Vec<(usize, String)> = (0..header.len())
+    let extra_columns: Vec<(usize, String)> = (0..header.len())
         .filter(|at| !order.contains(at))
         .map(|at| {
             (
@@ -55,7 +55,7 @@ pub(super) fn read_rows(
                 cells: order.iter().map(|at| cells[*at].to_owned()).collect(),
                 file: file.to_owned(),
                 line,
-                remarks: remarks(&extra, &cells),
+                remarks: remarks(&extra_columns, &cells),
             });
         } else {
             incomplete.entry(cells.len()).or_insert((line, 0)).1 += 1;
@@ -103,10 +103,10 @@ fn remarks(columns: &[(usize, String)], cells: &[&str]) -> Vec<(String, String)>
     columns.iter().filter_map(remark).collect()
 }
 
-/// Converts line breaks to LF, and neutralizes what programs write before the header.
+/// Converts line breaks to LF, removes a byte order mark, and turns Excel's `sep=` line into a comment.
 fn normalize_lines(text: &str) -> String {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    // The parser counts a CRLF line only after it has returned the row.
+    // With CRLF, the parser counts a line only after it has returned the row, so line numbers would be off by one.
     let mut text = text.replace("\r\n", "\n").replace('\r', "\n");
     // A `sep=` line names the separator for Excel. Turn it into a comment.
     let prefix = text.get(..4);
@@ -166,7 +166,8 @@ fn line_of(text: &str, record: &csv::StringRecord) -> u64 {
     start.line() + skipped.count() as u64
 }
 
-/// Checks the header. An unknown column contains remarks, unless it may be a misspelling of a missing column.
+/// Checks the header. An unknown column is taken to hold the user's remarks. If a column is missing, unknown columns
+/// are errors, because they may be misspellings.
 fn wrong_columns(table: DataTable, file: &str, header: &[String]) -> Vec<DataError> {
     let mut messages = Vec::new();
     for column in table.columns() {

@@ -35,7 +35,7 @@ impl DataTable {
         Self::Rates,
     ];
 
-    /// The name of its file without `.csv`.
+    /// The name of the table's file without `.csv`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -48,7 +48,7 @@ impl DataTable {
         }
     }
 
-    /// The name of its file.
+    /// The name of the table's file.
     #[must_use]
     pub fn file(self) -> String {
         format!("{}.csv", self.name())
@@ -70,7 +70,7 @@ impl DataTable {
         tables.find(|table| table.file().eq_ignore_ascii_case(name))
     }
 
-    /// Its columns, in the order in which files are written.
+    /// The table's columns, in the order in which files are written.
     #[must_use]
     pub fn columns(self) -> &'static [&'static str] {
         match self {
@@ -186,11 +186,11 @@ impl DataTable {
 /// A row of a table, as text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DataRow {
-    /// In the order of [`DataTable::columns`].
+    /// The cells, in the order of [`DataTable::columns`].
     pub cells: Vec<String>,
-    /// Its file, as the user named it.
+    /// The file that contains the row, as the user named it.
     pub file: String,
-    /// Its line in that file, from 1.
+    /// The row's line number in that file, starting at 1.
     pub line: u64,
     /// The cells in the user's extra columns, with their headings.
     pub remarks: Vec<(String, String)>,

@@ -11,12 +11,14 @@ pub struct ProviderTerms {
     pub currency: Currency,
     /// The providers that do not charge for traffic to other vendors.
     pub waived_egress: BTreeSet<ProviderKind>,
-    /// The providers where advice may add machines. If it is empty, advice uses those that have node pools.
+    /// The providers where advice may add machines. If the set is empty, advice uses the providers that have node
+    /// pools.
     pub allowed_providers: BTreeSet<ProviderKind>,
 }
 
 impl ProviderTerms {
-    /// Whether this traffic is free. A waiver does not cover a second account at the same vendor.
+    /// Whether traffic from one provider to another is free because the fee is waived. A waiver does not cover a second
+    /// account at the same vendor.
     #[must_use]
     pub fn waives_egress(&self, from: ProviderKind, to: ProviderKind) -> bool {
         from != to && self.waived_egress.contains(&from)

@@ -1,4 +1,4 @@
-//! The nodes that are separated by the loss of their relay node.
+//! The nodes that cannot reach each other after the loss of their relay node.
 
 use super::{Design, LostParts};
 use quorate_manifest::manifest::Role;
@@ -8,11 +8,12 @@ impl Design {
     /// The remaining nodes that cannot reach each other, because their relay node is lost and the failover agents have
     /// no other relay node. Each pair appears in both orders.
     pub(super) fn separated_nodes(&self, lost: &LostParts) -> impl Iterator<Item = [usize; 2]> {
-        let has_backup = || {
+        let has_other_relay = || {
             let mut backups = failover_relay_nodes(&self.topology).into_iter();
             backups.any(|node| lost.spares(node))
         };
-        let at_risk = (!self.relay_nodes.is_empty() && !has_backup()).then_some(&self.relay_nodes);
+        let at_risk =
+            (!self.relay_nodes.is_empty() && !has_other_relay()).then_some(&self.relay_nodes);
         let pairs = at_risk.into_iter().flatten();
         let pairs = pairs.filter(move |it| !lost.spares(it.relay_node));
         pairs

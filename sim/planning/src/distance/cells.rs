@@ -3,7 +3,7 @@
 use super::Latency;
 use quorate_pages::{TableCell, Tone};
 
-/// A tilde marks an estimate.
+/// Formats a latency in milliseconds, with a leading `~` if it is an estimate.
 pub(super) fn latency_text(latency: Latency) -> String {
     let mark = if latency.measured { "" } else { "~" };
     format!("{mark}{:.1}", latency.ms)

@@ -1,7 +1,7 @@
 //! The latency of a database's commit, by the region of its primary.
 //!
-//! As in PostgreSQL, the primary writes to its own volume first. With a `lag` of zero, it then waits until a replica has
-//! written the data, too.
+//! As in PostgreSQL, the primary writes to its own volume first. With a `lag` of zero, it then waits until a replica
+//! has written the data, too.
 
 use super::Latency;
 use super::regions::{ProviderRegion, round_trip};
@@ -82,7 +82,8 @@ pub(super) fn database_latencies(
     rows
 }
 
-/// The latency of replicated storage in a node's region, or else in the slowest region. Returns `None` without such storage.
+/// The write latency of replicated storage in a node's region, or else in the slowest region. `None` if no volume is on
+/// replicated storage.
 fn volume_write(volumes: &[WriteLatency], node: &Node) -> Option<Latency> {
     let region = ProviderRegion::of(node).name();
     let local = volumes

@@ -81,11 +81,11 @@ fn members(design: &Design, lost: &LostParts) -> Vec<usize> {
 fn quorum_round_trip<'a>(
     design: &'a Design,
     leader: usize,
-    alive: &[usize],
+    remaining_members: &[usize],
     member_count: usize,
 ) -> Option<(Latency, Option<&'a Node>)> {
     let nodes = design.nodes();
-    let mut followers: Vec<(Latency, &Node)> = alive
+    let mut followers: Vec<(Latency, &Node)> = remaining_members
         .iter()
         .filter(|at| **at != leader)
         .map(|at| (round_trip(design, &nodes[leader], &nodes[*at]), &nodes[*at]))
@@ -122,11 +122,12 @@ pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdL
     let without = providers.into_iter().map(|provider| {
         let domain = design.domain(DomainKind::Provider, provider);
         let lost = design.lost(&[domain.expect("a provider with machines is a domain")]);
-        let alive = members(design, &lost);
-        let commits = alive.iter();
-        let commits =
-            commits.filter_map(|leader| quorum_round_trip(design, *leader, &alive, voters.len()));
-        let has_quorum = alive.len() >= quorum(voters.len());
+        let remaining_members = members(design, &lost);
+        let commits = remaining_members.iter();
+        let commits = commits.filter_map(|leader| {
+            quorum_round_trip(design, *leader, &remaining_members, voters.len())
+        });
+        let has_quorum = remaining_members.len() >= quorum(voters.len());
         let worst = commits.map(|(latency, _)| latency).max_by(Latency::order);
         CommitWithoutProvider {
             provider: provider.to_owned(),
@@ -185,7 +186,7 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
     let mut rows: Vec<ApiLatency> = Vec::new();
     let mut seen = BTreeSet::new();
     for entry in entry_points(design) {
-        // Entry points of one zone have the same distances.
+        // Entry points in the same zone have the same latencies, so only the first is evaluated.
         if !seen.insert((ProviderRegion::of(entry), entry.zone.clone())) {
             continue;
         }

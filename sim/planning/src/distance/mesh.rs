@@ -1,6 +1,6 @@
 //! The throughput of one TCP flow through the mesh between two regions.
 //!
-//! The formula is in the simulated network, and the limits come from the planning tables.
+//! The formula is that of the simulated network. Its limits are the assumptions `mesh.rate` and `tcp.window`.
 
 use super::Latency;
 use super::regions::{ProviderRegion, region_round_trip};

@@ -93,7 +93,7 @@ fn request_times(
 /// The calls between the workloads of a design.
 struct CallGraph<'a> {
     design: &'a Design,
-    /// The dependencies of each workload. `None` stands for the Kubernetes API or etcd.
+    /// The dependencies of each workload, by index. `None` stands for the Kubernetes API or etcd.
     needs: Vec<Vec<Option<usize>>>,
     services: Vec<ServiceEndpoints<'a>>,
     /// Each control plane node, with the latency of a consistent read there.
@@ -111,6 +111,7 @@ struct SampledRequest {
 type PathLeg = ([usize; 2], u64);
 
 impl CallGraph<'_> {
+    /// Samples the requests to a workload. Returns `None` if a request reaches no pod, or causes too many calls.
     fn sample(
         &self,
         workload: usize,
@@ -157,7 +158,8 @@ impl CallGraph<'_> {
                     legs.push(([from, to], call_round_trips(request, response)));
                     callers.push((called, to));
                 } else {
-                    // Clients of the Kubernetes API and etcd keep their connections.
+                    // Clients of the Kubernetes API and etcd keep their connections open, so a call takes one round
+                    // trip.
                     let (server, read) = pick(&self.reads, rng)?;
                     legs.push(([from, server], 1));
                     reads = reads.then(read);
@@ -180,15 +182,15 @@ impl CallGraph<'_> {
         };
         for (ends, trips) in legs {
             let [from, to] = ends.map(|at| &self.design.nodes()[at]);
-            let once = *cache
+            let one_round_trip = *cache
                 .entry(*ends)
                 .or_insert_with(|| round_trip(self.design, from, to));
             let total = Latency {
-                ms: once.ms * *trips as f64,
-                ..once
+                ms: one_round_trip.ms * *trips as f64,
+                ..one_round_trip
             };
             request.with_new_connections = request.with_new_connections.then(total);
-            request.with_reused_connections = request.with_reused_connections.then(once);
+            request.with_reused_connections = request.with_reused_connections.then(one_round_trip);
             request.crosses_providers |= from.provider != to.provider;
         }
         request

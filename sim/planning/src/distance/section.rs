@@ -47,10 +47,15 @@ impl DistanceCosts {
             blocks.push(PageBlock::Table(self.mesh_table()));
         }
         blocks.push(PageBlock::Table(self.matrix()));
-        PageSection::new("distance", "Latency and throughput", self.lead(), blocks)
+        PageSection::new(
+            "distance",
+            "Latency and throughput",
+            self.lead_text(),
+            blocks,
+        )
     }
 
-    fn lead(&self) -> String {
+    fn lead_text(&self) -> String {
         let mut parts = self.workload_clauses();
         let mut starts_with_etcd = false;
         if let Some(etcd) = &self.etcd {

@@ -51,7 +51,7 @@ impl<'a> ReplicaDistances<'a> {
         let replica_count = (replicas as usize).min(domains.len());
         let mut zones: BTreeMap<(ProviderRegion, &str), usize> = BTreeMap::new();
         if spread == Domain::Node {
-            // If a zone has many nodes, one more than the replica count is enough.
+            // Nodes in one zone have the same latencies, so keep only one more of them than there are replicas.
             domains.retain(|_, nodes| {
                 let seen = zones
                     .entry((ProviderRegion::of(nodes[0]), nodes[0].zone.as_str()))

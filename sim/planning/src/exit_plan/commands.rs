@@ -5,7 +5,7 @@ use quorate_manifest::manifest::SwitchoverCommands;
 /// What people write in place of a command.
 const PLACEHOLDER_WORDS: &str = "todo tbd fixme xxx changeme change-me placeholder none n/a ... …";
 /// Programs that neither read nor change a database.
-const INERT: &str = "true false : echo printf exit sleep";
+const INERT_PROGRAMS: &str = "true false : echo printf exit sleep";
 
 /// Whether a command is a note for later, or only a comment.
 fn is_todo(command: &str) -> bool {
@@ -26,11 +26,12 @@ fn is_inert(command: &str) -> bool {
     !command.contains(['|', '>', '$', '`'])
         && parts.all(|part| {
             let program = part.split_whitespace().next();
-            program.is_none_or(|name| INERT.split(' ').any(|it| it == name))
+            program.is_none_or(|name| INERT_PROGRAMS.split(' ').any(|it| it == name))
         })
 }
 
-/// Whether any of the commands is a placeholder. `follow` may do nothing, because `stopWrites` can do its work.
+/// Whether any of the commands is a placeholder. The `follow` command may be a no-op, because the `stopWrites` command
+/// can do the work of both.
 pub(super) fn have_placeholder(commands: &SwitchoverCommands) -> bool {
     let SwitchoverCommands {
         writable,

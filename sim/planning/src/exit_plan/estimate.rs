@@ -71,7 +71,7 @@ impl MoveEstimate {
 
     /// Returns each topic with its result.
     pub(super) fn rows(&self) -> [(&'static str, String); 3] {
-        let bounded = |text: String| {
+        let with_lower_bound = |text: String| {
             TableCell::text(text)
                 .at_least_if(!self.is_size_complete)
                 .text
@@ -81,8 +81,8 @@ impl MoveEstimate {
             0 => "unknown, because the dump has no volume sizes".to_owned(),
             bytes => format!(
                 "{}, which takes {} at an assumed {} Mbit/s",
-                bounded(size_text(bytes)),
-                bounded(format!("{:.1} h", self.copy_hours.max(0.1))),
+                with_lower_bound(size_text(bytes)),
+                with_lower_bound(format!("{:.1} h", self.copy_hours.max(0.1))),
                 self.assumed.copy_mbit_per_second
             ),
         };

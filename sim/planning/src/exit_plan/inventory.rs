@@ -34,6 +34,7 @@ pub struct MovedWorkload {
 pub struct Inventory {
     pub(super) volumes: Vec<CopiedVolume>,
     pub(super) workloads: Vec<MovedWorkload>,
+    /// The objects that depend on the old cloud provider. `None` if the old cluster is a manifest.
     pub(super) ties: Option<Ties>,
     /// The clouds and regions that the data can come from. `None` is a cloud that is not known.
     pub(super) regions: BTreeSet<(Option<ProviderKind>, String)>,

@@ -7,6 +7,7 @@ use crate::report::PlanningReport;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageTable, Summary, first_blocks};
 
+/// The message for a new manifest that describes no migration.
 pub(super) const NO_MOVE: &str = "The new manifest describes no move. Add `oldCluster` to a listener, \
                                   and add your databases to `spec.migration.dataSets`.";
 

@@ -1,6 +1,7 @@
 //! The loss of any two domains of a kind at once, which `surviveTwo` in a manifest requires the design to survive.
 //!
-//! The failure table omits pairs of workers, and pairs that add no information. An objective needs all pairs.
+//! The failure table omits pairs of workers, and pairs that add no information. This objective needs all pairs, so they
+//! are evaluated here.
 
 use super::impact::ImpactLevel;
 use super::loss::{LossAnalysis, named_domain};

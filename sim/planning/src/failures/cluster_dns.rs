@@ -1,7 +1,7 @@
 //! The impact of a loss on CoreDNS, which resolves names inside the cluster.
 //!
-//! Every node queries its own CoreDNS pod. Before Kubernetes 1.35, both pods run on the first control plane node, and
-//! move like a workload's pods if that node is lost.
+//! From Kubernetes 1.35 on, every node queries its own CoreDNS pod. With older versions, there are two pods. Both run
+//! on the first control plane node, and move like a workload's pods if that node is lost.
 
 use super::impact::{ImpactLevel, remaining_quorum};
 use crate::design::{Design, LostParts};

@@ -29,7 +29,8 @@ pub(super) fn cluster_impact(
             .collect();
         outcomes.sort_unstable();
         let ((running, moved), (placed_at_best, _)) = (outcomes[0], outcomes[outcomes.len() - 1]);
-        // Without writes to etcd, no replica can replace a lost primary.
+        // Without an etcd quorum, no replica can be promoted, so a database that may have lost its primary counts as
+        // having no pods.
         let placed = running * u32::from(has_quorum || failover.is_none());
         let entry_name = workload
             .traffic

@@ -1,8 +1,9 @@
 //! Groups nodes whose loss has the same impact, so that only one node of each group is evaluated.
 //!
-//! The impact of a lost worker follows from counts: its pods of each workload, and its replicas of their volumes. This
-//! requires that for each workload, either all lost pods fit elsewhere, or none does because one is already pending.
-//! Control plane nodes and load balancers are few, so each of them is evaluated.
+//! The impact of a lost worker follows from counts: its pods of each workload, and its replicas of their volumes. The
+//! counts are enough only if, for each workload, either all lost pods fit elsewhere, or none does because one is
+//! already pending. Any other node is evaluated separately. Control plane nodes and load balancers are few, so each of
+//! them is evaluated.
 
 use crate::design::{Design, LostParts};
 use crate::placement::{Luck, OtherPlacements, PodPlacement, VolumeReplicas};

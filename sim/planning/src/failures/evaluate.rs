@@ -59,15 +59,16 @@ fn build_table(
         progress(at, total);
         let node = domain.nodes.first();
         let node = node.filter(|_| domain.kind == DomainKind::Node);
-        if let Some(kind) = node.and_then(|node| groups[*node]) {
-            let row = *row_by_group.entry(kind).or_insert(rows.len());
+        if let Some(group) = node.and_then(|node| groups[*node]) {
+            let row = *row_by_group.entry(group).or_insert(rows.len());
             if row < rows.len() {
                 rows[row].domains[0].alike.push(domain.name.clone());
                 row_of.push(row);
                 continue;
             }
         }
-        // The only node of a zone gets its own row, because it is replaced individually.
+        // Domains that lose the same parts share a row. A node still gets its own row if it is the only one in its
+        // zone, because it is replaced individually.
         let is_node = domain.kind == DomainKind::Node;
         let key = (&domain.nodes, &domain.dns, &domain.services, is_node);
         let row = *row_by_parts.entry(key).or_insert(rows.len());
@@ -83,9 +84,9 @@ fn build_table(
         TableScope::Full => pairs::pairs_with_more_impact(design, &rows, &row_of, &mut analysis),
         TableScope::Objectives | TableScope::Impacts => (Vec::new(), 0),
     };
-    let required = design.manifest.spec.resilience.survive_two;
-    let any_two =
-        required.map(|kind| any_two_losses(design, kind.into(), &rows[..], &row_of[..], &analysis));
+    let survive_two_kind = design.manifest.spec.resilience.survive_two;
+    let any_two = survive_two_kind
+        .map(|kind| any_two_losses(design, kind.into(), &rows[..], &row_of[..], &analysis));
     FailureTable {
         intact: analysis.intact.clone(),
         domains: merge_equal_nodes(rows),

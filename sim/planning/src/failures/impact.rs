@@ -1,4 +1,4 @@
-//! The impact of a loss on each part of a cluster, once everything has reacted.
+//! The impact of a loss on each part of a cluster, after all automatic failovers have finished.
 //!
 //! This module only counts what remains; `recovery` calculates the times. DNS names without a name server count as
 //! lost, although resolvers cache them for one TTL.
@@ -184,11 +184,12 @@ fn listeners_impact(
     listeners
         .map(|listener| {
             let backends = count_remaining(design.backends(listener), lost);
-            let cut_off = if (total > 0 && served == 0) || design.has_lost_relay(listener, lost) {
-                ImpactLevel::Down
-            } else {
-                ImpactLevel::Unaffected
-            };
+            let reachability =
+                if (total > 0 && served == 0) || design.has_lost_relay(listener, lost) {
+                    ImpactLevel::Down
+                } else {
+                    ImpactLevel::Unaffected
+                };
             EntryPointImpact {
                 name: format!("{}/{}", balancer.name, listener.name),
                 load_balancers: Some(load_balancers),
@@ -196,7 +197,7 @@ fn listeners_impact(
                 dns_records: (served, total),
                 level: level_of(load_balancers)
                     .max(level_of(backends))
-                    .max(cut_off),
+                    .max(reachability),
             }
         })
         .collect()

@@ -28,10 +28,13 @@ pub(super) enum TableScope {
     Impacts,
 }
 
+/// The state that the evaluations of all losses of one design share.
 pub(super) struct LossAnalysis<'a> {
     design: &'a Design,
+    /// The typical placement: where the scheduler puts the pods if nothing is lost.
     pub(super) placement: PodPlacement,
     pub(super) alternatives: OtherPlacements,
+    /// The state of the cluster without any loss.
     pub(super) intact: ClusterImpact,
     elections: &'a mut Elections,
     seed: Seed,
@@ -60,14 +63,14 @@ impl<'a> LossAnalysis<'a> {
         lost: &LostParts,
     ) -> (ClusterImpact, Option<PodPlacement>, Aftermath) {
         let (typical, after) = impact_on(self.design, &self.placement, lost);
-        let [bad, good] = [Luck::Bad, Luck::Good].map(|luck| {
+        let [worst_case, best_case] = [Luck::Bad, Luck::Good].map(|luck| {
             let moves = self.alternatives.moves(&self.placement, lost, luck);
             let before = (!moves.is_empty()).then(|| self.placement.with_moves(&moves))?;
             let (impact, after) = impact_on(self.design, &before, lost);
             Some((impact, Some(before), after))
         });
-        let mut worst = bad.unwrap_or_else(|| (typical.clone(), None, after));
-        let best = good.as_ref().map_or(&typical, |good| &good.0);
+        let mut worst = worst_case.unwrap_or_else(|| (typical.clone(), None, after));
+        let best = best_case.as_ref().map_or(&typical, |it| &it.0);
         for (at, workload) in worst.0.workloads.iter_mut().enumerate() {
             let (typical, best) = (&typical.workloads[at], &best.workloads[at]);
             // A surviving pod uses capacity that others need, so one workload's best case can be another's worst.
@@ -83,6 +86,7 @@ impl<'a> LossAnalysis<'a> {
         worst
     }
 
+    /// Evaluates the loss of the domains at these indices, as a row of the failure table.
     pub(super) fn row(&mut self, domains: &[usize]) -> LossRow {
         let lost = self.design.lost(domains);
         let named_domains: Vec<NamedDomain> = domains
@@ -188,6 +192,7 @@ impl<'a> LossAnalysis<'a> {
     }
 }
 
+/// Returns the impact of a loss on one placement, and the aftermath for the first order of detection.
 fn impact_on(
     design: &Design,
     before: &PodPlacement,
@@ -215,12 +220,14 @@ fn displaced_pods(
     after: &Aftermath,
 ) -> Vec<Vec<DisplacedPod>> {
     let (spec, settings) = (&design.manifest.spec, KubeSettings::of(&design.manifest));
-    // Subtract the evaluator's fixed values for these two delays, because `recovery` draws them at random.
+    // The times from `quorate_impact` include a fixed detection time and pod start time. Subtract both, because the
+    // `recovery` module draws them at random.
     let fixed_delays = settings.timers.detection_time() + settings.pod_start;
     let pods_of = |(at, workload): (usize, &Workload)| -> Vec<DisplacedPod> {
         let all = spec.workloads.iter();
-        let operated = all.filter(|it| it.operator.as_ref() == Some(&workload.name));
-        let leases = operated.filter_map(|it| Some(operator_takeover(&it.data?.replication?)));
+        let operated_databases = all.filter(|it| it.operator.as_ref() == Some(&workload.name));
+        let leases =
+            operated_databases.filter_map(|it| Some(operator_takeover(&it.data?.replication?)));
         let is_evicted_early = spec.evicts_early() && workload.is_evicted_early();
         let lease_expires = is_evicted_early.then(|| leases.max()).flatten();
         let pods = after.outcomes(at).filter_map(|(number, outcome)| {

@@ -18,6 +18,7 @@ struct FatalPair {
     domains: (usize, usize),
     /// The number of lost nodes.
     nodes: usize,
+    /// The impact on each part of the cluster, as returned by [`impact_levels`].
     levels: Vec<ImpactLevel>,
 }
 
@@ -37,7 +38,7 @@ pub(super) fn pairs_with_more_impact(
         .iter()
         .enumerate()
         .flat_map(|(i, a)| candidates[i + 1..].iter().map(move |b| (*a, *b)))
-        .filter(|(a, b)| are_comparable(design, *a, *b) && are_disjoint(design, *a, *b));
+        .filter(|(a, b)| are_comparable(design, *a, *b) && are_not_nested(design, *a, *b));
     let (mut fatal, mut evaluated) = (Vec::new(), 0);
     for (a, b) in pairs.take(MAX_PAIRS) {
         evaluated += 1;
@@ -58,7 +59,8 @@ pub(super) fn pairs_with_more_impact(
     (shown.collect(), evaluated)
 }
 
-/// Excludes a zone or region that has all nodes of its provider, because the provider stands for it.
+/// Whether a domain is paired with others. It is not if a larger domain loses the same parts, or if it is a node whose
+/// loss affects neither etcd nor a load balancer.
 fn is_candidate(
     design: &Design,
     at: usize,
@@ -87,13 +89,14 @@ fn affects_cluster(impact: &ClusterImpact, intact: &ClusterImpact) -> bool {
         || balancers(impact) != balancers(intact)
 }
 
-/// A node is not paired with a provider, because two nodes or two providers are more informative.
+/// A node is not paired with a zone, region or provider, because two nodes or two providers are more informative.
 fn are_comparable(design: &Design, a: usize, b: usize) -> bool {
     let [a, b] = [a, b].map(|at| design.domains[at].kind);
     (a == DomainKind::Node) == (b == DomainKind::Node) || !a.is_location() || !b.is_location()
 }
 
-fn are_disjoint(design: &Design, a: usize, b: usize) -> bool {
+/// Whether neither domain contains the other. They may still overlap.
+fn are_not_nested(design: &Design, a: usize, b: usize) -> bool {
     let (a, b) = (&design.domains[a], &design.domains[b]);
     let within = |small: &quorate_model::domains::FailureDomain,
                   large: &quorate_model::domains::FailureDomain| {

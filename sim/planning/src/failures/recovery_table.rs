@@ -121,12 +121,13 @@ fn data_loss_cell(row: &LossRow) -> TableCell {
         DomainKind::Spot => "if the provider reclaims them",
         _ => "if it never comes back",
     };
-    let permanent = (!losses.is_empty()).then(|| format!("{}, {condition}", losses.join(", ")));
+    let permanent_loss =
+        (!losses.is_empty()).then(|| format!("{}, {condition}", losses.join(", ")));
     let lagging = row.impact.failovers().filter(|(_, it)| it.lag.0.0 > 0);
     let lagging = lagging.map(|(name, Replication { lag, .. })| {
         format!("{name}'s writes of the last {lag}, if its primary was there")
     });
-    match lagging.chain(permanent).collect::<Vec<String>>() {
+    match lagging.chain(permanent_loss).collect::<Vec<String>>() {
         lost if lost.is_empty() => TableCell::text("nothing").toned(Tone::Good),
         lost => TableCell::text(lost.join("; ")).toned(Tone::Bad),
     }

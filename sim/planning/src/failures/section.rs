@@ -53,14 +53,14 @@ impl FailureTable {
         PageSection::new(
             "failures",
             "What survives which failure",
-            self.lead(),
+            self.lead_text(),
             blocks,
         )
     }
 
     /// The section's opening sentence, which names the losses that cause an outage.
     #[must_use]
-    pub fn lead(&self) -> String {
+    pub fn lead_text(&self) -> String {
         if self.intact.level() == ImpactLevel::Down {
             return format!(
                 "Down even without a loss: {}.",
@@ -177,11 +177,11 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
     table
 }
 
-fn entry_points_cell(entry_points_cell: &[EntryPointImpact]) -> TableCell {
-    let Some(worst) = entry_points_cell.iter().map(|entry| entry.level).max() else {
+fn entry_points_cell(entry_points: &[EntryPointImpact]) -> TableCell {
+    let Some(worst) = entry_points.iter().map(|entry| entry.level).max() else {
         return TableCell::text("none");
     };
-    let text = entry_points_cell.iter().map(|entry| {
+    let text = entry_points.iter().map(|entry| {
         let mut parts = Vec::new();
         if let Some((left, all)) = entry.load_balancers {
             let known = match entry.dns_records.1 {
@@ -219,11 +219,11 @@ fn cluster_dns_cell(level: Option<ImpactLevel>) -> TableCell {
     }
 }
 
-fn workloads_cell(workloads_cell: &[WorkloadImpact]) -> TableCell {
-    let Some(worst) = workloads_cell.iter().map(|workload| workload.level).max() else {
+fn workloads_cell(workloads: &[WorkloadImpact]) -> TableCell {
+    let Some(worst) = workloads.iter().map(|workload| workload.level).max() else {
         return TableCell::text("none");
     };
-    let affected = workloads_cell
+    let affected = workloads
         .iter()
         .filter(|workload| workload.level != ImpactLevel::Unaffected || workload.moved > 0);
     let text = affected.map(|workload| {

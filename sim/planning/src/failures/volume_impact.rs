@@ -37,15 +37,15 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
         let unwritable = count(|state| !state.writable);
         let without_capacity = count(|state| !state.fits);
         let gone = count(|state| state.fits && state.left == 0);
-        // Each volume of a database has all of the database's data.
-        let redundant = if workload.is_database() {
+        // Each volume of a database has all of the database's data, so all but one may be lost.
+        let spare_volumes = if workload.is_database() {
             volumes - 1
         } else {
             0
         };
         let level = match (unwritable, fewest < replicas) {
             (0, false) => ImpactLevel::Unaffected,
-            _ if unwritable <= redundant => ImpactLevel::Degraded,
+            _ if unwritable <= spare_volumes => ImpactLevel::Degraded,
             _ => ImpactLevel::Down,
         };
         Some(VolumeImpact {
@@ -57,7 +57,7 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
             until_rebuilt: own_states.iter().any(|state| state.awaits_rebuild),
             without_capacity,
             gone,
-            data_lost: gone > 0 && gone + without_capacity > redundant,
+            data_lost: gone > 0 && gone + without_capacity > spare_volumes,
             level,
         })
     };

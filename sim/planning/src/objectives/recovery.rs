@@ -16,7 +16,7 @@ pub(crate) enum NoRecoveryTime {
 
 /// A part of a cluster after a loss.
 struct RecoveringPart {
-    /// Describes the recovered state.
+    /// The recovered state, as text that follows "until", such as `the API accepts writes`.
     until: &'static str,
     /// The percentile that `seconds` gives.
     percentile: u32,
@@ -28,14 +28,14 @@ struct RecoveringPart {
 
 /// Evaluates a recovery time objective for these losses. `rto` is its text, and `limit` its value in seconds.
 pub(super) fn recovery_result(rto: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
-    let (takes, achieved) = longest_recovery(rows);
-    let takes = takes.ok().map(|(seconds, _)| seconds);
+    let (longest_seconds, achieved) = longest_recovery(rows);
+    let longest_seconds = longest_seconds.ok().map(|(seconds, _)| seconds);
     ObjectiveResult {
         objective: format!("recover within {rto}"),
-        met: takes.is_some_and(|takes| takes <= limit),
+        met: longest_seconds.is_some_and(|seconds| seconds <= limit),
         achieved,
-        shortfall: takes.map_or(UNQUANTIFIED_SHORTFALL, |takes| {
-            (takes / limit.max(1.0) - 1.0).max(0.0)
+        shortfall: longest_seconds.map_or(UNQUANTIFIED_SHORTFALL, |seconds| {
+            (seconds / limit.max(1.0) - 1.0).max(0.0)
         }),
     }
 }
@@ -106,7 +106,7 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
     if entries.any(EntryPointImpact::is_partly_lost) {
         parts.push(RecoveringPart {
             until: "DNS stops returning failed addresses",
-            // 9 % of resolvers cache answers beyond their TTL, which no design can change.
+            // Use p90 instead of p99: 9 % of resolvers cache answers beyond their TTL, which no design can change.
             percentile: 90,
             seconds: recovery.names.map(|times| times.p90),
             no_time: (

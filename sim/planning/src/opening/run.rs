@@ -52,6 +52,7 @@ impl<'a> RecordedFailure<'a> {
         })
     }
 
+    /// Whether the runs give a verdict on the cluster, which invalid runs do not.
     pub(crate) fn is_conclusive(&self) -> bool {
         self.impact.verdict < Verdict::Invalid
     }
@@ -121,10 +122,10 @@ impl<'a> RecordedFailure<'a> {
             ClusterFact::Obstacle(text, _) => Some((seconds.len(), text)),
             _ => None,
         });
-        let longest = obstacles.max().map_or(String::new(), |(seconds, text)| {
+        let longest_obstacle = obstacles.max().map_or(String::new(), |(seconds, text)| {
             format!(" For {}, {text}.", duration_text(seconds as f64))
         });
-        super::sentence(&self.downtime_text()) + &longest
+        super::sentence(&self.downtime_text()) + &longest_obstacle
     }
 
     /// `uncertainty` says why the cluster may not survive the failure although its runs pass.

@@ -44,7 +44,7 @@ pub(crate) fn first_steps(
     steps
 }
 
-/// Creates a step without a position in the manifest.
+/// Creates a recommended step that refers to no position in the manifest.
 pub(crate) fn step(what: &str, why: String) -> FirstStep {
     FirstStep {
         what: capitalised(what),
@@ -56,11 +56,11 @@ pub(crate) fn step(what: &str, why: String) -> FirstStep {
 
 /// Whether both steps name the same position, or one names a subfield of the other's field.
 fn is_same_part(one: &FirstStep, other: &FirstStep) -> bool {
-    let is_in = |inner: &str, outer: &str| {
+    let is_within = |inner: &str, outer: &str| {
         let rest = inner.strip_prefix(outer).filter(|_| !outer.is_empty());
         rest.is_some_and(|rest| rest.is_empty() || (rest.starts_with('.') && outer.contains("].")))
     };
-    is_in(&one.position, &other.position) || is_in(&other.position, &one.position)
+    is_within(&one.position, &other.position) || is_within(&other.position, &one.position)
 }
 
 fn finding_step(finding: &Finding) -> FirstStep {

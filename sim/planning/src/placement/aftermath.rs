@@ -70,7 +70,7 @@ impl PodPlacement {
             next.pods[pod.template.0][pod.id] = None;
         }
         for (pod, node) in &scheduled.bound {
-            // A pod without its data still has a node.
+            // A pod whose volume is lost still counts as bound to its node.
             if let None
             | Some(PodOutcome::Recovers(_) | PodOutcome::Never(CauseKind::VolumeLost, _)) =
                 outcome.pod_outcomes.get(pod)

@@ -26,6 +26,7 @@ pub struct RemainingMonitors {
     pub needed: u32,
 }
 
+/// The state of Ceph after a loss.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CephAfterLoss {
     pub(super) monitors: RemainingMonitors,
@@ -118,17 +119,18 @@ impl SchedulerInput {
     pub(super) fn ceph_after(&self, lost: &LostParts) -> Option<CephAfterLoss> {
         let storage = self.ceph()?;
         let domains = self.ceph_domains(lost, |node| node.stores_volumes);
-        let damaged = domains.iter().filter(|domain| domain.lost > 0).count() as u32;
+        let domains_with_loss = domains.iter().filter(|domain| domain.lost > 0).count() as u32;
         let replica_count = storage.replicas.min(domains.len() as u32);
-        let alive = domains
+        let remaining_domains = domains
             .iter()
             .filter(|domain| domain.lost < domain.nodes)
             .count() as u32;
         Some(CephAfterLoss {
             monitors: remaining_monitors(&self.ceph_domains(lost, |node| node.accepts_pods)),
-            replicas_left: replica_count.saturating_sub(damaged),
-            can_rebuild: damaged < replica_count && alive >= storage.replicas_to_write(),
-            is_damaged: damaged > 0,
+            replicas_left: replica_count.saturating_sub(domains_with_loss),
+            can_rebuild: domains_with_loss < replica_count
+                && remaining_domains >= storage.replicas_to_write(),
+            is_damaged: domains_with_loss > 0,
         })
     }
 
@@ -137,8 +139,8 @@ impl SchedulerInput {
     pub(super) fn surviving_replicas(&self, lost: &LostParts, replicas: u32) -> (f64, u32) {
         let mut domains = self.ceph_domains(lost, |node| node.stores_volumes);
         let initial_replicas = replicas.min(domains.len() as u32);
-        let alive = domains.iter().filter(|domain| domain.lost < domain.nodes);
-        let target = replicas.min(alive.count() as u32);
+        let remaining_domains = domains.iter().filter(|domain| domain.lost < domain.nodes);
+        let target = replicas.min(remaining_domains.count() as u32);
         domains.sort_by_key(|domain| std::cmp::Reverse(domain.nodes));
         let mut weight = f64::from(domains.iter().map(|domain| domain.nodes).sum::<u32>());
         let (mut unassigned, mut surviving) = (f64::from(initial_replicas), 0.0);
@@ -158,9 +160,12 @@ fn remaining_monitors(domains: &[CephDomain]) -> RemainingMonitors {
     let total = CEPH_MONITORS;
     let (left, left_at_best) = if domains.len() >= total as usize {
         let count = |test: fn(&&CephDomain) -> bool| domains.iter().filter(test).count() as u32;
-        let damaged = count(|domain| domain.lost > 0);
-        let alive = count(|domain| domain.lost < domain.nodes);
-        (total.saturating_sub(damaged), total.min(alive))
+        let domains_with_loss = count(|domain| domain.lost > 0);
+        let remaining_domains = count(|domain| domain.lost < domain.nodes);
+        (
+            total.saturating_sub(domains_with_loss),
+            total.min(remaining_domains),
+        )
     } else {
         // Each domain has one monitor, and one domain also has the remaining monitors.
         let left_with_extras = |crowded: usize| {

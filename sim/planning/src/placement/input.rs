@@ -11,11 +11,13 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-/// Above this many nodes, fewer nodes are scored, because a report places each pod hundreds of times.
+/// Above this many nodes, the scheduler scores only `SCORED_IF_LARGE` nodes for each pod, because a report places each
+/// pod hundreds of times.
 const LARGE_CLUSTER: usize = 100;
 const SCORED_IF_LARGE: NonZeroUsize = NonZeroUsize::new(16).unwrap();
 
-/// If a workload has pods on this many nodes, counting them takes longer than the rest of placing a pod.
+/// The scheduler is told to expect many pods if a workload may run on this many nodes. Counting its pods would
+/// otherwise take longer than the rest of placing a pod.
 const MANY_PODS: usize = 32;
 
 #[derive(Debug)]
@@ -31,13 +33,13 @@ pub(crate) struct SchedulerInput {
 
 #[derive(Debug)]
 pub(crate) struct SchedulerNode {
-    /// Its allocatable CPU in thousandths of a core, and memory in bytes.
+    /// The node's allocatable CPU in thousandths of a core, and memory in bytes.
     pub(crate) allocatable: (u64, u64),
-    /// The node accepts pods that tolerate no taint, such as the storage engine's pods.
+    /// Whether the node accepts pods that tolerate no taint, such as the storage engine's pods.
     pub(crate) accepts_pods: bool,
-    /// The node accepts pods without tolerations, or the pods of some workload.
+    /// Whether the node accepts pods without tolerations, or the pods of some workload.
     pub(crate) is_usable: bool,
-    /// The node can store volume replicas.
+    /// Whether the node can store volume replicas.
     pub(crate) stores_volumes: bool,
     /// The capacity for volumes in bytes, or `u64::MAX` if it is unknown.
     pub(crate) volume_capacity: u64,
@@ -57,7 +59,7 @@ pub(crate) struct WorkloadRequest {
     pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) volume_bytes: Option<u64>,
-    /// The volumes are on the nodes of their pods, and have no other replicas.
+    /// Whether the volumes are on the nodes of their pods, and have no other replicas.
     pub(crate) is_local: bool,
     pods_stay_on_lost_node: bool,
     is_daemon_set: bool,
@@ -84,8 +86,8 @@ impl SchedulerInput {
     /// this ignores topology spreads that are only preferred.
     pub(crate) fn with_pod_counts(design: &Design, counts: &[u64]) -> Arc<Self> {
         let workloads = design.manifest.spec.workloads.iter().zip(counts);
-        let workloads = workloads.map(|(workload, counts)| Workload {
-            replicas: u32::try_from(*counts).unwrap_or(u32::MAX),
+        let workloads = workloads.map(|(workload, count)| Workload {
+            replicas: u32::try_from(*count).unwrap_or(u32::MAX),
             ..workload.clone()
         });
         let workloads: Vec<Workload> = workloads.collect();

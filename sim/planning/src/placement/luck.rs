@@ -2,8 +2,8 @@
 //!
 //! Which of several equally good nodes a pod gets depends on the cluster's history. A loss is therefore also evaluated
 //! with one pod of each workload moved, if that pod decides the outcome: once to a lost node, and once to a remaining
-//! node. Node load can outweigh a workload's scheduling rules, so in a small cluster the scheduler also places all pods
-//! with other seeds. One pod can be moved in each of those placements, too.
+//! node. The load on nodes can outweigh a workload's scheduling preferences, so in a small cluster all pods are also
+//! scheduled again with other random seeds. One pod can be moved in each of those placements, too.
 
 use super::{PodPlacement, SEED, VolumeReplicas};
 use crate::design::{Design, LostParts};
@@ -33,8 +33,9 @@ type OtherNodes = Vec<(usize, Vec<NodeId>)>;
 pub(crate) struct OtherPlacements {
     /// The alternative nodes, by workload.
     nodes: Vec<OtherNodes>,
-    /// By workload: the counts of lost pods at which the outcome changes. These are the count that takes the workload
-    /// down, 1 if it has data (the pod may be the primary, or stay on its node), and all pods if it serves a webhook.
+    /// By workload: the numbers of lost pods at which the outcome changes. One is the number that takes the workload
+    /// down. For a workload with data, 1 is another, because the pod may be the primary or stay on its node. For the
+    /// backend of a webhook, so is the number of all its pods.
     thresholds: Vec<BTreeSet<usize>>,
     /// By workload: its layouts with other seeds. Their alternative nodes are computed lazily, as few losses need them.
     layouts: Vec<BTreeMap<Layout, OnceCell<OtherNodes>>>,
@@ -69,14 +70,15 @@ impl OtherPlacements {
             .zip(&placement.pods)
             .map(|(workload, pods)| {
                 let placed = pods.iter().flatten().count();
-                let fatal = (placed + 1).saturating_sub(workload.needed_pods(workloads) as usize);
+                let fatal_count =
+                    (placed + 1).saturating_sub(workload.needed_pods(workloads) as usize);
                 let with_data = (workload.is_stateful() || workload.is_stateful_set_without_data())
                     .then_some(1);
                 let as_webhook = backends.contains(&workload.name).then_some(placed);
                 with_data
                     .into_iter()
                     .chain(as_webhook)
-                    .chain([fatal])
+                    .chain([fatal_count])
                     .collect()
             });
         Self {
@@ -86,7 +88,7 @@ impl OtherPlacements {
         }
     }
 
-    /// The moves that change the outcome of a loss.
+    /// Returns the moves of pods that make the outcome of a loss worse (`Luck::Bad`) or better (`Luck::Good`).
     pub(crate) fn moves(
         &self,
         placement: &PodPlacement,
@@ -99,6 +101,7 @@ impl OtherPlacements {
         for (workload, pods) in placement.pods.iter().enumerate() {
             let impact = |lost_count: usize| self.thresholds[workload].range(..=lost_count).count();
             let before = impact(lost_pods[workload]);
+            // The gain is the number of thresholds that are crossed in the direction of `luck`.
             let gain = |lost_count: usize, moved: usize| match luck {
                 Luck::Bad => impact(lost_count + moved).saturating_sub(before),
                 Luck::Good => before.saturating_sub(impact(lost_count.saturating_sub(moved))),
@@ -183,8 +186,8 @@ fn other_layouts(
 }
 
 impl PodPlacement {
-    /// The other nodes on which a workload's pods could run. The workload is alone in the cluster, because the pods
-    /// that fill a node could also be elsewhere.
+    /// The other nodes on which a workload's pods could run. Only this workload's pods are bound in `empty`, because
+    /// the other pods that fill a node could also have been placed elsewhere.
     fn other_nodes(
         &self,
         empty: &mut Cluster,

@@ -1,7 +1,7 @@
 //! Evaluates a loss for different orders in which the lost nodes are detected.
 //!
-//! Each node is detected when its own lease expires, so the order is random. Placed pods do not move again, so if
-//! capacity is short, the order decides which pods get it.
+//! The loss of each node is detected when its own Lease expires, so the order is random. Placed pods do not move again,
+//! so if capacity is short, the order decides which pods get it.
 
 use super::{Aftermath, PodPlacement};
 use crate::design::LostParts;
@@ -28,10 +28,10 @@ impl PodPlacement {
         let nodes = Vec::from_iter(lost.nodes.iter().copied());
         let mut all = vec![in_order(&nodes)];
         let is_empty = |node: &usize| self.cluster.pods_on(NodeId(*node)).is_empty();
-        let (empty, used): (Vec<usize>, Vec<usize>) = nodes.into_iter().partition(is_empty);
+        let (without_pods, used): (Vec<usize>, Vec<usize>) = nodes.into_iter().partition(is_empty);
         if used.len() > 1 && self.order_may_matter(lost, &all[0].outcome) {
             let others = other_orders(&used).into_iter();
-            all.extend(others.map(|order| in_order(&[&order[..], &empty[..]].concat())));
+            all.extend(others.map(|order| in_order(&[&order[..], &without_pods[..]].concat())));
         }
         all
     }

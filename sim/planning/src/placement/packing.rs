@@ -72,6 +72,7 @@ const RESOURCES: usize = 6;
 /// An amount of each resource that some pod requests.
 type Amounts = [u64; RESOURCES];
 
+/// Searches for an arrangement of all pods in `capacity`, within a budget of `steps`.
 pub(super) fn search(capacity: FreeCapacity<'_>, steps: u64) -> SearchResult {
     let templates = (0..capacity.input.requests.len()).map(TemplateId);
     let requests = templates.flat_map(|template| capacity.cluster.requests(template));
@@ -115,7 +116,7 @@ struct PackingSearch {
     workloads: Vec<PackedWorkload>,
     /// The free capacity of each node, fullest first.
     free: Vec<Amounts>,
-    /// Nodes of one class differ only in free capacity.
+    /// The equivalence class of each node. Nodes of one class differ only in free capacity.
     class: Vec<usize>,
     /// The pod counts by workload and failure domain.
     pods_by_domain: Vec<Vec<u32>>,
@@ -267,10 +268,10 @@ impl PackingSearch {
         let counts = &mut self.pods_by_domain[step.workload];
         counts[strict.domain_of[&node]] += 1;
         let most = counts.iter().copied().max().unwrap_or(0);
-        let floor = most.saturating_sub(strict.max_skew);
+        let min_per_domain = most.saturating_sub(strict.max_skew);
         let missing = counts
             .iter()
-            .map(|pods| u64::from(floor.saturating_sub(*pods)));
+            .map(|pods| u64::from(min_per_domain.saturating_sub(*pods)));
         let missing: u64 = missing.sum();
         let is_satisfiable = missing <= (workload.replicas - step.ordinal - 1) as u64;
         if !is_satisfiable {
@@ -340,7 +341,7 @@ fn sum(parts: impl Iterator<Item = (Amounts, usize)>) -> [u128; RESOURCES] {
     })
 }
 
-/// `nodes` has each node's index in the search and in the design.
+/// Numbers the failure domains of a spread. `nodes` has each eligible node's index in the search and in the design.
 fn strict_spread(
     input: &SchedulerInput,
     nodes: impl Iterator<Item = (usize, usize)>,

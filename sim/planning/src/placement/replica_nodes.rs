@@ -17,7 +17,7 @@ pub(super) struct ReplicaNodes {
     domains: BTreeMap<usize, BTreeSet<(u64, usize)>>,
     /// The free bytes of each node for local volumes, if these have a disk of their own.
     local_free: Vec<Option<u64>>,
-    /// Replicas may share a domain if there are too few domains.
+    /// Whether replicas may share a domain if there are too few domains.
     may_share: bool,
 }
 
@@ -78,27 +78,31 @@ impl ReplicaNodes {
     /// more are available.
     pub(super) fn choose(&mut self, existing: &[usize], missing: usize, bytes: u64) -> Vec<usize> {
         // A volume has few replicas, so lists are faster than sets.
-        let mut used = existing.to_vec();
+        let mut nodes_with_replica = existing.to_vec();
         let mut chosen = Vec::new();
         for _ in 0..missing {
-            let Some(node) = self.best_node(&used, bytes) else {
+            let Some(node) = self.best_node(&nodes_with_replica, bytes) else {
                 break;
             };
             self.store(node, bytes);
-            used.push(node);
+            nodes_with_replica.push(node);
             chosen.push(node);
         }
         chosen
     }
 
-    fn best_node(&self, used: &[usize], bytes: u64) -> Option<usize> {
-        let used_domains: Vec<_> = used.iter().map(|node| self.domain_of[*node]).collect();
+    fn best_node(&self, nodes_with_replica: &[usize], bytes: u64) -> Option<usize> {
+        let used_domains: Vec<_> = nodes_with_replica
+            .iter()
+            .map(|node| self.domain_of[*node])
+            .collect();
         let best = self.domains.iter().filter_map(|(domain, nodes)| {
-            let shared = used_domains.contains(&Some(*domain));
-            let mut nodes = nodes.iter().filter(|_| self.may_share || !shared);
-            let (stored, node) =
-                nodes.find(|(_, node)| !used.contains(node) && self.has_space(*node, bytes))?;
-            Some((shared, *stored, *node))
+            let has_replica = used_domains.contains(&Some(*domain));
+            let mut nodes = nodes.iter().filter(|_| self.may_share || !has_replica);
+            let (stored, node) = nodes.find(|(_, node)| {
+                !nodes_with_replica.contains(node) && self.has_space(*node, bytes)
+            })?;
+            Some((has_replica, *stored, *node))
         });
         best.min().map(|(.., node)| node)
     }

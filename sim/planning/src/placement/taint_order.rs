@@ -1,4 +1,5 @@
-//! The times at which lost nodes are tainted. Each zone taints one node at a time, in random order.
+//! The times at which lost nodes are tainted. In each zone, the node controller taints one node at a time, in random
+//! order.
 
 use super::PodPlacement;
 use crate::design::LostParts;

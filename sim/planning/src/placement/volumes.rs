@@ -1,8 +1,8 @@
 //! Volume replicas: where the storage system places them, which remain after a loss, and what is rebuilt.
 //!
 //! Longhorn puts each volume's replicas on different nodes: the first beside the pod (best-effort data locality), and
-//! the others in failure domains without a replica, least filled node first. A local volume is on its pod's first node.
-//! `ceph` has the differences for Ceph. This module does not know how long a rebuild takes.
+//! the others in failure domains without a replica, least filled node first. A local volume stays on the node where its
+//! pod first ran. The `ceph` module describes how Ceph differs. This module does not know how long a rebuild takes.
 
 use super::replica_nodes::ReplicaNodes;
 use super::{PodPlacement, RemainingMonitors, SchedulerInput};
@@ -211,8 +211,8 @@ impl PodPlacement {
                     replica_nodes.push(pod_node);
                 }
                 let missing = storage.replicas as usize - replica_nodes.len();
-                let further = nodes.choose(&replica_nodes, missing, bytes);
-                replica_nodes.extend(further);
+                let other_nodes = nodes.choose(&replica_nodes, missing, bytes);
+                replica_nodes.extend(other_nodes);
                 (!replica_nodes.is_empty()).then_some(VolumeReplicas::Whole(replica_nodes))
             }
         };

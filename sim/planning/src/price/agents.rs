@@ -6,7 +6,7 @@ use crate::routing::RequestHop;
 use quorate_manifest::manifest::Role;
 use quorate_model::graph::mesh_mtu;
 
-/// Small pings per second: from a witness to each machine, and from any other agent to all machines together.
+/// Small pings per second. A witness sends this many to each machine; any other agent sends this many in total.
 const PINGS: f64 = 5.0;
 /// Full-size pings per second from a witness to each machine.
 const LARGE_PINGS: f64 = 1.0 / 3.0;
@@ -35,7 +35,7 @@ impl TrafficModel<'_> {
             .filter(|at| self.lost.spares(*at))
             .collect();
         let is_control_plane = |at: usize| nodes[at].has_role(Role::ControlPlane);
-        let (witnesses, others): (Vec<usize>, Vec<usize>) = machines
+        let (witnesses, other_agents): (Vec<usize>, Vec<usize>) = machines
             .iter()
             .partition(|at| failover.endpoints && is_control_plane(**at));
         let mut with_pods = machines.clone();
@@ -48,7 +48,7 @@ impl TrafficModel<'_> {
         };
         let peers = nodes.len().saturating_sub(1).max(1);
         for (senders, targets, bytes_per_second) in [
-            (&others, &machines, PINGS * SMALL_BYTES / peers as f64),
+            (&other_agents, &machines, PINGS * SMALL_BYTES / peers as f64),
             (
                 &witnesses,
                 &machines,

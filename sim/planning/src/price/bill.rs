@@ -1,4 +1,4 @@
-//! The items of a month other than traffic: machines, addresses, DNS zones. Disks are in `add_disks`.
+//! The items of a month other than traffic: machines, addresses, DNS zones. The `disks` module adds the disks.
 
 use super::{PriceGroup, PriceLine, UnknownPrice};
 use crate::data::{
@@ -21,7 +21,7 @@ pub(super) struct MonthlyBill<'a> {
 pub(super) type PoolSizes = BTreeMap<String, f64>;
 
 /// Returns the machine-months of each pool. Autoscaled pools for which `bursting` is true have their maximum size for
-/// `hours` hours, and their settled size for the rest of the month.
+/// `hours` hours, and the size that their workloads need for the rest of the month.
 pub(super) fn pool_sizes(
     design: &Design,
     bursting: impl Fn(&NodePool) -> bool,
@@ -37,8 +37,8 @@ pub(super) fn pool_sizes(
         } else {
             0.0
         };
-        let settled = design.pool_size(at);
-        f64::from(settled) + f64::from(bounds.max.saturating_sub(settled)) * share
+        let normal_size = design.pool_size(at);
+        f64::from(normal_size) + f64::from(bounds.max.saturating_sub(normal_size)) * share
     };
     let pools = design.manifest.spec.node_pools.iter().enumerate();
     pools
@@ -51,7 +51,7 @@ fn priced_type(pool: &NodePool) -> String {
     // Existing machines have no type, so a price row may use the name of their pool instead.
     let name = pool.machine_type.as_deref().unwrap_or(&pool.name);
     match &pool.gpus {
-        // The price of the type alone would leave out most of the cost.
+        // The name includes the GPUs, because the price of the machine type alone would leave out most of the cost.
         Some(gpus) => format!("{name}+{}x-{}", gpus.count, gpus.kind),
         None => name.to_owned(),
     }
@@ -67,8 +67,8 @@ fn stated_price(pool: &NodePool) -> Option<(f64, Currency)> {
     Some((f64::from(price.cents) / 100.0, currency))
 }
 
-/// Returns the currency if a provider is the user's own hardware and all its pools state a price, which includes
-/// traffic.
+/// Returns the currency if a provider is the user's own hardware and all its pools set `monthlyPrice`. That price is
+/// assumed to include traffic.
 pub(super) fn flat_rate_currency(
     manifest: &Manifest,
     provider: &str,
@@ -134,8 +134,8 @@ impl MonthlyBill<'_> {
             .data
             .machines
             .find(kind, region.unwrap_or(&pool.provider), &name);
-        let stated = stated_price(pool);
-        let row = row.filter(|_| stated.is_none());
+        let manifest_price = stated_price(pool);
+        let row = row.filter(|_| manifest_price.is_none());
         let price = row.and_then(|row| {
             if pool.spot {
                 row.spot_monthly
@@ -143,8 +143,8 @@ impl MonthlyBill<'_> {
                 Some(row.monthly)
             }
         });
-        let price = price.or(stated.map(|it| it.0));
-        let origin = stated.map_or("", |_| ", price assumed in the manifest");
+        let price = price.or(manifest_price.map(|it| it.0));
+        let origin = manifest_price.map_or("", |_| ", price assumed in the manifest");
         let location = region.map_or_else(String::new, |region| format!(" in {region}"));
         let spot = if pool.spot { ", spot" } else { "" };
         let what = format!("{}: {name}{location}{spot}{origin}", pool.name);
@@ -182,10 +182,15 @@ impl MonthlyBill<'_> {
             quantity: size,
             unit: "machine-months",
             amount: price.map(|price| price * size),
-            currency: priced_row.map(|row| row.currency).or(stated.map(|it| it.1)),
+            currency: priced_row
+                .map(|row| row.currency)
+                .or(manifest_price.map(|it| it.1)),
             steps: Vec::new(),
             purpose: None,
-            rows: priced_row.map(MachinePrice::used).into_iter().collect(),
+            rows: priced_row
+                .map(MachinePrice::to_used_row)
+                .into_iter()
+                .collect(),
         });
     }
 
@@ -207,7 +212,7 @@ impl MonthlyBill<'_> {
             currency: price.as_ref().map(|row| row.currency),
             steps: Vec::new(),
             purpose: None,
-            rows: price.iter().map(OtherPrice::used).collect(),
+            rows: price.iter().map(OtherPrice::to_used_row).collect(),
         });
     }
 

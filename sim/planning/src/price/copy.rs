@@ -24,7 +24,7 @@ pub(crate) fn copy_price(
 }
 
 /// The marginal price of a GB from a node to another node, or to the internet if `to` is `None`, with the price table
-/// row. `None` if it is unknown. Uses the dearest tier, because other traffic may have used up a free allowance.
+/// row. `None` if it is unknown. Uses the most expensive tier, because other traffic may have used up a free allowance.
 pub(crate) fn egress_rate(
     manifest: &Manifest,
     data: &PlanningData,
@@ -46,12 +46,12 @@ pub(crate) fn egress_rate(
         (destination, to.map(|it| it.region.as_str())),
     );
     let priced = tiers.iter().filter_map(|tier| Some((tier.per_gb?, tier)));
-    // A free allowance says nothing about the price beyond it.
+    // Ignore a free tier that has an upper limit, because it says nothing about the price beyond that limit.
     let priced = priced.filter(|(rate, tier)| *rate > 0.0 || tier.tier_to_gb.is_none());
     match priced.max_by(|a, b| a.0.total_cmp(&b.0)) {
         Some((rate, tier)) => Some((
             data.exchange(rate, tier.currency, data.terms.currency),
-            Some(tier.used()),
+            Some(tier.to_used_row()),
         )),
         None => flat_rate_currency(manifest, &from.provider, kind).map(|_| (0.0, None)),
     }

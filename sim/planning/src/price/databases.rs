@@ -1,4 +1,4 @@
-//! The replication traffic of databases. Each pod is the primary equally often.
+//! The replication traffic of databases. Each pod is assumed to be the primary for an equal share of the time.
 
 use super::flows::{PodMachine, TrafficModel, add_evenly};
 use super::traffic::{TrafficPurpose, TrafficVolumes};

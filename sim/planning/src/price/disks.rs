@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 /// A disk of each machine of a pool.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PoolDisk {
-    /// Whether the machine boots from it.
+    /// Whether this is the boot disk.
     pub boot: bool,
-    /// Its size, in 10⁹ bytes.
+    /// The size, in 10⁹ bytes.
     pub gb: f64,
-    /// Its name in the vendor's price list, or `None` if all disks have the same price.
+    /// The disk type's name in the vendor's price list, or `None` if all disks have the same price.
     pub disk_type: Option<String>,
 }
 
@@ -33,7 +33,7 @@ pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> V
     };
     let added = pool.disks.iter().map(|added| {
         if kind.adds_disks() {
-            // Adapters order whole GiB.
+            // The provider adapters round the size of a disk up to whole GiB.
             disk(false, kind.disk_gib(added.size) as f64 * GIB)
         } else {
             disk(false, added.size.0 as f64 / 1e9)
@@ -134,17 +134,17 @@ impl MonthlyBill<'_> {
             what,
             quantity: item.gb_months,
             unit: "GB-months",
-            amount: price.map(|fix| {
-                if fix.per_gb {
-                    fix.monthly * item.gb_months
+            amount: price.map(|row| {
+                if row.per_gb {
+                    row.monthly * item.gb_months
                 } else {
-                    fix.monthly * item.disk_months
+                    row.monthly * item.disk_months
                 }
             }),
-            currency: price.map(|fix| fix.currency),
+            currency: price.map(|row| row.currency),
             steps: Vec::new(),
             purpose: None,
-            rows: price.map(OtherPrice::used).into_iter().collect(),
+            rows: price.map(OtherPrice::to_used_row).into_iter().collect(),
         });
     }
 }

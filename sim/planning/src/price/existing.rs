@@ -41,7 +41,8 @@ fn machine_type(node: &Node) -> Option<&str> {
     values.find(|it| !it.is_empty()).map(String::as_str)
 }
 
-/// Returns the cloud that a node's provider ID or labels name, or else the only one with its type in its region.
+/// Returns the cloud that a node's provider ID or labels name. Failing that, returns the only cloud that has a price
+/// for the node's machine type in its region.
 pub(crate) fn cloud_of(node: &Node, data: &PlanningData) -> Option<ProviderKind> {
     let mut texts = node.provider_id.iter().chain(node.placement.labels.keys());
     let named = texts.find_map(|text| PREFIXES.into_iter().find(|it| text.starts_with(it.0)));
@@ -125,7 +126,7 @@ impl BilledNode<'_> {
             currency: row.map(|it| it.currency),
             steps: Vec::new(),
             purpose: None,
-            rows: row.iter().map(|it| it.used()).collect(),
+            rows: row.iter().map(|it| it.to_used_row()).collect(),
         }
     }
 

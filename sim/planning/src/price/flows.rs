@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 /// A machine with pods of a workload: its id, its zone, and its share of these pods.
 pub(super) type PodMachine<'a> = (&'a str, ProviderZone, f64);
 
-/// The traffic of a design without its lost parts, over a number of hours.
+/// The traffic of a design over a number of hours, during which the `lost` parts are down.
 pub(super) struct TrafficModel<'a> {
     pub(super) design: &'a Design,
     pub(super) data: &'a PlanningData,
@@ -137,7 +137,8 @@ impl<'a> TrafficModel<'a> {
         add_evenly(&targets, &senders, purpose, self.gb(rate * response), flows);
     }
 
-    /// Adds the leader's entries and heartbeats, and the members' responses. Every member leads equally often.
+    /// Adds the leader's entries and heartbeats, and the members' responses. Every member is assumed to be the leader
+    /// for an equal share of the time.
     fn add_etcd(&self, flows: &mut TrafficVolumes) {
         if self.topology().manifest.spec.kubernetes.is_none() {
             return;

@@ -70,7 +70,8 @@ pub(super) fn missing_text<'a>(
     })
 }
 
-/// ` No price is known for g5.xlarge in eu-west-3.`, to follow another sentence; empty if nothing is missing.
+/// Returns a sentence such as ` No price is known for g5.xlarge in eu-west-3.` to follow another sentence. It is empty
+/// if nothing is missing.
 #[must_use]
 pub fn missing_sentence(missing: Option<&str>) -> String {
     missing.map_or_else(String::new, |names| {

@@ -63,15 +63,18 @@ fn failover_month(
     let provider = design.domains[lost_domain].name.as_str();
     let bursting = |pool: &NodePool| pool.provider != provider;
     let sizes = bill::pool_sizes(design, bursting, hours);
-    let grown = with_largest_pools(design, provider);
-    let grown_domain = grown.domain(DomainKind::Provider, provider);
-    let grown_loss = grown.lost(&[grown_domain.expect("a provider has machines at every size")]);
+    let scaled_up = with_largest_pools(design, provider);
+    let scaled_up_domain = scaled_up.domain(DomainKind::Provider, provider);
+    let scaled_up_loss =
+        scaled_up.lost(&[scaled_up_domain.expect("a provider has machines at every size")]);
     let initial_loss = design.lost(&[lost_domain]);
     let no_loss = LostParts::default();
     let mut flows =
         TrafficModel::new(design, placement, data, &no_loss, MONTH_HOURS - hours).flows();
-    let grown_pods = PodPlacement::scheduled(&grown, &no_loss);
-    flows.merge(TrafficModel::new(&grown, &grown_pods, data, &grown_loss, hours).flows());
+    let scaled_up_pods = PodPlacement::scheduled(&scaled_up, &no_loss);
+    flows.merge(
+        TrafficModel::new(&scaled_up, &scaled_up_pods, data, &scaled_up_loss, hours).flows(),
+    );
     if hours > 0.0 {
         let intact = TrafficModel::new(design, placement, data, &no_loss, hours);
         flows.merge(

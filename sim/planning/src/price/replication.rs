@@ -30,6 +30,7 @@ impl TrafficModel<'_> {
         domains
     }
 
+    /// Adds the traffic that copies a workload's writes to the replicas of its volumes.
     pub(super) fn add_replication(
         &self,
         workload: &Workload,

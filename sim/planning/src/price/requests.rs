@@ -20,7 +20,8 @@ impl TrafficModel<'_> {
         let mut received: Vec<_> = (0..workloads.len())
             .map(|at| self.add_responses(&routes, at, flows))
             .collect();
-        // A caller has more dependencies than each workload that it calls, so it comes first.
+        // Process callers before the workloads that they call. A caller has more transitive dependencies than any of
+        // those workloads, so sorting by that number gives this order.
         let mut order: Vec<usize> = (0..workloads.len()).collect();
         order.sort_by_cached_key(|at| Reverse(workloads[*at].all_needs(workloads).len()));
         for caller in order {

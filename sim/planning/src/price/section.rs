@@ -113,7 +113,7 @@ impl DesignPrice {
         PageSection::new(
             "price",
             "Price",
-            self.lead() + &self.saving_sentence(),
+            self.lead_text() + &self.saving_sentence(),
             blocks,
         )
     }
@@ -123,13 +123,14 @@ impl DesignPrice {
         [Some(&self.normal), failover].into_iter().flatten()
     }
 
-    /// `120.00 EUR`; `at least 120.00 EUR` if some prices are unknown.
+    /// Formats a total as `120.00 EUR`, or as `at least 120.00 EUR` if some prices are unknown.
     fn total_text(&self, month: &MonthPrice) -> String {
         let total = price_cell(month.total, self.currency);
         total.at_least_if(!month.unknown.is_empty()).text
     }
 
-    /// ` (131.27 USD)`, to follow the total of a normal month, if all of it is billed in one other currency.
+    /// Returns a text such as ` (131.27 USD)` to follow the total of a normal month, if the whole month is billed in
+    /// one other currency. Otherwise the text is empty.
     pub(crate) fn billed_text(&self) -> String {
         let mut billed = self.normal.totals.iter().filter(|(_, sum)| **sum > 0.0);
         match (billed.next(), billed.next()) {
@@ -151,7 +152,7 @@ impl DesignPrice {
         })
     }
 
-    fn lead(&self) -> String {
+    fn lead_text(&self) -> String {
         let normal = self.total_text(&self.normal) + &self.billed_text();
         let missing = missing_text(self.months().flat_map(|month| &month.unknown));
         let missing = missing_sentence(missing.as_deref());
@@ -358,7 +359,7 @@ impl DesignPrice {
     }
 }
 
-/// `100 GB at 0, 52.4 GB at 0.09`.
+/// Describes the volume and price in each tier, such as `100.0 GB at 0.0000, 52.4 GB at 0.0900`.
 fn tiers_text(line: &PriceLine) -> String {
     let steps = line.steps.iter().map(|step| match step.per_gb {
         Some(price) => format!("{:.1} GB at {price:.4}", step.gb),

@@ -44,11 +44,7 @@ pub(super) fn tiers<'a>(
     let rank = |row: &EgressPrice| {
         let target_rank = match (&row.to_region, to_region) {
             (None, _) => 0,
-            (Some(row_region), Some(target_rank))
-                if row_region.eq_ignore_ascii_case(target_rank) =>
-            {
-                1
-            }
+            (Some(row_region), Some(region)) if row_region.eq_ignore_ascii_case(region) => 1,
             (Some(_), _) => return None,
         };
         let source_rank = row
@@ -120,16 +116,16 @@ pub(super) fn traffic_lines(
             continue;
         }
         let Some(first) = tiers.first() else {
-            let flat =
+            let flat_rate =
                 super::bill::flat_rate_currency(manifest, &route.from.provider, route.from.kind);
-            if flat.is_none() {
+            if flat_rate.is_none() {
                 unknown.insert(unpriced_item(route));
             }
             let gb = senders.values().sum();
             lines.push(line(
                 route,
                 gb,
-                flat.map(|currency| free_traffic(gb, currency)),
+                flat_rate.map(|currency| free_traffic(gb, currency)),
             ));
             continue;
         };
@@ -157,6 +153,7 @@ fn tiers_of<'a>(route: &TrafficRoute, data: &'a PlanningData) -> Vec<&'a EgressP
     )
 }
 
+/// Adds a line for each of these routes, which count toward the same tiers and share their cost by volume.
 fn add_metered_lines(
     routes: &[SentTraffic<'_>],
     data: &PlanningData,
@@ -196,7 +193,7 @@ fn add_metered_lines(
             unknown.insert(unpriced_item(route));
         }
         let rows = tiers.iter().filter(|tier| tier.tier_from_gb <= total);
-        let rows = rows.map(|tier| tier.used()).collect();
+        let rows = rows.map(|tier| tier.to_used_row()).collect();
         lines.push(line(
             route,
             gb,
@@ -264,7 +261,7 @@ fn unpriced_item(route: &TrafficRoute) -> UnknownPrice {
 }
 
 /// Discounts for traffic to other providers that the user can ask for.
-pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<String> {
+pub(super) fn egress_discounts(design: &Design, data: &PlanningData) -> Vec<String> {
     let regions: BTreeSet<(ProviderKind, &str)> = design
         .nodes()
         .iter()

@@ -1,4 +1,4 @@
-//! Traffic volumes by route and purpose. Knows neither how they are derived nor their price.
+//! Traffic volumes by route and purpose. This module depends neither on how the volumes are calculated nor on prices.
 
 use super::UnknownPrice;
 use super::zone::ProviderZone;
@@ -65,10 +65,12 @@ pub(super) struct TrafficRoute {
 #[derive(Debug, Clone, Default)]
 pub(super) struct TrafficVolumes {
     pub(super) gb: BTreeMap<TrafficRoute, BTreeMap<String, f64>>,
+    /// The traffic whose volume is unknown.
     pub(super) unknown: BTreeSet<UnknownPrice>,
 }
 
 impl TrafficVolumes {
+    /// Records traffic from a machine to a zone, or to clients if `to` is `None`. Traffic within a zone is ignored.
     pub(super) fn add(
         &mut self,
         sender: (&str, &ProviderZone),

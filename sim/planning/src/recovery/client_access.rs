@@ -22,7 +22,7 @@ pub(super) fn first_write(
         .find(|entry| entry.level != ImpactLevel::Down)?;
     let mut rng = seed.stream(name, "first write");
     let lb_timeout = slowest_check(design, LbKind::Api, &[&entry]).connect_timeout;
-    let samples = leaderless.iter().map(|gap| {
+    let samples = leaderless.iter().map(|leaderless_time| {
         let connect_time = match entry.load_balancers {
             Some(balancers) => {
                 time_on_dead_addresses(balancers, &mut rng, client_connect_timeout())
@@ -30,7 +30,7 @@ pub(super) fn first_write(
             }
             None => time_on_dead_addresses(entry.backends, &mut rng, client_connect_timeout()),
         };
-        connect_time.max(gap.unwrap_or(Span::ZERO))
+        connect_time.max(leaderless_time.unwrap_or(Span::ZERO))
     });
     RecoveryTimes::of(samples.collect())
 }
@@ -127,8 +127,8 @@ fn lost_address_lifetime(
 /// Returns how long a resolver still serves the old answer, given that the change falls at a random point of the TTL.
 fn cached_answer_lifetime(dns: &Dns, rng: &mut SeededRng) -> Span {
     let resolvers = ResolverSettings::default();
-    let extends = rng.chance(resolvers.extending_share);
-    let ttl = if extends {
+    let ignores_ttl = rng.chance(resolvers.extending_share);
+    let ttl = if ignores_ttl {
         dns.ttl.0.max(resolvers.extended_ttl)
     } else {
         dns.ttl.0.max(resolvers.ttl_floor)
@@ -144,7 +144,7 @@ fn time_on_dead_addresses(
 ) -> Span {
     let mut order: Vec<bool> = (0..total).map(|at| at < alive).collect();
     shuffle(&mut order, rng);
-    let dead = order.iter().take_while(|lives| !**lives).count();
+    let dead = order.iter().take_while(|is_alive| !**is_alive).count();
     timeout.times(dead as u64)
 }
 

@@ -29,6 +29,7 @@ pub struct Elections {
 pub(super) struct LeaderLoss<'a> {
     /// The share of losses that include the leader. Every member is equally likely to be the leader.
     pub(super) share: f64,
+    /// The time without a leader in each simulated election.
     leaderless: &'a [Span],
 }
 
@@ -104,7 +105,7 @@ fn etcd_options(design: &Design) -> Option<EtcdOptions> {
 
 /// Returns the median one-way latency between the remaining members. The model uses one latency for all pairs.
 pub(super) fn median_one_way(design: &Design, lost: &LostParts) -> Span {
-    let left: Vec<usize> = design
+    let remaining_members: Vec<usize> = design
         .nodes_with_role(Role::ControlPlane)
         .filter(|at| lost.spares(*at))
         .collect();
@@ -112,10 +113,10 @@ pub(super) fn median_one_way(design: &Design, lost: &LostParts) -> Span {
         let node = &design.nodes()[at];
         (node.provider_kind, node.region.as_str())
     };
-    let mut latencies: Vec<Span> = left
+    let mut latencies: Vec<Span> = remaining_members
         .iter()
         .enumerate()
-        .flat_map(|(i, a)| left[..i].iter().map(move |b| (*a, *b)))
+        .flat_map(|(i, a)| remaining_members[..i].iter().map(move |b| (*a, *b)))
         .map(|(a, b)| Span(design.distances.rtt(location(a), location(b)).rtt.0 / 2))
         .collect();
     latencies.sort_unstable();

@@ -23,16 +23,16 @@ const MAX_DEVIATIONS: f64 = 8.6;
 /// no lost node has pods, or if there is no quorum to detect the loss.
 pub(super) fn detection_times(
     design: &Design,
-    controller_lost: &LostParts,
+    lost: &LostParts,
     p_controller_lost: f64,
     seed: Seed,
     name: &str,
 ) -> Option<Vec<Span>> {
     let lost_workers = design
         .nodes_with_role(Role::Worker)
-        .filter(|at| !controller_lost.spares(*at))
+        .filter(|at| !lost.spares(*at))
         .count();
-    let quorum = remaining_quorum(design, controller_lost)?;
+    let quorum = remaining_quorum(design, lost)?;
     if lost_workers == 0 || quorum.level() == ImpactLevel::Down {
         return None;
     }
@@ -43,9 +43,9 @@ pub(super) fn detection_times(
         // then waits the whole grace period for every node.
         let controller_lost = rng.chance(p_controller_lost);
         let takeover = if controller_lost {
-            let since = Span(rng.below(settings.timers.leader_retry.0));
+            let since_renewal = Span(rng.below(settings.timers.leader_retry.0));
             let retry = Span(rng.below(settings.timers.leader_retry.0));
-            (settings.timers.leader_lease - since) + retry
+            (settings.timers.leader_lease - since_renewal) + retry
         } else {
             Span::ZERO
         };
@@ -64,19 +64,23 @@ pub(super) fn detection_times(
 }
 
 /// Returns, for each simulated loss, when failover agents have removed the lost pods from the endpoints of their
-/// Services. `gaps` has etcd's time without a leader in each loss. Returns `None` without such agents.
-pub(super) fn endpoint_removal_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
+/// Services. `leaderless` has etcd's time without a leader in each loss. Returns `None` without such agents.
+pub(super) fn endpoint_removal_times(
+    design: &Design,
+    leaderless: &[Option<Span>],
+) -> Option<Vec<Span>> {
     design.manifest.spec.failover.filter(|it| it.endpoints)?;
     let lag = KubeSettings::of(&design.manifest).endpoint_removal_lag;
-    let written = gaps
+    let written = leaderless
         .iter()
-        .map(|gap| gap.unwrap_or_default().max(DETECTION));
+        .map(|leaderless_time| leaderless_time.unwrap_or_default().max(DETECTION));
     Some(written.map(|at| at + lag).collect())
 }
 
-/// Like `endpoint_removal_times`, but until the agents have marked the lost pods that opt in as not ready.
-pub(super) fn marking_times(design: &Design, gaps: &[Option<Span>]) -> Option<Vec<Span>> {
-    let removed = endpoint_removal_times(design, gaps)?;
+/// Like `endpoint_removal_times`, but returns when the agents have set the lost pods to not ready. They do that only
+/// for pods that opt in.
+pub(super) fn marking_times(design: &Design, leaderless: &[Option<Span>]) -> Option<Vec<Span>> {
+    let removed = endpoint_removal_times(design, leaderless)?;
     Some(
         removed
             .into_iter()
@@ -138,9 +142,10 @@ pub(super) fn workload_recovery(
     }
     let settings = KubeSettings::of(&design.manifest);
     let mut rng = seed.stream(name, "workloads recover");
-    let (mut drawn, mut order_rng) = (base_order.clone(), seed.stream(name, "order of taints"));
+    let (mut drawn_order, mut order_rng) =
+        (base_order.clone(), seed.stream(name, "order of taints"));
     let samples = detected?.iter().map(|detected| {
-        drawn.shuffle(&mut order_rng);
+        drawn_order.shuffle(&mut order_rng);
         let mut last = Span::ZERO;
         for workload in interrupted {
             let pods = workload.pods.iter();
@@ -151,7 +156,7 @@ pub(super) fn workload_recovery(
                         .and_then(|it| order.delay(it))
                         .unwrap_or_default()
                 };
-                let delay = pod.delay + taint(&drawn) - taint(base_order);
+                let delay = pod.delay + taint(&drawn_order) - taint(base_order);
                 PodOutcome::Recovers(start + delay + start_time(rng.normal(), &settings))
             });
             let ready: Vec<PodOutcome> = ready.collect();

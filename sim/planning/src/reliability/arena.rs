@@ -15,13 +15,17 @@ pub(super) const ONE: DiagramRef = 1;
 /// The level of both terminals, below all other levels.
 pub(super) const BOTTOM: u32 = u32::MAX;
 
+/// Marks an empty slot of a hash table.
 const FREE: DiagramRef = DiagramRef::MAX;
 
 /// A decision node. Its children have deeper levels and smaller indices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DiagramNode {
+    /// The position of the node's event in the order of events.
     pub(super) level: u32,
+    /// The child for when the event has not failed.
     pub(super) low: DiagramRef,
+    /// The child for when the event has failed.
     pub(super) high: DiagramRef,
 }
 

@@ -55,14 +55,16 @@ pub fn bounds(formula: &FailureFormula, p_failed: &[f64], splits: usize) -> Inte
             given,
         }
     };
-    let mut open = BinaryHeap::from([case(Vec::new(), 1.0)]);
+    let mut open_cases = BinaryHeap::from([case(Vec::new(), 1.0)]);
     let mut exact_sum = Interval::exact(0.0);
     for _ in 0..splits {
-        let current = sum_of_cases(&open, exact_sum);
+        let current = sum_of_cases(&open_cases, exact_sum);
         if current.high - current.low <= 1e-3 * current.low {
             break;
         }
-        let Some(widest) = open.pop() else { break };
+        let Some(widest) = open_cases.pop() else {
+            break;
+        };
         let Some(pivot) = pivots.get(widest.given.len()) else {
             // No event occurs twice any more: this case is exact.
             exact_sum.low += widest.mass * widest.interval.low;
@@ -73,16 +75,22 @@ pub fn bounds(formula: &FailureFormula, p_failed: &[f64], splits: usize) -> Inte
         for (value, share) in [(true, p), (false, 1.0 - p)] {
             let mut given = widest.given.clone();
             given.push(value);
-            open.push(case(given, widest.mass * share));
+            open_cases.push(case(given, widest.mass * share));
         }
     }
-    sum_of_cases(&open, exact_sum)
+    sum_of_cases(&open_cases, exact_sum)
 }
 
 /// Recomputes the sum from scratch, because a running sum would lose the digits of small probabilities.
-fn sum_of_cases(open: &BinaryHeap<SplitCase>, done: Interval) -> Interval {
-    let low: f64 = open.iter().map(|case| case.mass * case.interval.low).sum();
-    let high: f64 = open.iter().map(|case| case.mass * case.interval.high).sum();
+fn sum_of_cases(open_cases: &BinaryHeap<SplitCase>, done: Interval) -> Interval {
+    let low: f64 = open_cases
+        .iter()
+        .map(|case| case.mass * case.interval.low)
+        .sum();
+    let high: f64 = open_cases
+        .iter()
+        .map(|case| case.mass * case.interval.high)
+        .sum();
     Interval {
         low: low + done.low,
         high: (high + done.high).min(1.0),
@@ -91,7 +99,9 @@ fn sum_of_cases(open: &BinaryHeap<SplitCase>, done: Interval) -> Interval {
 
 /// A part of the state space in which the first repeated events have the `given` values.
 struct SplitCase {
+    /// The uncertainty that this case adds to the total: `mass` times the width of `interval`.
     width: f64,
+    /// The probability that the events have the `given` values.
     mass: f64,
     interval: Interval,
     given: Vec<bool>,
@@ -137,8 +147,10 @@ fn repeated_events(formula: &FailureFormula) -> Vec<FailureEventId> {
     found.into_iter().map(|(event, _)| event).collect()
 }
 
+/// The events that a formula depends on.
 type Support = BTreeSet<FailureEventId>;
 
+/// Bounds the probability of a formula, given the `fixed` values of some events.
 fn interval(
     formula: &FailureFormula,
     p_failed: &[f64],

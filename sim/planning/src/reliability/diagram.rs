@@ -1,8 +1,8 @@
 //! A formula as a reduced ordered binary decision diagram.
 //!
 //! Follows Bryant, Graph-Based Algorithms for Boolean Function Manipulation (1986). The caller chooses the order of
-//! events: if a common cause directly precedes the events that it affects, k-of-n over regions stays small (about nodes
-//! × count). This module knows no probabilities.
+//! events: if a common cause directly precedes the events that it affects, the diagram for "at least k of n nodes have
+//! failed" stays small (about n × k diagram nodes). This module knows no probabilities.
 
 use super::arena::{BOTTOM, DiagramArena, DiagramNode, DiagramRef, ONE, OperationCache, ZERO};
 use super::{FailureEventId, FailureFormula};
@@ -139,14 +139,14 @@ impl DiagramBuilder {
         count: i64,
         children: &[(DiagramRef, u32, i64)],
     ) -> Result<DiagramRef, DiagramTooLarge> {
-        let divisor = children
+        let weight_gcd = children
             .iter()
-            .fold(0, |divisor, child| gcd(divisor, child.2))
+            .fold(0, |weight_gcd, child| gcd(weight_gcd, child.2))
             .max(1);
-        let count = (count + divisor - 1).div_euclid(divisor);
+        let count = (count + weight_gcd - 1).div_euclid(weight_gcd);
         let children: Vec<_> = children
             .iter()
-            .map(|child| (child.0, child.2 / divisor))
+            .map(|child| (child.0, child.2 / weight_gcd))
             .collect();
         let total = children.iter().map(|child| child.1).sum();
         match count {
@@ -188,18 +188,18 @@ impl DiagramBuilder {
                 )?;
                 continue;
             }
-            let with: Vec<_> = group
+            let with_cause: Vec<_> = group
                 .iter()
                 .map(|c| (self.arena.node(c.0).high, c.1))
                 .collect();
-            let without: Vec<_> = group
+            let without_cause: Vec<_> = group
                 .iter()
                 .map(|c| (self.arena.node(c.0).low, c.1))
                 .collect();
-            let with = self.count_children(&with, row.clone())?;
-            let without = self.count_children(&without, row)?;
-            let shared = self.arena.intern(top, ZERO, ONE);
-            row = self.join_rows(shared, &with, &without)?;
+            let with_cause = self.count_children(&with_cause, row.clone())?;
+            let without_cause = self.count_children(&without_cause, row)?;
+            let common_cause = self.arena.intern(top, ZERO, ONE);
+            row = self.join_rows(common_cause, &with_cause, &without_cause)?;
         }
         Ok(row)
     }

@@ -136,20 +136,20 @@ impl DiagramForest {
     pub fn birnbaum(&self, formula: usize, p_failed: &[f64]) -> Result<Vec<f64>, DiagramTooLarge> {
         let root = self.roots[formula]?;
         let values = self.node_probabilities(p_failed);
-        let mut reach = vec![0.0; self.nodes.len()];
-        reach[root as usize] = 1.0;
+        let mut p_reached = vec![0.0; self.nodes.len()];
+        p_reached[root as usize] = 1.0;
         let mut importance = vec![0.0; p_failed.len()];
         for at in (2..=root as usize).rev() {
-            if reach[at] == 0.0 {
+            if p_reached[at] == 0.0 {
                 continue;
             }
             let node = self.nodes[at];
             let event = self.order[node.level as usize].0;
             let p = p_failed[event];
-            reach[node.high as usize] += reach[at] * p;
-            reach[node.low as usize] += reach[at] * (1.0 - p);
+            p_reached[node.high as usize] += p_reached[at] * p;
+            p_reached[node.low as usize] += p_reached[at] * (1.0 - p);
             let gain = values[node.high as usize] - values[node.low as usize];
-            importance[event] += reach[at] * gain;
+            importance[event] += p_reached[at] * gain;
         }
         Ok(importance)
     }

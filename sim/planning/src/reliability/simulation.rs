@@ -66,10 +66,10 @@ pub fn simulate_all(
         let end = years * YEAR_MINUTES;
         let (mut downtime, mut outages) = (0.0, 0.0);
         let (mut down_since, mut saw_start) = (formula.is_true(&sim.failed).then_some(0.0), false);
-        while let Some((now, fails)) = sim.step(end) {
+        while let Some((now, is_failure)) = sim.step(end) {
             // A failure never ends an outage, and a repair never starts one.
-            let is_down = if fails == down_since.is_some() {
-                fails
+            let is_down = if is_failure == down_since.is_some() {
+                is_failure
             } else {
                 formula.is_true(&sim.failed)
             };
@@ -227,6 +227,7 @@ fn simulate_outage(
     now
 }
 
+/// Draws the next event that fails, in proportion to the failure rates. `rate` is their sum over all working events.
 fn next_failure(events: &[FailureEvent], failed: &[bool], rate: f64, rng: &mut SeededRng) -> usize {
     let mut left = rng.unit() * rate;
     let mut last = None;

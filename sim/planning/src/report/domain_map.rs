@@ -43,11 +43,11 @@ pub(super) fn failure_domain_map(design: &Design) -> Vec<MapDomain> {
     let regions = |regions: BTreeMap<&String, BTreeMap<_, _>>| {
         let regions = regions.into_iter();
         regions
-            .map(|(name, of)| domain(name, DomainKind::Region, zones(of)))
+            .map(|(name, children)| domain(name, DomainKind::Region, zones(children)))
             .collect()
     };
     let providers = providers.into_iter();
     providers
-        .map(|(name, of)| domain(name, DomainKind::Provider, regions(of)))
+        .map(|(name, children)| domain(name, DomainKind::Provider, regions(children)))
         .collect()
 }

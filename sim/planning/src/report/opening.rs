@@ -8,8 +8,8 @@ use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, display_name, duration_text, loss_name, parts_down};
 use crate::objectives::{NoRecoveryTime, least_available, longest_recovery};
 use crate::opening::{
-    RecordedFailure, SURVIVES, UNKNOWN, about_steps, about_strips, cost_answer, first_steps,
-    picture_runs, sentence, short_list, step, with_uncertainty,
+    RecordedFailure, SURVIVES, UNKNOWN, advice_sentence, cost_answer, first_steps, picture_runs,
+    sentence, short_list, step, success_bars_sentence, with_uncertainty,
 };
 use crate::suite_check::lost_domain;
 use crate::unknowns;
@@ -28,7 +28,8 @@ const WORK_BUDGET: u64 = 400;
 /// The failures of a suite that lose one failure domain.
 #[derive(Debug, Clone)]
 pub struct LossesToRecord {
-    /// As many as can be simulated in a few seconds: required failures first, and the largest first among those.
+    /// As many failures as can be simulated in a few seconds: required failures first, and the largest first among
+    /// those.
     pub chosen: Vec<SuiteFailure>,
     /// The number of such failures in the suite.
     pub total: usize,
@@ -52,7 +53,8 @@ impl PlanningReport {
         let milli_rps: u64 = clients.map(|it| it.rate.0).sum();
         let limit = WORK_BUDGET / (nodes + milli_rps / 10_000).max(1);
         chosen.truncate(match self.failures.intact.level() {
-            // Every run would wait in vain for a steady state and show the same result.
+            // The cluster is down even without a loss, so every run would wait in vain for a steady state and show the
+            // same result.
             ImpactLevel::Down => limit.min(1) as usize,
             _ => limit as usize,
         });
@@ -100,7 +102,7 @@ impl PlanningReport {
             objectives: objectives.collect(),
             cautions,
             is_calculated: false,
-            about_steps: about_steps(steps.is_empty(), "report"),
+            about_steps: advice_sentence(steps.is_empty(), "report"),
             steps,
             runs: picture_runs(manifest, &failures, |it| {
                 self.worst_case_caveat(design.as_ref()?, it)
@@ -109,7 +111,7 @@ impl PlanningReport {
                 "This page shows {} of {total} failures, with one run each. `quorate chaos --html` \
                  shows all of them and other kinds of failure, with many runs each. {}",
                 failures.len(),
-                about_strips()
+                success_bars_sentence()
             ),
         }
     }

@@ -115,7 +115,11 @@ impl PlanningReport {
                 ),
             ),
         ]);
-        rows.extend(self.volume_backups.iter().map(|it| ("Backups", it.lead())));
+        rows.extend(
+            self.volume_backups
+                .iter()
+                .map(|it| ("Backups", it.lead_text())),
+        );
         let rows = rows
             .into_iter()
             .map(|(topic, text)| [topic.to_owned(), text]);

@@ -36,7 +36,7 @@ enum CallScope<'a> {
 pub(crate) struct ServiceEndpoints<'a> {
     locations: &'a [NodeLocation<'a>],
     routing: ServiceRouting,
-    /// The providers that have enough pods for their own callers.
+    /// The providers whose calls stay at that provider, because it has enough pods for its own callers.
     local_providers: BTreeSet<&'a str>,
     pods: BTreeMap<CallScope<'a>, Vec<usize>>,
 }

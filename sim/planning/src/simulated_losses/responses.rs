@@ -31,8 +31,8 @@ pub(super) fn expected_responses(
         predicted.level != ImpactLevel::Down
             || predicted.reachable && can_read && all_respond(placed)
     };
-    let at_worst = responds(|predicted| predicted.placed);
-    let at_best = responds(|predicted| predicted.placed_at_best);
+    let responds_at_worst = responds(|predicted| predicted.placed);
+    let responds_at_best = responds(|predicted| predicted.placed_at_best);
     // Without writes to etcd, Kubernetes does not detect dead pods and requests to them fail. Each workload in the call
     // chain then passes on only the share of its running pods.
     let surviving_share =
@@ -42,5 +42,5 @@ pub(super) fn expected_responses(
     } else {
         call_chain.iter().fold(500_000, surviving_share)
     };
-    (at_worst == at_best).then_some((at_worst, threshold))
+    (responds_at_worst == responds_at_best).then_some((responds_at_worst, threshold))
 }

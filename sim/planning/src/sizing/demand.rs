@@ -30,6 +30,7 @@ impl ResourceRequests {
     }
 }
 
+/// What the workloads of a node group need from its nodes.
 #[derive(Debug, Default)]
 pub(super) struct GroupDemand {
     /// The resources that the pods request after a loss, by name.

@@ -11,13 +11,13 @@ use quorate_model::catalog;
 use quorate_model::scheduling::{NodeSite, allocatable, pool_node, pool_size};
 use quorate_placement::{self as placement, Node, ResourceList, label};
 
-/// The price of a GiB is derived from a disk of this size.
+/// The price of a GiB of disk space is derived from a disk of this size.
 const SAMPLE_GIB: u64 = 128;
 
 /// A machine type in a region, or a size of the existing hosts.
 #[derive(Debug)]
 pub(super) struct MachineOffer {
-    /// The index of its failure domain.
+    /// The index of the failure domain that offers this machine.
     pub(super) domain: usize,
     pub(super) kind: ProviderKind,
     pub(super) pool: NodePool,
@@ -114,7 +114,8 @@ pub(super) fn offers(
     offers
 }
 
-/// A DaemonSet pod that does not fit uses no capacity, so without this check a small machine would seem larger.
+/// Whether all DaemonSet pods fit on the node. A pod that does not fit uses no capacity, so without this check a small
+/// machine would seem larger.
 fn fits_daemon_sets(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
     let mut cluster = placement::Cluster::default();
     let id = cluster.add_node(node.clone());
@@ -133,6 +134,7 @@ fn fits_daemon_sets(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
         })
 }
 
+/// Adds the prices of the public address and the boot disk to an offer, and sets its `gib_price`.
 fn add_other_prices(offer: &mut MachineOffer, data: &PlanningData) {
     let (kind, mut pool) = (offer.kind, offer.pool.clone());
     pool.disks.extend(kind.adds_disks().then_some(Disk {

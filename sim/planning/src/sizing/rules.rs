@@ -7,7 +7,8 @@ use quorate_model::scheduling::{pod_template, spread_key, storage_key};
 use quorate_placement::{LabelSelector, WhenUnsatisfiable};
 use std::collections::BTreeSet;
 
-/// Up to this total size, every worker node gets space for all databases. Above it, only nodes of separate pools do.
+/// Up to this total size, every worker node gets disk space for all databases. Larger databases get node pools of their
+/// own.
 const SMALL_DATABASE_BYTES: u64 = 100 << 30;
 
 /// Spreads the pods that stay on a lost node over the failure domains, and gives large databases their own nodes.

@@ -98,7 +98,7 @@ impl<'a> PoolSearch<'a> {
     }
 
     pub(super) fn node_pools(&self, pools: &[PoolChoice<'_>]) -> Vec<NodePool> {
-        let used = pools.iter().filter(|it| it.count > 0).map(|it| {
+        let nonempty_pools = pools.iter().filter(|it| it.count > 0).map(|it| {
             let (kind, size) = (it.offer.kind, Bytes((self.disk_gib(it.count) as u64) << 30));
             let disk = Disk {
                 size: Bytes(kind.disk_gib(size) << 30),
@@ -109,10 +109,10 @@ impl<'a> PoolSearch<'a> {
                 ..it.offer.pool.clone()
             }
         });
-        used.collect()
+        nonempty_pools.collect()
     }
 
-    /// Pools in a single failure domain can only survive the loss of a node.
+    /// Whether only one failure domain has offers. The pools can then survive only the loss of a node.
     fn is_single_domain(&self) -> bool {
         self.domains.len() == 1
     }
@@ -141,6 +141,7 @@ impl<'a> PoolSearch<'a> {
         pools.iter().map(|it| self.price(it)).sum()
     }
 
+    /// The number of failure domains that need at least one node, for volume replicas or the pods of a StatefulSet.
     fn storing_domains(&self) -> usize {
         if self.demand.volumes.total > 0.0 || self.demand.needs_spread {
             STORING_DOMAINS.min(self.domains.len())
@@ -170,12 +171,14 @@ impl<'a> PoolSearch<'a> {
         used_domains: usize,
         (waste, factor, extra_nodes): (f64, f64, u32),
     ) -> Vec<PoolChoice<'_>> {
-        let surviving = used_domains.saturating_sub(1).max(1) as u32;
-        let min_nodes = self.demand.min_nodes.div_ceil(surviving) + extra_nodes;
+        let surviving_domains = used_domains.saturating_sub(1).max(1) as u32;
+        let min_nodes = self.demand.min_nodes.div_ceil(surviving_domains) + extra_nodes;
         let count = |offer: &MachineOffer| {
-            let nodes =
-                self.demand
-                    .nodes_for(&offer.allocatable, factor / f64::from(surviving), waste);
+            let nodes = self.demand.nodes_for(
+                &offer.allocatable,
+                factor / f64::from(surviving_domains),
+                waste,
+            );
             nodes.max(min_nodes) + u32::from(self.is_single_domain())
         };
         let mut pools = Vec::from_iter(self.domains.iter().map(|it| self.cheapest_pool(it, count)));
@@ -189,7 +192,8 @@ impl<'a> PoolSearch<'a> {
         pools
     }
 
-    /// Returns the ways to make one pool cheaper by the smallest step for a type, with the largest saving first.
+    /// Returns variants of `pools` in which one pool is cheaper: for each machine type, the largest count that costs
+    /// less than that pool. The cheapest variant comes first.
     fn cheaper_variants<'b>(&'b self, pools: &[PoolChoice<'b>]) -> Vec<Vec<PoolChoice<'b>>> {
         let mut variants = Vec::new();
         for (at, (pool, offers)) in pools.iter().zip(&self.domains).enumerate() {

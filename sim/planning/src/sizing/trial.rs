@@ -54,6 +54,7 @@ impl<'a> PoolTrial<'a> {
         pools: &[PoolChoice<'_>],
         by_node: bool,
     ) -> BTreeSet<usize> {
+        // Spares are one extra node per pool and zone. They are added only to test whether more nodes would help.
         let (mut empty, mut spares) = (self.empty.clone(), Vec::new());
         let mut losses = BTreeMap::<usize, Vec<NodeId>>::new();
         for (at, pool) in pools.iter().enumerate() {
@@ -90,11 +91,11 @@ impl<'a> PoolTrial<'a> {
                 spares.retain(|it| !lost.contains(it));
                 helped_by_spares(remaining, &pending, &spares)
             });
-            if let Some(short) = std::iter::once(before)
+            if let Some(starved) = std::iter::once(before)
                 .chain(after)
                 .find(|it| !it.is_empty())
             {
-                return short;
+                return starved;
             }
         }
         BTreeSet::new()

@@ -20,7 +20,7 @@ pub struct SizingVerdict {
     pub reduced: BTreeSet<String>,
     /// The `reduced` workloads that are down for longer than the default RTO, each with the smallest such loss.
     pub down: BTreeMap<String, Domain>,
-    /// Whether there is a StatefulSet that works without its lost pods, which are not replaced.
+    /// Whether some StatefulSet loses pods that are not replaced, but has enough replicas to keep working.
     pub has_spare_replicas: bool,
     /// Each risk with its remedy and the affected workloads, in order of severity.
     pub risks: Vec<(&'static str, BTreeSet<String>)>,
@@ -121,11 +121,11 @@ fn fewest_pods(
         }
         let after = intact.aftermath(intact.loss_of(&lost));
         for (at, pods) in fewest.iter_mut().enumerate() {
-            let late = after.outcomes(at).filter(|(number, outcome)| {
+            let late_pods = after.outcomes(at).filter(|(number, outcome)| {
                 outcome.time() > Some(Resilience::DEFAULT_RTO)
                     && after.placement.is_running(at, *number)
             });
-            let running = after.placement.pod_counts(at).running - late.count() as u32;
+            let running = after.placement.pod_counts(at).running - late_pods.count() as u32;
             *pods = running.min(*pods);
         }
     }

@@ -9,7 +9,7 @@ use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn};
 
 impl BackupEstimate {
     /// Summarizes the results in two sentences.
-    pub(crate) fn lead(&self) -> String {
+    pub(crate) fn lead_text(&self) -> String {
         let Some((rpo, rto)) = self.recovery_point_seconds.zip(self.recovery_time_seconds) else {
             return format!(
                 "The recovery point is {} plus the duration of a backup. The recovery time and the \
@@ -58,7 +58,7 @@ impl BackupEstimate {
             }
             blocks.push(PageBlock::Table(self.sources_table()));
         }
-        PageSection::new("backups", "Volume backups", self.lead(), blocks)
+        PageSection::new("backups", "Volume backups", self.lead_text(), blocks)
     }
 
     fn cautions(&self) -> Vec<String> {

@@ -292,7 +292,10 @@ fn volumes_that_fit_no_disk_meet_no_objective() {
         assert_eq!(found, (without_capacity, fewest, 0), "{storage} {size}");
         let fits = without_capacity == 0;
         assert_eq!(evaluated.met(), [fits, fits], "{storage} {size}");
-        let never_works = evaluated.1.lead().starts_with("Down even without a loss");
+        let never_works = evaluated
+            .1
+            .lead_text()
+            .starts_with("Down even without a loss");
         assert_eq!(never_works, !fits, "{storage} {size}");
         let found = quorate_validate::validate(&evaluated.0.manifest);
         let reported = found.iter().any(|it| it.code.starts_with("volume"));

@@ -57,7 +57,7 @@ pub(super) fn control_planes(
         }
     }
     if members % 2 == 1 && members <= 5 {
-        two_control_planes(manifest, regions, &add_node, moves);
+        add_two_control_planes(manifest, regions, &add_node, moves);
     } else if members.is_multiple_of(2) {
         for region in regions {
             if let Some((patch, _)) = add_node(manifest, region) {
@@ -71,10 +71,12 @@ fn added_node(region: &CandidateRegion) -> ChangedPart {
     ChangedPart::more_at(&region.provider, Role::ControlPlane)
 }
 
+/// Adds a control plane node in a region. Returns the patch, and the name of the pool if it is new.
 type OneMoreNode<'a> =
     &'a dyn Fn(&Manifest, &CandidateRegion) -> Option<(Vec<PatchOperation>, Option<String>)>;
 
-fn two_control_planes(
+/// Adds a change for each way to add two nodes, which keeps the number of etcd members odd.
+fn add_two_control_planes(
     manifest: &Manifest,
     regions: &[CandidateRegion],
     add_node: OneMoreNode<'_>,

@@ -17,7 +17,8 @@ use std::sync::Arc;
 /// The disk space beyond the volumes, in GiB: for the system, images and the storage engine's own reserve.
 const SPARE_GIB: u64 = 20;
 
-/// Returns a single change for all such pools, because enlarging only one of them seldom meets an objective.
+/// Returns one change that enlarges the disks of all pools that are too small, because enlarging only one pool seldom
+/// meets an objective.
 pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<ManifestChange> {
     manifest.spec.workloads.iter().find(|it| it.is_stateful())?;
     let design = Design::of(&Arc::new(manifest.clone())).ok()?;
@@ -25,11 +26,11 @@ pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<M
     let placement = PodPlacement::scheduled(&design, &LostParts::default());
     let is_local = |it: &&PlacedVolume| placement.input.storage_of(it.workload).is_none();
     let (local, replicated): (Vec<_>, Vec<_>) = placement.volumes.iter().partition(is_local);
-    for (needed, is_local) in [
+    for (bytes_by_pool, is_local) in [
         (local_bytes(&design, &placement, &local), true),
         (replicated_bytes(&design, &replicated), false),
     ] {
-        for (pool, bytes) in needed {
+        for (pool, bytes) in bytes_by_pool {
             let size = Bytes((bytes.div_ceil(1 << 30) + SPARE_GIB).saturating_mul(1 << 30));
             if let Some((change, operations)) = larger_disk(manifest, data, pool, size, is_local) {
                 let name = &manifest.spec.node_pools[pool].name;
@@ -52,27 +53,27 @@ fn local_bytes(
     let node_of = |volume: &PlacedVolume| placement.pods[volume.workload][volume.number];
     let unplaced = volumes.iter();
     let unplaced = unplaced.filter(|it| it.replicas == Some(VolumeReplicas::NoCapacity));
-    let mut needed = BTreeMap::<usize, u64>::new();
+    let mut bytes_by_pool = BTreeMap::<usize, u64>::new();
     for node in unplaced.filter_map(|it| node_of(it)) {
         let on_node = volumes.iter().filter(|it| node_of(it) == Some(node));
         let bytes = on_node.map(|it| it.bytes).fold(0, u64::saturating_add);
-        let max_bytes = needed.entry(design.nodes()[node].pool).or_default();
+        let max_bytes = bytes_by_pool.entry(design.nodes()[node].pool).or_default();
         *max_bytes = bytes.max(*max_bytes);
     }
-    needed
+    bytes_by_pool
 }
 
 /// Like `local_bytes`, for replicated storage. Each pool gets capacity for one replica of every volume.
 fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usize, u64> {
     let spec = &design.manifest.spec;
     let replicas = spec.storage.as_ref().map_or(1, |it| it.replicas as usize);
-    let is_short = |volume: &&PlacedVolume| match &volume.replicas {
+    let lacks_replicas = |volume: &&PlacedVolume| match &volume.replicas {
         Some(VolumeReplicas::NoCapacity) => true,
         Some(VolumeReplicas::Whole(nodes)) => nodes.len() < replicas,
         Some(VolumeReplicas::Parts | VolumeReplicas::Local(_)) | None => false,
     };
-    let mut needed = BTreeMap::new();
-    if volumes.iter().any(is_short) {
+    let mut bytes_by_pool = BTreeMap::new();
+    if volumes.iter().any(lacks_replicas) {
         let sizes = volumes.iter().map(|it| it.bytes);
         let (largest, total) = (sizes.clone().max(), sizes.fold(0, u64::saturating_add));
         for (at, pool) in spec.node_pools.iter().enumerate() {
@@ -80,11 +81,11 @@ fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usiz
             let bytes = share.max(largest.unwrap_or(0));
             let available = spec.volume_capacity(pool).bytes();
             if spec.stores_volumes(pool) && available.is_some_and(|it| it < bytes) {
-                needed.insert(at, bytes);
+                bytes_by_pool.insert(at, bytes);
             }
         }
     }
-    needed
+    bytes_by_pool
 }
 
 /// Describes and patches a disk of `size`: the first additional disk for replicated storage, else the system disk.

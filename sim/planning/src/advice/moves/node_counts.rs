@@ -46,6 +46,7 @@ pub(super) fn load_balancers(
     }
 }
 
+/// Adds one worker node, removes one, or raises the minimum size of an autoscaled pool.
 pub(super) fn workers(
     manifest: &Manifest,
     data: &PlanningData,

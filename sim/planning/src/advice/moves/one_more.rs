@@ -20,19 +20,21 @@ pub(super) fn cheapest_machine(
 ) -> Option<String> {
     let offered = data.machines.in_region(region.kind, &region.region);
     let offered = offered.filter(|row| {
-        let sold = catalog::successor(region.kind, &row.machine_type, &region.region).is_none();
-        sold && has_arm(region.kind, &row.machine_type) == region.is_arm
+        let is_still_sold =
+            catalog::successor(region.kind, &row.machine_type, &region.region).is_none();
+        is_still_sold && has_arm(region.kind, &row.machine_type) == region.is_arm
     });
     let large_enough = offered.filter(|row| {
         let machine = catalog::machine(region.kind, &row.machine_type);
         let has_disk = disk.is_none() || region.kind.included_disk(&row.machine_type) >= disk;
         has_disk
-            && machine.is_some_and(|has| has.cpu >= minimum.cpu && has.memory >= minimum.memory)
+            && machine.is_some_and(|size| size.cpu >= minimum.cpu && size.memory >= minimum.memory)
     });
     let cheapest = large_enough.min_by(|a, b| a.monthly.total_cmp(&b.monthly));
     cheapest.map(|row| row.machine_type.clone())
 }
 
+/// The CPU and memory of one machine of a pool, or zero if they are unknown.
 pub(super) fn capacity(manifest: &Manifest, pool: &NodePool) -> Resources {
     let provider = manifest
         .spec
@@ -44,6 +46,7 @@ pub(super) fn capacity(manifest: &Manifest, pool: &NodePool) -> Resources {
     pool.capacity.or(size).unwrap_or_default()
 }
 
+/// The pools with a role and their indices, except those with `count: 0`.
 pub(super) fn pools_with_role(
     manifest: &Manifest,
     role: Role,

@@ -27,6 +27,7 @@ const IMAGES: [(ProviderKind, &str); 5] = [
     (ProviderKind::Digitalocean, "ubuntu-24-04-x64"),
 ];
 
+/// A region in which a change may add machines, with the image that they would run.
 #[derive(Debug, Clone)]
 pub(super) struct CandidateRegion {
     pub(super) provider: String,
@@ -42,19 +43,19 @@ pub(super) struct CandidateRegion {
 /// Returns sentences that say at which providers the advice adds machines, and which allowed providers it cannot use.
 #[must_use]
 pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
-    let used: BTreeSet<ProviderKind> = candidate_regions(manifest, data)
+    let considered: BTreeSet<ProviderKind> = candidate_regions(manifest, data)
         .iter()
         .map(|it| it.kind)
         .collect();
-    let unusable = &data.terms.allowed_providers - &used;
-    let [used, unusable] = [used, unusable].map(|kinds| {
+    let unusable = &data.terms.allowed_providers - &considered;
+    let [considered, unusable] = [considered, unusable].map(|kinds| {
         let names: Vec<String> = kinds.iter().map(ToString::to_string).collect();
         names.join(", ")
     });
-    let limit = if used.is_empty() {
+    let limit = if considered.is_empty() {
         "No new machines were considered".to_owned()
     } else {
-        format!("New machines were considered only at {used}")
+        format!("New machines were considered only at {considered}")
     };
     let cause = if unusable.is_empty() {
         String::new()

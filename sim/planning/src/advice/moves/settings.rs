@@ -5,6 +5,7 @@ use quorate_manifest::manifest::{Domain, LbKind, Manifest, StorageEngine};
 use quorate_manifest::text::count_text;
 use serde_json::json;
 
+/// Speeds up DNS failover: adds a health check, lowers its failure threshold, or halves the TTL.
 pub(super) fn dns_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     for (at, dns) in manifest.spec.dns.iter().enumerate() {
         let name = dns.full_name();
@@ -47,6 +48,7 @@ pub(super) fn dns_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     }
 }
 
+/// Adds replicated storage, adds a volume replica, or spreads the replicas over providers.
 pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     let has_volumes = manifest
         .spec
@@ -83,6 +85,7 @@ pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     }
 }
 
+/// Gives a workload a second pod, or spreads its pods over providers.
 pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     let mut second_pods = Vec::new();
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
@@ -95,8 +98,9 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
             continue;
         }
         // A second pod with data would have an empty volume of its own.
-        let is_fixed = workload.is_stateful() || object.is_some_and(|it| it.is_autoscaled);
-        if workload.replicas == 1 && has_replicas && !is_fixed {
+        let has_fixed_replicas =
+            workload.is_stateful() || object.is_some_and(|it| it.is_autoscaled);
+        if workload.replicas == 1 && has_replicas && !has_fixed_replicas {
             let second_pod = add(format!("{path}/replicas"), json!(2));
             second_pods.push(second_pod.clone());
             moves.push(ManifestChange::new(
@@ -124,7 +128,8 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
             ));
         }
     }
-    // The cluster survives a failure only when all of these workloads have a second pod.
+    // Also offer all second pods as one change: while any workload has a single pod, a failure may still cause an
+    // outage.
     if second_pods.len() > 1 {
         let count = second_pods.len();
         let text = format!("{count} workloads with a single pod get a second one");

@@ -1,4 +1,4 @@
-//! The kind of a failure domain, and the assumption that has its rate.
+//! The kind of a failure domain, and the assumption that gives its failure rate.
 
 use crate::availability::assumed_values::AssumedValues;
 use crate::design::Design;
@@ -8,13 +8,17 @@ use quorate_model::domains::{DomainKind, FailureDomain};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RateKind {
     Node,
+    /// One spot machine.
     Spot,
+    /// All spot machines of a domain at once.
     AllSpot,
+    /// The site with the user's own machines.
     Site,
     Zone,
     Region,
     Provider,
     Dns,
+    /// A failure group that the manifest declares.
     Group,
 }
 
@@ -36,7 +40,8 @@ impl RateKind {
 
 pub(super) type DomainClass = (RateKind, String, Option<String>);
 
-/// Returns the kind of a domain, the key of its rate, and the provider type whose published outages count.
+/// Returns the kind of a domain, the key of its rate, and the provider type whose published outages count. Returns
+/// `None` if the domain does not fail by itself.
 pub(super) fn class(
     design: &Design,
     domain: &FailureDomain,

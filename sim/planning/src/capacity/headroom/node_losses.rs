@@ -10,8 +10,9 @@ pub(crate) struct NodeLosses<'a> {
     trial: LossTrial<'a>,
     /// The headroom with all nodes.
     intact: &'a Headroom,
-    /// The nodes that accept pods, in descending order of free CPU, and of free memory.
+    /// The nodes that accept pods, in descending order of free CPU.
     by_cpu: Vec<(LargestPod, usize)>,
+    /// The same nodes, in descending order of free memory.
     by_memory: Vec<(LargestPod, usize)>,
 }
 

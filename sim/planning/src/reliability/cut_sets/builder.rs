@@ -17,8 +17,9 @@ pub(super) struct CutSetBuilder<'a> {
     steps: usize,
 }
 
+/// The steps allowed per node of the budget. This limits the running time without a clock.
 const STEPS_PER_NODE: usize = 8;
-/// The diagram may use only the budget divided by this, so that one with too many sets is abandoned early.
+/// The node budget is divided by this number, so that a diagram with too many sets is abandoned early.
 const BUDGET_DIVISOR: usize = 8;
 
 impl<'a> CutSetBuilder<'a> {
@@ -36,9 +37,13 @@ impl<'a> CutSetBuilder<'a> {
 
     fn count_step(&mut self) -> Result<(), DiagramTooLarge> {
         self.steps += 1;
-        let over = self.arena.len() > self.budget / BUDGET_DIVISOR
+        let is_over_budget = self.arena.len() > self.budget / BUDGET_DIVISOR
             || self.steps > self.budget * STEPS_PER_NODE;
-        if over { Err(DiagramTooLarge) } else { Ok(()) }
+        if is_over_budget {
+            Err(DiagramTooLarge)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the minimal sets of a function. If the order is limited, they have at most `order` events.

@@ -15,6 +15,7 @@ impl CutSetDiagram {
         limit: usize,
     ) -> Vec<(Vec<FailureEventId>, f64)> {
         let weights: Vec<f64> = order.iter().map(|event| p_failed[event.0]).collect();
+        // For each node, the probability of its likeliest set.
         let mut best = vec![0.0; self.arena.len()];
         best[ONE as usize] = 1.0;
         for at in 2..best.len() {
@@ -63,7 +64,9 @@ impl CutSetDiagram {
 #[derive(Debug, Clone, Copy)]
 struct PartialCutSet {
     bound: f64,
+    /// Increases with each new partial set, and breaks ties.
     sequence: u64,
+    /// The probability that all events chosen so far have failed.
     product: f64,
     at: DiagramRef,
     /// The 1-based position of the set's last event in the list of chosen events, or 0 if the set is empty.
@@ -105,6 +108,7 @@ impl PartialEq for PartialCutSet {
 
 impl Eq for PartialCutSet {}
 
+/// Returns the events of a set, by following the links in `chosen` back from the set's last event.
 fn unwind(
     chosen: &[(u32, usize)],
     mut last: usize,

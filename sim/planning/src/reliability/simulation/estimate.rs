@@ -46,8 +46,8 @@ impl Estimate {
     /// widened to allow for a value that is too rare to appear in this many samples at the confidence level.
     pub(super) fn of_bounded(samples: &[f64], scale: f64, level: f64) -> Self {
         let (mean, error) = mean_and_error(samples);
-        let unseen = -libm::log((1.0 - level) / 2.0) / samples.len() as f64;
-        let margin = error * normal_quantile(0.5 + level / 2.0) + unseen;
+        let rare_value_margin = -libm::log((1.0 - level) / 2.0) / samples.len() as f64;
+        let margin = error * normal_quantile(0.5 + level / 2.0) + rare_value_margin;
         Self {
             value: scale * mean,
             low: scale * (mean - margin).max(0.0),

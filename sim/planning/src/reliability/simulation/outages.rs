@@ -225,12 +225,14 @@ impl OutageSampler<'_> {
         }
         let mut lengths = Vec::new();
         for (trigger, samples) in by_trigger {
-            let mut forced = self.p_failed.clone();
-            forced[trigger] = 1.0;
-            let values = forest.node_probabilities(&forced);
+            let mut p_with_trigger = self.p_failed.clone();
+            p_with_trigger[trigger] = 1.0;
+            let values = forest.node_probabilities(&p_with_trigger);
             for (sample, mut rng) in samples {
                 let found = (0..MAX_ATTEMPTS).find_map(|_| {
-                    let mut failed = forest.draw_state(index, &forced, &values, &mut rng).ok()?;
+                    let mut failed = forest
+                        .draw_state(index, &p_with_trigger, &values, &mut rng)
+                        .ok()?;
                     failed[trigger] = false;
                     (!self.formula.is_true(&failed)).then_some(failed)
                 });
@@ -245,6 +247,7 @@ impl OutageSampler<'_> {
 /// A sample is abandoned after this many attempts.
 const MAX_ATTEMPTS: u32 = 1_000;
 
+/// Draws an index with a probability that is proportional to its weight.
 struct WeightedChoice {
     cumulative: Vec<f64>,
     total: f64,
