@@ -26,7 +26,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let assessor = LossAssessor::new(&model, &mut cluster, options, timers, rate_limits, detail);
     let blocked_drains = blocked_drains(&model);
     let upgrades = Upgrades::new(&assessor, &blocked_drains);
-    let only: BTreeSet<&String> = options.only.iter().collect();
+    let selected_names: BTreeSet<&String> = options.only.iter().collect();
     let mut unknowns = [unknowns(&model), invalid_flags, invalid_limits].concat();
     let mut losses = Vec::new();
     let needs = &assessor.subjects.needs;
@@ -36,7 +36,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         unknowns.extend(missing_domain(kind, &same_kind, options));
         for domain in same_kind
             .iter()
-            .filter(|it| only.is_empty() || only.contains(&it.name()))
+            .filter(|it| selected_names.is_empty() || selected_names.contains(&it.name()))
         {
             let required = is_required(&model, domain, &same_kind, options);
             let mut result = match kind {
@@ -91,6 +91,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     }
 }
 
+/// Whether the cluster must survive the loss of `domain`. `same_kind` has all domains of its kind.
 fn is_required(
     model: &Model<'_>,
     domain: &LossDomain<'_>,
@@ -101,12 +102,13 @@ fn is_required(
     if domain.is_fault_domain && same_kind.iter().any(LossDomain::is_zone) {
         return false;
     }
-    // Several providers can use one name for a region or zone. Losing all of these is more than losing a provider.
-    let is_shared = spans_providers(domain.nodes.iter().map(|it| model.nodes[*it]));
+    // Several providers can use one name for a region or zone. The loss of such a domain affects more than one
+    // provider, so `--survive provider` does not require it.
+    let has_several_providers = spans_providers(domain.nodes.iter().map(|it| model.nodes[*it]));
     let mut requested = options
         .survive
         .iter()
-        .filter(|it| !is_shared || **it != LossKind::Provider);
+        .filter(|it| !has_several_providers || **it != LossKind::Provider);
     match domain.kind {
         kind if !options.survive.is_empty() => requested.any(|it| it.includes(kind)),
         LossKind::Zone => same_kind.iter().filter(|it| !it.nodes.is_empty()).count() > 1,

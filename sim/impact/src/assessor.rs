@@ -28,7 +28,7 @@ const MANY_PODS: usize = 2_000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Detail {
     Full,
-    /// Only the hits, without the result for the other [`LostNodes`] case.
+    /// Only the hits, without their results for the other [`LostNodes`] case.
     Hits,
 }
 
@@ -109,7 +109,8 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         }
     }
 
-    /// Returns the worst result of a loss. Nodes in Azure fault domains may be in any zone.
+    /// Returns the worst result of a loss. Nodes in Azure fault domains may be in any zone, so the loss of a zone is
+    /// evaluated again with these nodes. The outages of that evaluation get the verdict "unknown".
     pub(crate) fn assess(&self, cluster: &mut Cluster, domain: &LossDomain<'_>) -> LossResult {
         let mut result = self.assess_exactly(cluster, domain);
         if !domain.is_zone() {
@@ -141,6 +142,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         result
     }
 
+    /// Returns the worst result of losing the nodes of `domain`, and no others.
     fn assess_exactly(&self, cluster: &mut Cluster, domain: &LossDomain<'_>) -> LossResult {
         let (model, timers, name) = (self.model, &self.evaluator.timers, domain.name());
         let mut pods: Vec<usize> = domain
@@ -161,7 +163,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         let loses_server = self.control_plane.servers.iter().any(|id| domain.has(*id));
         let obstacles = pods
             .iter()
-            .filter_map(|id| Some((model.scheduled(*id), obstacle(model, domain, *id)?)));
+            .filter_map(|id| Some((model.scheduler_pod(*id), obstacle(model, domain, *id)?)));
         let mut loss = Loss {
             nodes: &domain.nodes,
             not_ready_after: timers.detection_time()
@@ -178,7 +180,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
             loss.scheduled_last = decisive
                 .iter()
                 .flatten()
-                .map(|id| model.scheduled(*id))
+                .map(|id| model.scheduler_pod(*id))
                 .collect();
         }
         let hits_nothing = decisive.is_none() && !self.subjects.may_lose_data(domain.nodes.len());
@@ -229,6 +231,7 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         !matches!(behavior.replacement, Replacement::Never(_))
     }
 
+    /// Whether the replacements of the `decisive` pods get a node in whatever order the `lost` pods are scheduled.
     fn always_fit(
         &self,
         cluster: &mut Cluster,
@@ -236,24 +239,27 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         decisive: &[usize],
         lost: &[usize],
     ) -> bool {
-        let moving = |pods: &[usize]| -> Vec<Pod> {
+        let replaced_pods = |pods: &[usize]| -> Vec<Pod> {
             pods.iter()
                 .filter(|it| self.is_replaced(**it))
-                .map(|it| self.model.scheduled(*it))
+                .map(|it| self.model.scheduler_pod(*it))
                 .collect()
         };
-        let templates: BTreeSet<TemplateId> =
-            moving(decisive).iter().map(|it| it.template).collect();
+        let templates: BTreeSet<TemplateId> = replaced_pods(decisive)
+            .iter()
+            .map(|it| it.template)
+            .collect();
         cluster.trial(|cluster| {
             for node in &domain.nodes {
                 cluster.set_state(NodeId(*node), NodeState::Unreachable);
             }
-            let mut pods = moving(lost);
+            let mut pods = replaced_pods(lost);
             pods.extend(self.evaluator.blocked.iter().map(|it| it.pod));
             cluster.fit_in_any_order(&Vec::from_iter(templates), &pods)
         })
     }
 
+    /// Returns the worst result of all seeds. `has_one_result` means that the seed cannot change the result.
     fn worst_run(
         &self,
         cluster: &mut Cluster,
@@ -289,7 +295,8 @@ impl<'m, 'a> LossAssessor<'m, 'a> {
         worst
     }
 
-    /// Returns when each lost Node is deleted if its machine is gone. The cloud controller may be lost, too.
+    /// Returns when each lost Node is deleted if its machine is gone. If all pods of the cloud controller manager are
+    /// lost too, the deletions wait until one of them is replaced.
     fn deletions(
         &self,
         cluster: &mut Cluster,

@@ -59,7 +59,7 @@ pub struct Baseline {
 struct Entry {
     #[serde(flatten)]
     finding: GateFinding,
-    /// Without a reason, the entry accepts nothing.
+    /// Why the team accepts the finding. An entry with an empty reason accepts nothing.
     reason: String,
     /// The comment lines above the entry.
     #[serde(skip)]
@@ -82,7 +82,8 @@ impl GateScope {
 }
 
 impl Recovery {
-    /// An unknown recovery may be better or worse than any time, so neither covers the other.
+    /// Whether `other` is no worse than `self`. An unknown recovery may be better or worse than any time, so neither
+    /// covers the other.
     fn covers(self, other: Self) -> bool {
         match (self, other) {
             (Self::Never, _) | (Self::Unknown, Self::Unknown) => true,
@@ -111,7 +112,7 @@ impl Recovery {
     }
 }
 
-/// Exact to the second, so that a file means the same after it is written again.
+/// The text is exact to the second, so that a file means the same after it is written again.
 impl fmt::Display for Recovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
@@ -165,7 +166,7 @@ impl Baseline {
         let findings = self.worst_of(findings);
         let keys: BTreeSet<_> = findings.iter().map(GateFinding::key).collect();
         let entries = self.entries.iter().map(|entry| {
-            let finding = self.stabilize(&entry.finding);
+            let finding = self.with_stable_subject(&entry.finding);
             if keys.contains(&finding.key()) {
                 Entry {
                     finding,
@@ -185,7 +186,7 @@ impl Baseline {
         }
     }
 
-    fn stabilize(&self, finding: &GateFinding) -> GateFinding {
+    fn with_stable_subject(&self, finding: &GateFinding) -> GateFinding {
         let subject = self.stable_subjects.get(&finding.subject);
         GateFinding {
             subject: subject.unwrap_or(&finding.subject).clone(),
@@ -196,7 +197,7 @@ impl Baseline {
 
     /// Returns the findings with stable subjects, sorted by key, without those that a worse finding covers.
     fn worst_of(&self, findings: &[GateFinding]) -> Vec<GateFinding> {
-        let mut worst = Vec::from_iter(findings.iter().map(|it| self.stabilize(it)));
+        let mut worst = Vec::from_iter(findings.iter().map(|it| self.with_stable_subject(it)));
         worst.sort_by(|one, other| (one.key(), other.recovery).cmp(&(other.key(), one.recovery)));
         worst.dedup_by(|next, kept| kept.covers(next));
         worst

@@ -3,7 +3,7 @@
 use crate::domain::{LossDomain, LossKind};
 use crate::evaluator::{Behavior, CauseKind, PodOutcome, Replacement, VolumeMove};
 use crate::model::{Model, ModelPod};
-use crate::needs::demand;
+use crate::needs::budget_demand;
 use quorate_kubernetes::software::{recognize, replaces_like_stateful_set};
 use quorate_kubernetes::{JobRetry, OwnerKind};
 use quorate_manifest::time::Span;
@@ -111,33 +111,36 @@ fn uncertainty(model: &Model<'_>, id: usize) -> Option<String> {
 fn ordinal(pod: &ModelPod<'_>) -> Option<u32> {
     pod.owner_kind()
         .filter(|it| **it == OwnerKind::StatefulSet)?;
-    let number = pod.name.name.rsplit('-').next()?.parse().ok();
-    number.filter(|_| pod.controller.is_none_or(|it| it.is_ordered))
+    let name_suffix = pod.name.name.rsplit('-').next()?.parse().ok();
+    name_suffix.filter(|_| pod.controller.is_none_or(|it| it.is_ordered))
 }
 
+/// Returns the workload index and the ordinal of each pod of an ordered StatefulSet.
 pub(crate) fn ordinals(model: &Model<'_>) -> BTreeMap<Pod, (usize, u32)> {
     let pods = model.pods.iter().enumerate();
-    pods.filter_map(|(id, pod)| Some((model.scheduled(id), (pod.workload, ordinal(pod)?))))
+    pods.filter_map(|(id, pod)| Some((model.scheduler_pod(id), (pod.workload, ordinal(pod)?))))
         .collect()
 }
 
+/// Returns what the scheduler considers when it picks pods to preempt: each pod's start time and budget.
 pub(crate) fn protections(model: &Model<'_>) -> BTreeMap<Pod, Protection> {
     let mut budgets = vec![None; model.pods.len()];
-    for (number, (name, budget)) in model.objects.budgets.iter().enumerate() {
-        let (pods, needed) = demand(model, name, budget);
-        let allowed = model.serving(&pods).len().saturating_sub(needed);
+    for (budget_index, (name, budget)) in model.objects.budgets.iter().enumerate() {
+        let (pods, needed) = budget_demand(model, name, budget);
+        let allowed = model.serving_pods(&pods).len().saturating_sub(needed);
         for pod in pods {
-            budgets[pod] = Some((number, allowed));
+            budgets[pod] = Some((budget_index, allowed));
         }
     }
     let all = budgets.into_iter().enumerate().map(|(id, budget)| {
         let started = model.pods[id].object.started_at.unwrap_or(0);
-        (model.scheduled(id), Protection { started, budget })
+        (model.scheduler_pod(id), Protection { started, budget })
     });
     all.collect()
 }
 
-/// Returns the best possible outcome of a lost pod, if its sibling pods or its platform may prevent its recovery.
+/// Returns the best outcome that a lost pod can have if its Job's `backoffLimit`, an earlier pod of its StatefulSet, or
+/// a lack of Fargate nodes may prevent its recovery. Otherwise returns `None`.
 pub(crate) fn obstacle(
     model: &Model<'_>,
     domain: &LossDomain<'_>,

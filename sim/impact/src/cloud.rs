@@ -65,7 +65,7 @@ pub(crate) fn controller_pods(model: &Model<'_>, program: &str) -> Option<Vec<Po
             .any(|name| name.ends_with(program))
     });
     let pods = workloads
-        .map(|it| model.serving(&it.pods))
+        .map(|it| model.serving_pods(&it.pods))
         .reduce(|all, more| [all, more].concat());
     // A Deployment that is scaled to zero has no pod at all.
     let mut controllers = model.objects.controllers.keys();
@@ -74,7 +74,7 @@ pub(crate) fn controller_pods(model: &Model<'_>, program: &str) -> Option<Vec<Po
             .any(|it| it.1.name.ends_with(program))
             .then(Vec::new)
     })?;
-    Some(pods.into_iter().map(|id| model.scheduled(id)).collect())
+    Some(pods.into_iter().map(|id| model.scheduler_pod(id)).collect())
 }
 
 /// Returns the pools that can add nodes, according to the evidence in the dump.
@@ -98,10 +98,10 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
             ..node_group(model, &nodes)
         };
         if is_karpenter_node(first) {
-            let object = name.and_then(|name| model.objects.node_pools.get(name));
+            let node_pool = name.and_then(|name| model.objects.node_pools.get(name));
             pools.push(GrowingPool {
-                shapes: shapes::for_karpenter(model, &nodes, object),
-                limits: object.map(|it| it.limits.clone()).unwrap_or_default(),
+                shapes: shapes::for_karpenter(model, &nodes, node_pool),
+                limits: node_pool.map(|it| it.limits.clone()).unwrap_or_default(),
                 autoscaler: karpenter.clone(),
                 provisioning: KARPENTER_START,
                 spreads_over_lost_zones: true,

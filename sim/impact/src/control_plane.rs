@@ -14,7 +14,7 @@ pub(crate) const CONTROL_PLANE: &str = "the control plane";
 /// The name for hits that stop only the control plane's controllers.
 pub(crate) const CONTROLLER_MANAGER: &str = "the controller manager";
 
-/// Whether a hit's subject is one of the two names above, so that no pod is replaced while it is down.
+/// Whether a hit's subject is the control plane or its controller manager. No pod is replaced while either is down.
 pub(crate) fn is_control_plane(subject: &str) -> bool {
     [CONTROL_PLANE, CONTROLLER_MANAGER].contains(&subject)
 }
@@ -53,7 +53,8 @@ impl ControlPlane {
         }
     }
 
-    /// Returns the hit on the control plane after a loss, if any. Unless its cause is unknown, no pod is replaced.
+    /// Returns the hit on the control plane after a loss, if any. During such an outage no pod is replaced, unless the
+    /// kind of its cause is `Unknown`.
     pub(crate) fn hit(&self, model: &Model<'_>, lost: &LossDomain<'_>) -> Option<Hit> {
         let mut nodes = self
             .servers

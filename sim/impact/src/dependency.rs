@@ -29,9 +29,9 @@ pub enum Relation {
 pub enum Certainty {
     /// The dependency is only for telemetry, and has no effect.
     Optional,
-    /// The dependency causes only warnings.
+    /// The dependency is guessed from the objects, so it causes only warnings.
     Inferred,
-    /// The dependency decides verdicts.
+    /// The objects or the user state the dependency, so it decides verdicts.
     Certain,
 }
 
@@ -68,9 +68,9 @@ pub struct ChainStep {
 pub struct Dependents {
     /// The workload that they depend on.
     pub cause: String,
-    /// The first workloads that certainly depend on `cause`.
+    /// The workloads that certainly depend on `cause`, up to `NAMED_DEPENDENTS` of them.
     pub certain: Vec<String>,
-    /// The first workloads that are inferred to depend on `cause`.
+    /// The workloads that are inferred to depend on `cause`, up to `NAMED_DEPENDENTS` of them.
     pub inferred: Vec<String>,
     /// The total number of dependents.
     pub count: usize,

@@ -1,7 +1,7 @@
 //! Evaluates the effect of a loss on pods: eviction, replacement, scheduling, new nodes and webhooks.
 //!
-//! The analysis of a dump and the planning report for a manifest both call [`Evaluator::evaluate`]. Must not know
-//! Kubernetes' objects or manifests.
+//! The analysis of a dump and the planning report for a manifest both call [`Evaluator::evaluate`]. This module does
+//! not depend on the types of Kubernetes objects or of manifests.
 
 mod awaited;
 mod blocked;
@@ -48,6 +48,7 @@ impl Evaluator {
         self.replace(cluster, loss, pods, outcome)
     }
 
+    /// Schedules the replacements of `pods`, adds nodes for them, and works out when each is ready.
     fn replace(
         &self,
         cluster: &mut Cluster,

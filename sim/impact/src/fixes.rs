@@ -20,7 +20,7 @@ pub use patch::Patch;
 use crate::evaluator::CauseKind;
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossVerdict};
-use candidates::Finder;
+use candidates::CandidateFinder;
 use quorate_kubernetes::Objects;
 use serde::Serialize;
 use std::collections::VecDeque;
@@ -32,7 +32,8 @@ const POD_BUDGET: usize = 50_000;
 const MIN_TRIALS: usize = 2;
 const MAX_TRIALS: usize = 60;
 
-/// With fewer trials than this, all trials are spent on patches for the subjects that fail.
+/// If the budget allows fewer trials than this, only patches for the subjects that fail are tried: no additional node,
+/// and no patches for subjects that recover in time.
 const AMPLE_TRIALS: usize = 10;
 
 /// The maximum number of node kinds to try as an additional node.
@@ -56,12 +57,13 @@ struct PendingFix {
     fix: Fix,
     candidates: VecDeque<Candidate>,
     /// Whether the subject already recovers in time, but must stay up because others depend on it.
-    is_shared: bool,
+    has_dependents: bool,
+    /// Whether the subject fails because its replacement pods fit on no node.
     needs_capacity: bool,
 }
 
-/// Returns one fix for each subject that does not survive a required loss, and patches that keep up the subjects on
-/// which others depend. `assessment` must be that of these objects with these options.
+/// Returns one fix for each subject that does not survive a required loss, and patches that prevent even a short outage
+/// of the subjects on which others depend. `assessment` must be that of these objects with these options.
 #[must_use]
 pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) -> Vec<Fix> {
     let max_trials = (POD_BUDGET / assessment.pods.max(1)).clamp(MIN_TRIALS, MAX_TRIALS);
@@ -69,7 +71,7 @@ pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) 
     if failing.is_empty() {
         return Vec::new();
     }
-    let finder = Finder::new(objects, options, assessment);
+    let finder = CandidateFinder::new(objects, options, assessment);
     let pending = failing.into_iter().map(|hit| {
         let candidates = VecDeque::from(finder.candidates(hit));
         let summary = finder.advice(hit, !candidates.is_empty());
@@ -81,7 +83,7 @@ pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) 
                 back_after_seconds: None,
             },
             candidates,
-            is_shared: hit.verdict == LossVerdict::Survives,
+            has_dependents: hit.verdict == LossVerdict::Survives,
             needs_capacity: hit.cause_kind == CauseKind::Unschedulable,
         }
     });
@@ -94,7 +96,7 @@ pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) 
         }
         search(&mut pending, trials, max_trials);
     }
-    pending.retain(|it| !it.is_shared || !it.fix.patches.is_empty());
+    pending.retain(|it| !it.has_dependents || !it.fix.patches.is_empty());
     for untried in pending.iter_mut().filter(|it| !it.candidates.is_empty()) {
         untried.fix.summary = "The search for a patch reached its limit. Fix or ignore other workloads, and run the check again.".to_owned();
     }
@@ -130,6 +132,7 @@ fn add_node(pending: &mut [PendingFix], trials: &mut FixTrials<'_>, objects: &Ob
     }
 }
 
+/// Tries the candidates of the pending fixes in batches. A batch that harms other subjects is split in half.
 fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut trials_left: usize) {
     let all = Vec::from_iter(0..pending.len());
     let is_affordable = pending.iter().map(|it| it.candidates.len()).sum::<usize>() <= trials_left;
@@ -152,7 +155,7 @@ fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut trials_left
             let sole_candidate =
                 (batch.len() == 1).then(|| pending[batch[0]].candidates[0].clone());
             for (at, one) in pending.iter_mut().enumerate() {
-                // A patch can also fix other subjects, as that of a webhook does.
+                // A patch can also fix other subjects, for example if it keeps up a webhook that they wait for.
                 let candidate = if batch.contains(&at) {
                     one.candidates.pop_front()
                 } else {
@@ -186,9 +189,11 @@ impl PendingFix {
     fn downtime(&self, trial: &Trial) -> Option<u64> {
         trial
             .downtime(&self.fix.subject)
-            .filter(|it| !self.is_shared || *it == 0)
+            .filter(|it| !self.has_dependents || *it == 0)
     }
 
+    /// Ends the search for this subject, and records the fix unless it has one. `candidate` is `None` if the patches of
+    /// other subjects have fixed it.
     fn resolve(&mut self, candidate: Option<Candidate>, seconds: u64, adds_nodes: bool) {
         self.candidates.clear();
         if self.fix.back_after_seconds.replace(seconds).is_some() {

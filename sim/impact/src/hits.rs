@@ -19,7 +19,8 @@ pub(crate) struct Subjects<'m, 'a> {
     rto: Span,
     /// The lowest priority among the pods of all needs. A pod with a higher priority may preempt them.
     pub(crate) lowest_priority: i32,
-    /// The needs with a volume stored on the cluster's nodes: the index, the CSI driver and its lowest replica count.
+    /// The needs whose volumes are stored on the cluster's nodes. Each has its index in `needs.all`, and the CSI driver
+    /// and replica count of its volume with the fewest replicas.
     node_storage: Vec<(usize, &'a (String, usize))>,
 }
 
@@ -55,8 +56,8 @@ impl<'m, 'a> Subjects<'m, 'a> {
     pub(crate) fn at_risk(&self, lost: &[usize], not_ready_after: Span) -> Vec<&Need> {
         let never = PodOutcome::Never(CauseKind::Unschedulable, String::new());
         let outcome_of = |pod: usize| lost.binary_search(&pod).ok().map(|_| &never);
-        let touched = self.affected_needs(lost.iter().copied());
-        touched
+        let affected = self.affected_needs(lost.iter().copied());
+        affected
             .filter(|need| {
                 not_ready_after > self.rto_of(need)
                     || need.outage(&outcome_of, not_ready_after).is_some()
@@ -64,11 +65,12 @@ impl<'m, 'a> Subjects<'m, 'a> {
             .collect()
     }
 
+    /// Returns the outages in an outcome. `not_ready_after` is the time until the lost nodes are NotReady.
     pub(crate) fn hits(&self, outcome: &LossOutcome, not_ready_after: Span) -> Vec<Hit> {
-        let outcome_of = |pod: usize| outcome.pod_outcomes.get(&self.model.scheduled(pod));
-        let touched = self.affected_needs(outcome.pod_outcomes.keys().map(|pod| pod.id));
+        let outcome_of = |pod: usize| outcome.pod_outcomes.get(&self.model.scheduler_pod(pod));
+        let affected = self.affected_needs(outcome.pod_outcomes.keys().map(|pod| pod.id));
         let mut hits = Vec::new();
-        for need in touched {
+        for need in affected {
             if let Some(outage) = need.outage(&outcome_of, not_ready_after) {
                 hits.push(self.hit(need, &outage.what, &outage.outcome, outcome));
             }
@@ -114,6 +116,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         need.rto.unwrap_or(self.rto)
     }
 
+    /// Creates the hit for an unmet need. `what` says what happens to the subject, such as "loses its only pod".
     pub(crate) fn hit(
         &self,
         need: &Need,
@@ -145,7 +148,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         let lost = || {
             need.pods
                 .iter()
-                .filter_map(|pod| outcome.pod_outcomes.get(&self.model.scheduled(*pod)))
+                .filter_map(|pod| outcome.pod_outcomes.get(&self.model.scheduler_pod(*pod)))
         };
         let pods = need.pods.len();
         Hit {
@@ -161,7 +164,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
             without_failure: need.outage(&|_| None, Span::ZERO).is_some(),
             otherwise: None,
             phases: need.pods.iter().find_map(|id| {
-                let pod = self.model.scheduled(*id);
+                let pod = self.model.scheduler_pod(*id);
                 outcome
                     .pod_outcomes
                     .get(&pod)
@@ -178,6 +181,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         }
     }
 
+    /// Groups the replacements that fit on no node by workload.
     pub(crate) fn waiting(&self, outcome: &LossOutcome) -> Vec<WaitingPods> {
         let mut by_workload = BTreeMap::new();
         for (pod, why) in &outcome.waiting {

@@ -1,7 +1,8 @@
 //! Evaluates the impact of losing each node, zone, region and pool of an existing cluster.
 //!
 //! [`assess`] starts from the current placement of the pods, and reschedules only the lost ones. Missing information
-//! gives the verdict "unknown", never "survives". Must not know manifests, nor where the objects come from.
+//! gives the verdict "unknown", never "survives". This crate does not read manifests, and does not depend on where the
+//! objects come from.
 
 mod assess;
 mod assessor;

@@ -13,7 +13,8 @@ use std::sync::Arc;
 /// The assumed startup time, excluding probe delays, if no pod of a workload shows its own.
 pub(crate) const DEFAULT_START: Span = Span::from_secs(30);
 
-/// A pod that became ready later than this after its binding is assumed to have been ready once before.
+/// A pod that became ready later than this after its binding is assumed to have been ready once before, so its time is
+/// not a startup time.
 const LONGEST_START: Span = Span::from_secs(3_600);
 
 /// The minimum number of nodes that kube-scheduler scores for a pod. Beyond 200 nodes it scores more, which would make
@@ -25,6 +26,7 @@ pub(crate) struct Model<'a> {
     pub(crate) nodes: Vec<&'a Node>,
     /// The pods that use capacity on a node, sorted by name.
     pub(crate) pods: Vec<ModelPod<'a>>,
+    /// For each node, the indices of its pods.
     pub(crate) pods_on: Vec<Vec<usize>>,
     /// The spec of each template, indexed by the scheduler's template ID.
     pub(crate) specs: Vec<PodSpec>,
@@ -57,6 +59,7 @@ pub(crate) struct ModelWorkload<'a> {
     /// `None` for a pod without a controller.
     pub(crate) kind: Option<OwnerKind>,
     pub(crate) line: usize,
+    /// The workload's own object, such as its Deployment, if the dump has it.
     pub(crate) object: Option<&'a Controller>,
     pub(crate) pods: Vec<usize>,
     /// How long a new pod takes to become ready.
@@ -90,9 +93,9 @@ impl<'a> Model<'a> {
         }
         model.add_pods(&mut cluster);
         for (id, pod) in model.pods.iter().enumerate() {
-            cluster.bind(model.scheduled(id), NodeId(pod.node));
+            cluster.bind(model.scheduler_pod(id), NodeId(pod.node));
             if pod.object.is_terminating {
-                cluster.terminate(model.scheduled(id), NodeId(pod.node));
+                cluster.terminate(model.scheduler_pod(id), NodeId(pod.node));
             }
         }
         for workload in &mut model.workloads {
@@ -152,7 +155,8 @@ impl<'a> Model<'a> {
         }
     }
 
-    pub(crate) fn scheduled(&self, id: usize) -> placement::Pod {
+    /// Returns the pod with this index as the scheduler identifies it.
+    pub(crate) fn scheduler_pod(&self, id: usize) -> placement::Pod {
         let template = self.pods[id].template;
         placement::Pod { template, id }
     }
@@ -176,10 +180,10 @@ impl<'a> Model<'a> {
         let labels = selector.match_labels.iter();
         let per_label =
             labels.map(|(key, value)| self.pods_by_label.get(&(namespace, &**key, &**value)));
-        let rarest = per_label
+        let fewest_matches = per_label
             .map(|it| it.map_or(&[][..], |it| it))
             .min_by_key(|it| it.len());
-        let mut found = rarest.map(<[usize]>::to_vec).unwrap_or_else(|| {
+        let mut found = fewest_matches.map(<[usize]>::to_vec).unwrap_or_else(|| {
             let first = self
                 .pods
                 .partition_point(|it| *it.name.namespace < *namespace);
@@ -195,7 +199,8 @@ impl<'a> Model<'a> {
         found
     }
 
-    pub(crate) fn serving(&self, pods: &[usize]) -> Vec<usize> {
+    /// Returns those of `pods` that are ready, on a ready node, and not being deleted.
+    pub(crate) fn serving_pods(&self, pods: &[usize]) -> Vec<usize> {
         pods.iter()
             .copied()
             .filter(|id| self.pods[*id].serves)

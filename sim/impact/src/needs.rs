@@ -24,20 +24,21 @@ pub(crate) mod tests;
 
 pub(crate) use dependencies::Graph;
 pub(crate) use outage::Need;
-pub(crate) use selection::demand;
+pub(crate) use selection::budget_demand;
 
 use crate::model::Model;
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::options::LossOptions;
 use crate::result::NotUnderstood;
 use groups::Groups;
 use outage::OutageRule;
-use patterns::{Ignored, Unmatched};
+use patterns::{IgnorePatterns, UnmatchedPatterns};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of workloads that a note names.
 const MAX_NAMED: usize = 5;
 
+/// All needs of a cluster, with its dependency graph and the notes that result from finding them.
 #[derive(Default)]
 pub(crate) struct Needs {
     pub(crate) all: Vec<Need>,
@@ -60,9 +61,10 @@ pub(crate) struct Needs {
 
 impl Needs {
     pub(crate) fn of(model: &Model<'_>, options: &LossOptions) -> Self {
-        let ignored = Ignored::of(options);
+        let ignored = IgnorePatterns::of(options);
         let groups = Groups::of(model, options, &ignored);
-        let unmatched = Unmatched::of(model, groups.names(), &options.requirements, &ignored);
+        let unmatched =
+            UnmatchedPatterns::of(model, groups.names(), &options.requirements, &ignored);
         let mut needs = Self {
             of_pod: vec![Vec::new(); model.pods.len()],
             cautions: unmatched.cautions,
@@ -125,7 +127,7 @@ fn notes(model: &Model<'_>, groups: &Groups, options: &LossOptions) -> Vec<Strin
     let mut notes: Vec<String> = assumed
         .map(|(name, assumption)| format!("For {name}, Quorate assumes that {assumption}."))
         .collect();
-    if evaluated().any(|it| it.is_cluster()) {
+    if evaluated().any(|it| it.is_replicated_system()) {
         notes.push("Clients of replicated software do not depend on a Service that selects only standbys or one particular member.".to_owned());
     }
     let names: Vec<String> = evaluated()
@@ -135,7 +137,7 @@ fn notes(model: &Model<'_>, groups: &Groups, options: &LossOptions) -> Vec<Strin
     if !names.is_empty() {
         notes.push(format!(
             "The loss of these ephemeral workloads is not an outage: {}.",
-            some_of(names.iter().map(String::as_str), MAX_NAMED)
+            short_list(names.iter().map(String::as_str), MAX_NAMED)
         ));
     }
     if !options.strict_budgets && !model.objects.budgets.is_empty() {

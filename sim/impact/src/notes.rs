@@ -12,7 +12,10 @@ use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
 /// Lists the first `limit` names and counts the rest: `a, b and 3 more`.
-pub(crate) fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a str>, limit: usize) -> String {
+pub(crate) fn short_list<'a>(
+    names: impl ExactSizeIterator<Item = &'a str>,
+    limit: usize,
+) -> String {
     let more = names.len().saturating_sub(limit);
     let text = names.take(limit).collect::<Vec<_>>().join(", ");
     if more == 0 {
@@ -29,7 +32,7 @@ pub(crate) fn unknowns(model: &Model<'_>) -> Vec<NotUnderstood> {
         line: it.line,
         changes_verdict: it.changes_verdict,
     });
-    let partial = model.has_one_namespace().then(|| {
+    let missing_namespaces = model.has_one_namespace().then(|| {
         let why = match model.objects.pods.keys().next() {
             Some(pod) => format!("The dump has only the pods of the namespace {}, so the rest of the cluster is unknown", pod.namespace),
             None => "The dump has no pods".to_owned(),
@@ -38,19 +41,22 @@ pub(crate) fn unknowns(model: &Model<'_>) -> Vec<NotUnderstood> {
     });
     let running = model.objects.pods.values().filter(|it| !it.is_finished);
     let nodes = running.filter_map(|it| it.node.as_ref());
-    let elsewhere = nodes
+    let on_missing_nodes = nodes
         .filter(|it| !model.objects.nodes.contains_key(*it))
         .count();
-    let elsewhere = (elsewhere > 0).then(|| NotUnderstood {
+    let on_missing_nodes = (on_missing_nodes > 0).then(|| NotUnderstood {
         subject: "pods on other nodes".to_owned(),
         why: format!(
             "Skipped {} on nodes that are not in the dump",
-            count_text(elsewhere, "pod")
+            count_text(on_missing_nodes, "pod")
         ),
         line: 0,
         changes_verdict: false,
     });
-    from_parser.chain(partial).chain(elsewhere).collect()
+    from_parser
+        .chain(missing_namespaces)
+        .chain(on_missing_nodes)
+        .collect()
 }
 
 pub(crate) fn cautions(
@@ -72,7 +78,7 @@ pub(crate) fn cautions(
         ));
     }
     if !down_already.is_empty() {
-        let names = some_of(down_already.iter().map(String::as_str), 5);
+        let names = short_list(down_already.iter().map(String::as_str), 5);
         warnings.push(format!(
             "Skipped because they already have no ready pod: {names}."
         ));
@@ -94,7 +100,7 @@ pub(crate) fn cautions(
     if !pools.is_empty() && losses.iter().any(|it| it.added_nodes > 0) {
         warnings.push(format!(
             "It is unknown whether Karpenter may add nodes, because the dump lacks these NodePools: {}. Save the dump and the output of `kubectl get nodepools.karpenter.sh -o json` in one directory, and pass that directory.",
-            some_of(pools.into_iter(), 3)
+            short_list(pools.into_iter(), 3)
         ));
     }
     warnings
@@ -145,7 +151,7 @@ fn about_unready_nodes(model: &Model<'_>) -> Option<String> {
         .filter(|it| !it.is_ready)
         .map(describe)
         .collect();
-    let names = some_of(nodes.iter().map(String::as_str), 3);
+    let names = short_list(nodes.iter().map(String::as_str), 3);
     (!nodes.is_empty())
         .then(|| format!("These nodes are not ready, and count as lost in every failure: {names}."))
 }
@@ -270,6 +276,6 @@ fn about_shared_volumes(model: &Model<'_>) -> Option<String> {
         Vec::from_iter(names.map(|it| name.sibling(it).to_string()))
     });
     let names: BTreeSet<String> = names.collect();
-    let text = some_of(names.iter().map(String::as_str), 5);
+    let text = short_list(names.iter().map(String::as_str), 5);
     (!names.is_empty()).then(|| format!("The dump does not show where these shared volumes are, so they are assumed to survive: {text}."))
 }

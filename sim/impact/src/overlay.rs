@@ -9,7 +9,7 @@ mod volumes;
 mod tests;
 
 use crate::model::owners;
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::result::{Assessment, LossVerdict, NotUnderstood};
 use quorate_kubernetes::{Controller, Name, Objects, OwnerKind};
 use quorate_manifest::text::count_text;
@@ -78,7 +78,7 @@ pub fn overlay(dump: &mut Objects, mut change: Objects) -> Overlaid {
         changed.len() - new_count
     )];
     keep_live_fields(dump, &mut change);
-    // A dump without Namespaces says nothing about their labels.
+    // Add the new namespaces, unless the dump has no Namespaces at all: their labels must then stay unknown.
     if !dump.namespaces.is_empty() {
         for (_, name) in changed.keys() {
             dump.namespaces.entry(name.namespace.clone()).or_default();
@@ -93,7 +93,7 @@ pub fn overlay(dump: &mut Objects, mut change: Objects) -> Overlaid {
         ));
     }
     if !tasks.is_empty() {
-        let names = some_of(tasks.iter().map(String::as_str), 3);
+        let names = short_list(tasks.iter().map(String::as_str), 3);
         sentences.push(format!("The overlay's tasks are not evaluated: {names}."));
     }
     Overlaid {
@@ -102,7 +102,7 @@ pub fn overlay(dump: &mut Objects, mut change: Objects) -> Overlaid {
     }
 }
 
-/// A Rollout with a `workloadRef` takes its template from a Deployment, and either can change alone.
+/// Updates each Rollout that takes its template from a Deployment (`workloadRef`), if either of the two has changed.
 fn follow_workload_refs(dump: &Objects, changed: &mut BTreeMap<ControllerKey, Controller>) {
     let rollouts = dump
         .controllers
@@ -202,6 +202,7 @@ pub(crate) fn autoscaler_of<'a>(
         .map(|it| it.0)
 }
 
+/// Returns the replica count of a workload after the change, within the limits of its autoscaler.
 fn replicas(objects: &Objects, key: &ControllerKey, new: &Controller, pod_count: usize) -> u32 {
     let counted = u32::try_from(pod_count)
         .ok()

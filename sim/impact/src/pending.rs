@@ -7,7 +7,8 @@ use quorate_placement::{self as placement, Cluster, LabelSelector, WhenUnsatisfi
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Adds the pods that fit on no node to `evaluator`, and their templates to `cluster`. Their ids follow the model's.
+/// Adds the pods that fit on no node to `evaluator`, and their templates to `cluster`. Their ids continue after those
+/// of the model's pods.
 pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &mut Evaluator) {
     let mut by_template = BTreeMap::new();
     let pods = model
@@ -27,7 +28,7 @@ pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &
                     ..Behavior::default()
                 });
                 let mut siblings = siblings(model, name, object);
-                // A pod with its own volume does not have a sibling's data.
+                // A pod cannot serve in place of a sibling if it has its own volume, or may not start at all.
                 if !spec.claims.is_empty() || !spec.unknown_rules.is_empty() {
                     siblings.clear();
                 }
@@ -74,7 +75,7 @@ fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
         .filter_map(|it| it.1.as_ref())
         .filter(|it| !it.matches(&pod.spec.template.labels))
         .collect();
-    let mut found = model.serving(&model.select(&name.namespace, &LabelSelector::default()));
+    let mut found = model.serving_pods(&model.select(&name.namespace, &LabelSelector::default()));
     found.retain(|id| {
         let sibling = &model.pods[*id];
         sibling.object.owner == pod.owner
@@ -86,5 +87,8 @@ fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
                 .iter()
                 .any(|it| it.matches(&sibling.object.spec.template.labels))
     });
-    found.into_iter().map(|id| model.scheduled(id)).collect()
+    found
+        .into_iter()
+        .map(|id| model.scheduler_pod(id))
+        .collect()
 }

@@ -28,7 +28,7 @@ const WITHOUT_REQUESTS: &str = "May need more room, because they lack CPU or mem
 /// The kind, namespace and name of an object.
 pub type ObjectKey = [String; 3];
 
-/// A workload in which each pod stores all data, and a lost primary is replaced.
+/// A replicated database: each pod stores all data, and a replica takes over from a lost primary.
 #[derive(Debug, Clone)]
 pub struct PortableDatabase {
     /// How long a failover takes.
@@ -44,11 +44,11 @@ pub struct PortableWorkloads {
     pub objects: Vec<Value>,
     /// The kinds of nodes that the workloads need. The first group has no labels, taints or GPUs.
     pub groups: Vec<NodeGroup>,
-    /// The index of each workload's group.
+    /// For each workload, the index of its node group in `groups`.
     pub members: BTreeMap<ObjectKey, usize>,
     /// The replicated databases.
     pub databases: BTreeMap<ObjectKey, PortableDatabase>,
-    /// Whether any other workload has volumes.
+    /// Whether any workload that is not in `databases` has volumes.
     pub has_other_volumes: bool,
     /// The CPU and memory of all worker nodes of the old cluster.
     pub old_capacity: Resources,
@@ -128,7 +128,7 @@ impl PortableWorkloads {
         for workload in workloads {
             let (name, kind) = (&workload.name, workload.new_kind());
             let mut spec = object::workload_spec(objects, items, workload);
-            if selectors::untie(workload, &mut spec["template"]["spec"]) {
+            if selectors::remove_old_node_rules(workload, &mut spec["template"]["spec"]) {
                 self.record_change("Stop selecting node labels of the old platform", name);
             }
             let mut group = nodes.default_group();
@@ -150,7 +150,7 @@ impl PortableWorkloads {
             let existing = self.groups.iter().position(|it| *it == group);
             let index = existing.unwrap_or(self.groups.len());
             self.groups.extend(existing.is_none().then_some(group));
-            // Objects of different kinds can have the same name, and may now have the same kind.
+            // Two old objects of different kinds can have the same name. If they get the same new kind, rename one.
             let mut key = [kind.to_owned(), name.namespace.clone(), name.name.clone()];
             while self.members.contains_key(&key) {
                 key[2].push_str("-2");

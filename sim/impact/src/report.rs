@@ -156,7 +156,8 @@ impl<'a> ImpactReport<'a> {
             .unwrap_or(LossVerdict::Survives)
     }
 
-    /// Returns the host outage that leads the headline, if the check fails and no baseline is used.
+    /// Returns the sentence about the worst host outage, with which the headline begins, if the check fails and no
+    /// baseline is used.
     fn leading_outage(&self) -> Option<String> {
         let worst = self.hosts.first().filter(|it| it.is_at_risk())?;
         let is_failing = !self.check.baseline.is_used() && worst.outage?.verdict == self.verdict();

@@ -33,7 +33,7 @@ pub struct Assessment {
     pub unmatched: Vec<String>,
     /// The assumptions about what the input cannot show.
     pub assumptions: Vec<String>,
-    /// The input that is not understood, including every reason for an unknown verdict that is not a hit.
+    /// The input that is not understood, including every reason for an unknown verdict that no hit reports.
     pub unknowns: Vec<NotUnderstood>,
     /// For each workload whose name changes or that is in a group, the stable name under which a baseline lists it.
     #[serde(skip)]
@@ -213,7 +213,7 @@ impl LostNodes {
 /// The result of a hit in the [`LostNodes`] case that does not decide the verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct OtherResult {
-    /// The case.
+    /// What happens to the lost Node objects in this case.
     pub lost_nodes: LostNodes,
     /// Whether the subject recovers in time in this case.
     pub verdict: LossVerdict,
@@ -314,6 +314,7 @@ impl Hit {
         }
     }
 
+    /// Returns the recovery time as a sort key: `u64::MAX` if the subject does not recover or no time is known.
     pub(crate) fn seconds(&self) -> u64 {
         self.back_after_seconds.unwrap_or(u64::MAX)
     }

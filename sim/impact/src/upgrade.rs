@@ -11,7 +11,7 @@ use crate::cloud::shape_like;
 use crate::domain::LossDomain;
 use crate::drains::is_evicted;
 use crate::evaluator::{CauseKind, Loss, LossOutcome, PodOutcome, Replacement};
-use crate::needs::demand;
+use crate::needs::budget_demand;
 use crate::result::{BlockedDrain, Hit, LossResult};
 use crate::volumes::mark_stranded_claims;
 use quorate_kubernetes::{Name, OwnerKind};
@@ -27,7 +27,8 @@ struct DrainBudget<'a> {
     pods: Vec<usize>,
     /// How many pods may be down at once, at least 1. A budget that allows none is already reported as a blocked drain.
     allowed: usize,
-    /// Whether the budget allows no eviction. Only an operator can then release its pods, once others can take over.
+    /// Whether the budget allows no eviction. Its pods can then be evicted only after an operator has taken them out of
+    /// the budget, as it does after a switchover.
     is_exhausted: bool,
 }
 
@@ -36,7 +37,7 @@ pub(crate) struct Upgrades<'j, 'm, 'a> {
     blocked_drains: &'j [BlockedDrain],
     budgets: Vec<DrainBudget<'a>>,
     /// Maps each pod to the index of its budget.
-    budget_of: BTreeMap<usize, usize>,
+    budget_by_pod: BTreeMap<usize, usize>,
 }
 
 impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
@@ -46,8 +47,8 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     ) -> Self {
         let model = assessor.model;
         let budgets = model.objects.budgets.iter().map(|(name, budget)| {
-            let (pods, needed) = demand(model, name, budget);
-            let pods = model.serving(&pods);
+            let (pods, needed) = budget_demand(model, name, budget);
+            let pods = model.serving_pods(&pods);
             let allowed = pods.len().saturating_sub(needed).max(1);
             DrainBudget {
                 name,
@@ -65,7 +66,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         Self {
             assessor,
             blocked_drains,
-            budget_of: pods.collect(),
+            budget_by_pod: pods.collect(),
             budgets,
         }
     }
@@ -73,7 +74,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     pub(crate) fn evaluate(&self, cluster: &mut Cluster, pool: &LossDomain<'_>) -> LossResult {
         let (model, subjects) = (self.assessor.model, &self.assessor.subjects);
         let mut result = LossResult::without_hits(pool, *self.assessor.options.seeds.start());
-        let (mut hits, mut persistent, mut stranded) =
+        let (mut hits, mut unrecovered, mut stranded) =
             (Vec::new(), LossOutcome::default(), BTreeSet::new());
         let mut evicted = BTreeMap::new();
         for node in &pool.nodes {
@@ -85,21 +86,21 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
                 });
                 hits.extend(subjects.hits(&outcome, Span::ZERO));
                 let outcome_of =
-                    |id: &usize| outcome.pod_outcomes.get(&model.scheduled(*id)).cloned();
+                    |id: &usize| outcome.pod_outcomes.get(&model.scheduler_pod(*id)).cloned();
                 evicted.extend(pods.iter().filter_map(|id| Some((*id, outcome_of(id)?))));
                 outcome
                     .pod_outcomes
                     .retain(|_, pod_outcome| !matches!(pod_outcome, PodOutcome::Recovers(_)));
-                persistent.pod_outcomes.extend(outcome.pod_outcomes);
-                persistent.waiting.extend(outcome.waiting);
+                unrecovered.pod_outcomes.extend(outcome.pod_outcomes);
+                unrecovered.waiting.extend(outcome.waiting);
             }
         }
         // Pods that may not recover accumulate from one drain to the next.
-        hits.extend(subjects.hits(&persistent, Span::ZERO));
+        hits.extend(subjects.hits(&unrecovered, Span::ZERO));
         hits.extend(self.overlaps(pool, &evicted));
-        hits.extend(self.blocking_budgets(pool, &persistent));
+        hits.extend(self.blocking_budgets(pool, &unrecovered));
         result.add_hits(hits);
-        result.waiting = subjects.waiting(&persistent);
+        result.waiting = subjects.waiting(&unrecovered);
         result.stranded_claims = stranded.into_iter().collect();
         result
     }
@@ -111,7 +112,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let (mut batches, mut evicted) = (BTreeMap::<usize, Vec<usize>>::new(), BTreeMap::new());
         for id in &model.pods_on[node] {
             if is_evicted(model, *id) {
-                let batch = self.budget_of.get(id).map_or(0, |budget| {
+                let batch = self.budget_by_pod.get(id).map_or(0, |budget| {
                     let count = evicted.entry(budget).or_insert(0);
                     *count += 1;
                     (*count - 1) / self.budgets[*budget].allowed
@@ -132,6 +133,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         batches.into_values().filter(|it| !it.is_empty()).collect()
     }
 
+    /// Whether the pod is certain to be replaced on the new node, because nothing restricts where it can run.
     fn surely_moves(&self, id: usize) -> bool {
         let model = self.assessor.model;
         let (behavior, pod) = (
@@ -147,6 +149,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             && pod.node_affinity.is_none()
     }
 
+    /// Evaluates the eviction of `pods` from `node`, after a node like it has been added.
     fn drain(
         &self,
         cluster: &mut Cluster,
@@ -157,7 +160,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let model = self.assessor.model;
         let new_node = shape_like(model, node).add_to(cluster, 0);
         let others = model.pods_on[node].iter().filter(|it| !pods.contains(it));
-        let spared: Vec<Pod> = others.map(|it| model.scheduled(*it)).collect();
+        let spared: Vec<Pod> = others.map(|it| model.scheduler_pod(*it)).collect();
         // The node's other pods end up on the new node, where pod affinity can match them.
         for pod in &spared {
             if cluster.pods_on(new_node).iter().all(|it| it.pod != *pod) {
@@ -166,15 +169,18 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         }
         let obstacles = pods
             .iter()
-            .filter_map(|id| Some((model.scheduled(*id), obstacle(model, pool, *id)?)));
+            .filter_map(|id| Some((model.scheduler_pod(*id), obstacle(model, pool, *id)?)));
         // A pod that is not eligible for the new node may be tied to the old nodes, all of which are replaced.
-        let tied = pods.iter().map(|id| model.scheduled(*id)).filter(|pod| {
-            let mut staying = cluster.nodes().filter(|it| !pool.has(it.0));
-            !cluster.is_eligible(pod.template, new_node)
-                && !staying.any(|it| cluster.is_eligible(pod.template, it))
-        });
+        let tied_pods = pods
+            .iter()
+            .map(|id| model.scheduler_pod(*id))
+            .filter(|pod| {
+                let mut remaining_nodes = cluster.nodes().filter(|it| !pool.has(it.0));
+                !cluster.is_eligible(pod.template, new_node)
+                    && !remaining_nodes.any(|it| cluster.is_eligible(pod.template, it))
+            });
         let why = "it can run only on nodes that the upgrade replaces";
-        let tied = tied.map(|pod| {
+        let tied_pods = tied_pods.map(|pod| {
             (
                 pod,
                 PodOutcome::Never(CauseKind::Unschedulable, why.to_owned()),
@@ -184,7 +190,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             nodes: &[node],
             is_drain: true,
             spared: &spared,
-            doomed: obstacles.chain(tied).collect(),
+            doomed: obstacles.chain(tied_pods).collect(),
             seed: *self.assessor.options.seeds.start(),
             ..Loss::default()
         };
@@ -192,7 +198,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     }
 
     /// The budgets that allow no eviction, now or after some of their pods have stayed down.
-    fn blocking_budgets(&self, pool: &LossDomain<'_>, persistent: &LossOutcome) -> Vec<Hit> {
+    fn blocking_budgets(&self, pool: &LossDomain<'_>, unrecovered: &LossOutcome) -> Vec<Hit> {
         let model = self.assessor.model;
         let blocked: BTreeMap<&str, &BlockedDrain> = self
             .blocked_drains
@@ -207,7 +213,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let hits = self.budgets.iter().filter_map(|budget| {
             let is_down = |id: &&usize| {
                 matches!(
-                    persistent.pod_outcomes.get(&model.scheduled(**id)),
+                    unrecovered.pod_outcomes.get(&model.scheduler_pod(**id)),
                     Some(PodOutcome::Never(..))
                 )
             };

@@ -31,7 +31,7 @@ pub(crate) fn without_file_store(
             .find(|it| it.1.zone.as_deref().is_some_and(is_lost))?;
         let why = format!("the file store of its volume {claim} is in the lost zone");
         Some((
-            model.scheduled(id),
+            model.scheduler_pod(id),
             PodOutcome::Never(CauseKind::VolumeLost, why),
         ))
     });
@@ -114,18 +114,19 @@ pub(crate) fn attachers<'a>(model: &Model<'a>) -> BTreeMap<&'a str, Vec<Pod>> {
                 .chain([&workload.title])
                 .any(|it| it.contains(name))
             {
-                let pods = model.serving(&workload.pods).into_iter();
+                let pods = model.serving_pods(&workload.pods).into_iter();
                 by_driver
                     .entry(driver)
                     .or_default()
-                    .extend(pods.map(|it| model.scheduled(it)));
+                    .extend(pods.map(|it| model.scheduler_pod(it)));
             }
         }
     }
     by_driver
 }
 
-/// `ebs` for `ebs.csi.aws.com`, `rbd` for `rook-ceph.rbd.csi.ceph.com`, `hetzner` for `csi.hetzner.cloud`.
+/// Returns the distinctive word of a driver's name: `ebs` for `ebs.csi.aws.com`, `rbd` for
+/// `rook-ceph.rbd.csi.ceph.com`, `hetzner` for `csi.hetzner.cloud`.
 fn short_name(driver: &str) -> &str {
     let name = match driver.split_once(".csi.") {
         Some((before, _)) => before.rsplit('.').next(),

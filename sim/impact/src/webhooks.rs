@@ -11,12 +11,13 @@ use crate::needs::Graph;
 use quorate_kubernetes::{Kind, Name, Webhook};
 use quorate_placement::{Pod, TemplateId};
 
+/// An admission webhook or an APIService, which the API server calls through a Service.
 pub(crate) struct Hook<'a> {
     /// For example, `webhook policy.example.com`.
     pub(crate) title: String,
     /// The pods that serve the hook. `None` if the dump has no Services.
     pods: Option<Vec<Pod>>,
-    /// None for an APIService.
+    /// The webhook's configuration, or `None` for an APIService.
     webhook: Option<&'a Webhook>,
     /// The Konnectivity agents through which the API server reaches the hook, if the cluster has any.
     tunnel: Option<Support>,
@@ -38,9 +39,9 @@ pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
         };
         let pods = pods.map(|pods| {
             model
-                .serving(&pods)
+                .serving_pods(&pods)
                 .iter()
-                .map(|id| model.scheduled(*id))
+                .map(|id| model.scheduler_pod(*id))
                 .collect()
         });
         Some(Hook {

@@ -1,7 +1,7 @@
 //! How the findings of a run differ from a baseline.
 
 use super::{Baseline, Entry, GateFinding, GateScope, NOT_UNDERSTOOD, Recovery};
-use crate::notes::some_of;
+use crate::notes::short_list;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageTable};
 use serde::Serialize;
@@ -24,6 +24,7 @@ pub struct Comparison {
     stale: Vec<Entry>,
 }
 
+/// A finding whose recovery is worse than its baseline entry accepts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct Worse {
     #[serde(flatten)]
@@ -82,7 +83,7 @@ impl Comparison {
         let baseline = self.baseline.as_ref()?;
         Some(
             &baseline
-                .accepting_entry(&baseline.stabilize(finding))?
+                .accepting_entry(&baseline.with_stable_subject(finding))?
                 .reason,
         )
     }
@@ -135,7 +136,7 @@ impl Comparison {
         ];
         let lists = lists.iter().filter(|(_, names)| !names.is_empty());
         let lines = lists.map(|(title, names)| {
-            let names = some_of(names.iter().map(String::as_str), MAX_NAMED);
+            let names = short_list(names.iter().map(String::as_str), MAX_NAMED);
             format!("{title}: {names}.")
         });
         lines.collect()

@@ -39,7 +39,7 @@ fn shape(model: &Model<'_>, id: usize, sample: &Node) -> NodeShape {
         std::mem::take(&mut node.name),
         node.labels.remove(label::HOSTNAME),
     );
-    // Drivers of local volumes have their own labels for the node's name.
+    // Remove all labels that repeat the node's name: drivers of local volumes add such labels.
     node.labels
         .retain(|_, value| *value != name && Some(&*value) != hostname.as_ref());
     node.taints
@@ -55,7 +55,7 @@ fn shape(model: &Model<'_>, id: usize, sample: &Node) -> NodeShape {
     NodeShape {
         node,
         capacity: capacity(sample),
-        daemons: daemons.map(|pod| model.scheduled(*pod)).collect(),
+        daemons: daemons.map(|pod| model.scheduler_pod(*pod)).collect(),
         domains: kinds
             .filter_map(|kind| Some(kind.loss_name(kind.label_of(sample)?)))
             .collect(),
@@ -134,7 +134,7 @@ fn in_zone_of(node: &Node, neighbor: &Node) -> Node {
 pub(super) fn for_karpenter(
     model: &Model<'_>,
     nodes: &[usize],
-    object: Option<&NodePool>,
+    node_pool: Option<&NodePool>,
 ) -> Vec<NodeShape> {
     let mut shapes = in_every_zone(model, nodes);
     let spot = LossKind::Spot.loss_name("nodes");
@@ -147,12 +147,12 @@ pub(super) fn for_karpenter(
             shapes.push(variant);
         }
     }
-    let varied = [label::ZONE, ZONE_ID, CAPACITY_TYPE];
-    if let Some(object) = object {
-        let requirements = object
+    let varying_labels = [label::ZONE, ZONE_ID, CAPACITY_TYPE];
+    if let Some(node_pool) = node_pool {
+        let requirements = node_pool
             .requirements
             .iter()
-            .filter(|it| varied.contains(&it.key.as_str()));
+            .filter(|it| varying_labels.contains(&it.key.as_str()));
         let allowed = LabelSelector {
             match_expressions: requirements.cloned().collect(),
             ..LabelSelector::default()

@@ -14,13 +14,16 @@ const LEASE_SKEW: Span = Span::from_secs(10);
 /// The kubelet's maximum backoff between two attempts to pull an image.
 const LONGEST_PULL_BACKOFF: Span = Span::from_secs(300);
 
-pub(super) struct Awaited<'e> {
+/// A component that some replacement pods need before they can start.
+pub(super) struct AwaitedComponent<'e> {
     role: Role<'e>,
     /// The component's own ready pods, if it runs in the cluster.
     pods: Option<&'e [Pod]>,
+    /// The other pods that the component depends on.
     supports: &'e [Support],
     /// If the component does not recover, the end of a sentence that says why, such as "stays down".
     why_down: String,
+    /// Whether the component stays down only because its own recovery waits for it.
     is_deadlocked: bool,
 }
 
@@ -35,7 +38,8 @@ enum Role<'e> {
 }
 
 impl Evaluator {
-    pub(super) fn awaited(&self) -> impl Iterator<Item = Awaited<'_>> {
+    /// Returns all components that replacements can wait for, starting with the webhooks.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = AwaitedComponent<'_>> {
         let webhooks = self
             .webhooks
             .iter()
@@ -51,7 +55,7 @@ impl Evaluator {
             .iter()
             .map(|it| (Role::Registry(it), None, &it.supports));
         let all = webhooks.chain(pools).chain(attachers).chain(registries);
-        all.map(|(role, pods, supports)| Awaited {
+        all.map(|(role, pods, supports)| AwaitedComponent {
             role,
             pods,
             supports,
@@ -85,7 +89,7 @@ fn has_too_few((pods, needed): (&[Pod], usize), is_lost: &impl Fn(&Pod) -> bool)
     pods.iter().filter(|it| !is_lost(it)).take(needed).count() < needed
 }
 
-impl<'e> Awaited<'e> {
+impl<'e> AwaitedComponent<'e> {
     /// Returns the sets of pods that the component needs, each with the required number.
     fn groups(&self) -> impl Iterator<Item = (&'e [Pod], usize)> + use<'e> {
         let supports = self.supports.iter().map(|it| (&*it.pods, it.needed));
@@ -130,9 +134,9 @@ impl<'e> Awaited<'e> {
         new_pods: &BTreeMap<Pod, ReplacementPod>,
     ) -> Option<PodOutcome> {
         let new_pod = &new_pods[&pod];
-        let after = |who: &str, lead| {
-            self.after(recovery, who, CauseKind::Unschedulable, |ready| {
-                ready + lead
+        let after = |reason_prefix: &str, remaining_time| {
+            self.after(recovery, reason_prefix, CauseKind::Unschedulable, |ready| {
+                ready + remaining_time
             })
         };
         match self.role {
@@ -154,12 +158,20 @@ impl<'e> Awaited<'e> {
             }
             Role::Registry(registry) => {
                 let always_pulls = *registry.templates.get(&pod.template)?;
-                let who = format!("its image is in the registry {}, which", registry.host);
-                let retried = |back: Span| {
-                    back + (back - new_pod.earliest).min(LONGEST_PULL_BACKOFF) + behavior.start
+                let reason_prefix =
+                    format!("its image is in the registry {}, which", registry.host);
+                let ready_after_retry = |recovered_at: Span| {
+                    recovered_at
+                        + (recovered_at - new_pod.earliest).min(LONGEST_PULL_BACKOFF)
+                        + behavior.start
                 };
                 Some(
-                    match self.after(recovery, &who, CauseKind::Registry, retried) {
+                    match self.after(
+                        recovery,
+                        &reason_prefix,
+                        CauseKind::Registry,
+                        ready_after_retry,
+                    ) {
                         PodOutcome::Never(_, why) if !always_pulls => PodOutcome::Unknown(format!(
                             "it starts only if its new node has the image: {why}"
                         )),
@@ -170,13 +182,14 @@ impl<'e> Awaited<'e> {
         }
     }
 
-    /// Derives the outcome of a waiting pod from the component's `recovery`. `who` is the start of the reason.
+    /// Derives the outcome of a waiting pod from the component's `recovery`. `reason_prefix` names the component, and
+    /// `ready_time` maps the time of its recovery to the time at which the pod is ready.
     fn after(
         &self,
         recovery: &PodOutcome,
-        who: &str,
+        reason_prefix: &str,
         kind: CauseKind,
-        ready: impl FnOnce(Span) -> Span,
+        ready_time: impl FnOnce(Span) -> Span,
     ) -> PodOutcome {
         let kind = if self.is_deadlocked {
             CauseKind::Deadlock
@@ -184,12 +197,15 @@ impl<'e> Awaited<'e> {
             kind
         };
         match recovery {
-            PodOutcome::Never(..) => PodOutcome::Never(kind, format!("{who} {}", self.why_down)),
-            PodOutcome::Unknown(_) => PodOutcome::Unknown(format!("{who} may stay down")),
-            back => back.clone().map_time(ready),
+            PodOutcome::Never(..) => {
+                PodOutcome::Never(kind, format!("{reason_prefix} {}", self.why_down))
+            }
+            PodOutcome::Unknown(_) => PodOutcome::Unknown(format!("{reason_prefix} may stay down")),
+            recovered => recovered.clone().map_time(ready_time),
         }
     }
 
+    /// Returns the effect of a webhook's outage on a replacement pod, or `None` if the webhook does not delay the pod.
     fn admission(
         &self,
         webhook: &BlockingWebhook,
@@ -197,28 +213,28 @@ impl<'e> Awaited<'e> {
         pod: Pod,
         new_pods: &BTreeMap<Pod, ReplacementPod>,
     ) -> Option<PodOutcome> {
-        let new = &new_pods[&pod];
-        let for_node = new.from.and_then(|node| webhook.nodes.get(&node));
+        let new_pod = &new_pods[&pod];
+        let for_node = new_pod.from.and_then(|node| webhook.nodes.get(&node));
         let is_certain = *webhook.templates.get(&pod.template).max(for_node)?;
         // A pod that preempts one of the webhook's pods was admitted while that pod was still running.
-        let mut replaced = webhook
+        let mut webhook_replacements = webhook
             .pods
             .iter()
             .flatten()
             .filter_map(|it| new_pods.get(it));
-        if replaced.any(|it| it.preemptor == Some(pod)) {
+        if webhook_replacements.any(|it| it.preemptor == Some(pod)) {
             return None;
         }
         let title = &webhook.title;
         // A controller doubles its backoff after each refusal, so its retry may be late by as long as it has waited.
-        let retried = |back: Span| {
-            let refused = back - new.earliest;
-            (back + refused).min(new.created + next_retry(refused + LEASE_SKEW))
+        let retry_time = |recovered_at: Span| {
+            let refused_for = recovered_at - new_pod.earliest;
+            (recovered_at + refused_for).min(new_pod.created + next_retry(refused_for + LEASE_SKEW))
         };
         Some(match recovery {
             PodOutcome::Recovers(_) | PodOutcome::Likely(..) => recovery
                 .clone()
-                .map_time(|back| retried(back) + new.ready_after),
+                .map_time(|recovered_at| retry_time(recovered_at) + new_pod.ready_after),
             PodOutcome::Never(..) if is_certain => PodOutcome::Never(
                 CauseKind::Webhook,
                 format!(

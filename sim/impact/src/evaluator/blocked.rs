@@ -26,22 +26,22 @@ impl Evaluator {
             .values()
             .copied()
             .fold(loss.not_ready_after, Span::max);
-        let mut refused = BTreeSet::new();
+        let mut unschedulable_templates = BTreeSet::new();
         for pod in self.blocked.iter().map(|it| it.pod) {
-            if !refused.contains(&pod.template)
+            if !unschedulable_templates.contains(&pod.template)
                 && let Some(node) = cluster.best_node(pod, loss.seed)
                 && cluster.state(node) == NodeState::Present
             {
                 cluster.bind(pod, node);
                 outcome.unblocked.insert(pod, changed_at + LONGEST_BACKOFF);
             } else {
-                refused.insert(pod.template);
+                unschedulable_templates.insert(pod.template);
             }
         }
     }
 
     /// Lets each unblocked pod replace the pod of its workload that has the worst outcome.
-    pub(super) fn stand_in(&self, outcome: &mut LossOutcome) {
+    pub(super) fn apply_unblocked_pods(&self, outcome: &mut LossOutcome) {
         for blocked in &self.blocked {
             let lost = blocked
                 .siblings

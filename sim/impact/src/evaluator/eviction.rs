@@ -77,7 +77,7 @@ impl Evaluator {
         outcome: &mut LossOutcome,
     ) -> Vec<Pod> {
         let mut replaced = Vec::new();
-        let lowest = OnceCell::new();
+        let min_priority = OnceCell::new();
         for (node, taint) in loss.nodes.iter().zip(self.taint_delays(loss)) {
             let (id, deleted) = (NodeId(*node), loss.deleted.get(node).copied());
             let mut pods = cluster.pods_on(id).to_vec();
@@ -94,7 +94,7 @@ impl Evaluator {
                 if new.is_none()
                     && taint.is_err()
                     && cluster.template(pod.template).priority
-                        > *lowest.get_or_init(|| lowest_priority(cluster))
+                        > *min_priority.get_or_init(|| lowest_priority(cluster))
                 {
                     let early = self.departure(behavior, loss, &Ok(Span::ZERO), deleted);
                     new = self.replacement(behavior, loss, early).0;
@@ -115,6 +115,8 @@ impl Evaluator {
         replaced
     }
 
+    /// Returns when a pod leaves its lost node, or its outcome if it never does. `taint` is the node's entry of
+    /// [`Self::taint_delays`], and `deleted` is when the Node object is deleted.
     pub(super) fn departure(
         &self,
         behavior: &Behavior,
@@ -126,8 +128,11 @@ impl Evaluator {
             let why = "no pod is replaced while the control plane is down";
             return Err(PodOutcome::Never(CauseKind::ControlPlane, why.to_owned()));
         }
-        let collected = deleted.map(|at| at + self.timers.orphan_deletion_time());
-        let gone = loss.is_drain.then_some(behavior.grace).or(collected);
+        let garbage_collected_at = deleted.map(|at| at + self.timers.orphan_deletion_time());
+        let gone = loss
+            .is_drain
+            .then_some(behavior.grace)
+            .or(garbage_collected_at);
         let between = |earliest, evicted| {
             Ok(Departure {
                 earliest,
@@ -153,7 +158,10 @@ impl Evaluator {
                 between(earliest, deleted.unwrap_or(earliest + *taint))
             }
             // The deletion of a Node cancels the evictions that are not due yet.
-            _ => between(collected.unwrap_or_default(), collected.unwrap_or_default()),
+            _ => between(
+                garbage_collected_at.unwrap_or_default(),
+                garbage_collected_at.unwrap_or_default(),
+            ),
         }
     }
 
@@ -190,12 +198,13 @@ impl Evaluator {
             Err(pod_outcome) if behavior.volume == VolumeMove::Local => {
                 return (None, Some(pod_outcome));
             }
-            // Such a replacement gets a node, and never starts there.
+            // The volume stays attached to the lost node, so the replacement is scheduled but never starts.
             Err(pod_outcome) => obstacle = Some(pod_outcome),
         }
         (Some(new), obstacle)
     }
 
+    /// Returns when another node can attach the pod's volume, or the pod's outcome if that never happens.
     fn volume_free(
         &self,
         volume: &VolumeMove,

@@ -77,6 +77,7 @@ impl NodeShape {
 }
 
 impl Evaluator {
+    /// Adds nodes for the pending pods, and binds the pods that then fit.
     pub(super) fn grow(&self, cluster: &mut Cluster, loss: &Loss<'_>, outcome: &mut LossOutcome) {
         if outcome.scheduled.pending.is_empty() || self.pools.is_empty() {
             return;
@@ -87,11 +88,11 @@ impl Evaluator {
             .iter()
             .map(|it| Headroom::of(it, cluster))
             .collect();
-        let (mut added, mut refused) = (BTreeMap::new(), BTreeSet::new());
+        let (mut added_nodes, mut unschedulable_templates) = (BTreeMap::new(), BTreeSet::new());
         for pod in std::mem::take(&mut outcome.scheduled.pending) {
             let mut find_node = || {
                 // The newest node usually has free capacity, which saves a search through all the full nodes.
-                let newest = added.keys().next_back().copied();
+                let newest = added_nodes.keys().next_back().copied();
                 let newest = newest.filter(|it| cluster.fits(pod.template, *it).is_ok());
                 let existing = newest.or_else(|| cluster.best_node(pod, loss.seed));
                 existing
@@ -102,20 +103,21 @@ impl Evaluator {
                                 && shape.would_fit(cluster, pod.template)
                         })?;
                         headrooms[pool].take(&shape.capacity);
-                        let node = shape.add_to(cluster, added.len() + 1);
-                        added.insert(node, (pool, shape));
+                        let node = shape.add_to(cluster, added_nodes.len() + 1);
+                        added_nodes.insert(node, (pool, shape));
                         Some(node)
                     })
             };
-            let node = if refused.contains(&pod.template) {
+            let node = if unschedulable_templates.contains(&pod.template) {
                 None
             } else {
                 find_node()
             };
             // An existing node can accept the pod once another pod on a new node has evened out a topology spread.
-            let offer = node.and_then(|it| added.get(&it).or(added.values().next_back()));
+            let offer =
+                node.and_then(|it| added_nodes.get(&it).or(added_nodes.values().next_back()));
             let (Some(node), Some(offer)) = (node, offer) else {
-                refused.insert(pod.template);
+                unschedulable_templates.insert(pod.template);
                 outcome.scheduled.pending.push(pod);
                 continue;
             };
@@ -133,7 +135,7 @@ impl Evaluator {
                 }
             }
         }
-        outcome.added_nodes += added.len();
+        outcome.added_nodes += added_nodes.len();
     }
 
     /// Returns the nodes that can be created during this loss: first those without uncertainty, then the fastest.

@@ -1,4 +1,4 @@
-//! The evaluator's input besides the scheduler's state. It is built from a dump or from a *design*: a manifest.
+//! The evaluator's input, apart from the scheduler's state. It is built from a dump or from a manifest.
 
 use super::pod_outcome::PodOutcome;
 use super::token_bucket::RateLimits;
@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Evaluator {
     /// The timers of the control plane.
     pub timers: Timers,
-    /// The API rate limits of the control plane. A design has none, like the simulated world.
+    /// The API rate limits of the control plane. `None` for a manifest, because the simulated world has no rate limits
+    /// either.
     pub rate_limits: Option<RateLimits>,
     /// For each node, its index in `zones`, or `None` if it is not a Kubernetes node.
     pub zone_of: Vec<Option<usize>>,
@@ -40,7 +41,7 @@ pub struct Evaluator {
 /// A pod that fits on no node before the loss.
 #[derive(Debug, Clone)]
 pub struct BlockedPod {
-    /// The pending pod, which gets no outcome.
+    /// The pending pod. It has no entry in the result's `pod_outcomes`.
     pub pod: Pod,
     /// The running pods of its workload, whose loss it can make up for.
     pub siblings: Vec<Pod>,
@@ -51,7 +52,7 @@ pub struct BlockedPod {
 pub struct Behavior {
     /// How long a pod stays on a tainted node; `None` means indefinitely.
     pub toleration: Option<Span>,
-    /// When an agent evicts the pod without waiting for a taint, counted from the loss.
+    /// When a failover agent evicts the pod without waiting for a taint, counted from the loss.
     pub evicted_early: Option<Span>,
     /// When the pod's controller replaces it.
     pub replacement: Replacement,
@@ -65,7 +66,7 @@ pub struct Behavior {
     pub start: Span,
     /// How long the pod must be ready before the next pod of its set is created.
     pub min_ready: Span,
-    /// A rule of the pod that the scheduler's model does not know.
+    /// A scheduling rule of the pod that the scheduler's model does not implement. It makes the outcome unknown.
     pub unknown_rule: Option<String>,
     /// Why a replacement that gets a node may still not work.
     pub uncertainty: Option<String>,
@@ -124,7 +125,7 @@ pub struct BlockingWebhook {
     pub pods: Option<Vec<Pod>>,
     /// The templates whose pods the webhook intercepts: `true` if that is certain, `false` if it is possible.
     pub templates: BTreeMap<TemplateId, bool>,
-    /// The nodes whose updates, and thus taints, the webhook intercepts, with the same certainty flag.
+    /// The nodes whose updates, and thus taints, the webhook intercepts, each with `true` if that is certain.
     pub nodes: BTreeMap<usize, bool>,
     /// The pods that the webhook needs in order to respond.
     pub supports: Vec<Support>,
@@ -209,7 +210,7 @@ pub struct Loss<'a> {
     pub is_ordered: bool,
     /// Whether the nodes are drained and deleted, so that their pods terminate at once and release their volumes.
     pub is_drain: bool,
-    /// Pods of the lost nodes that are left out, because a budget delays their eviction.
+    /// Pods of a drained node that are not evicted in this evaluation, such as those that a budget delays.
     pub spared: &'a [Pod],
     /// The time from the loss until the nodes are NotReady.
     pub not_ready_after: Span,
@@ -219,11 +220,12 @@ pub struct Loss<'a> {
     pub deleted: BTreeMap<usize, Span>,
     /// The name of the loss, as in [`NodeShape::domains`].
     pub domain: &'a str,
-    /// Pods that were pending before the loss. They are scheduled first, and get no outcome.
+    /// Pods that were pending before the loss. They are scheduled first, and have no entry in `pod_outcomes`.
     pub pending: &'a [Pod],
     /// Pods that are scheduled after all other pods that are created at the same time.
     pub scheduled_last: BTreeSet<Pod>,
-    /// Pods on any node, each with the best outcome that it can have, such as pods whose data is lost.
+    /// Pods whose outcome cannot be better than the given one, such as pods whose data is lost. They can be on any
+    /// node.
     pub doomed: Vec<(Pod, PodOutcome)>,
     /// The seed of the scheduler's choices.
     pub seed: u64,

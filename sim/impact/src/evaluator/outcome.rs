@@ -18,6 +18,7 @@ pub struct LossOutcome {
     pub waiting: Vec<(Pod, String)>,
     /// The number of nodes that were added.
     pub added_nodes: usize,
+    /// The replacement of each pod that gets one, keyed by the old pod.
     pub(super) new_pods: BTreeMap<Pod, ReplacementPod>,
     /// The pods that were pending before the loss, each with the time at which it gets a node.
     pub(super) unblocked: BTreeMap<Pod, Span>,
@@ -49,11 +50,11 @@ pub(super) struct ReplacementPod {
     pub(super) earliest: Span,
     /// The latest time at which the controller first tries to create the replacement.
     pub(super) created: Span,
-    /// When its volume can be attached.
+    /// When the replacement's volume can be attached.
     pub(super) volume_free: Span,
     /// The time from the replacement's creation until it is ready, if it waits for no volume.
     pub(super) ready_after: Span,
-    /// The pool that adds its node.
+    /// The index of the pool that adds a node for the replacement.
     pub(super) pool: Option<usize>,
     /// The replacement that preempted the old pod, if only one can have done so.
     pub(super) preemptor: Option<Pod>,

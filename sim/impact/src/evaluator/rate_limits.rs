@@ -58,8 +58,8 @@ impl Evaluator {
             }
         }
         // If the cloud controller must recover first, all nodes are NotReady by then, so none has a head start.
-        let prompt = loss.not_ready_after + self.timers.monitor;
-        let is_prompt = loss.deleted.values().all(|at| *at <= prompt);
+        let prompt_deletion_time = loss.not_ready_after + self.timers.monitor;
+        let is_prompt = loss.deleted.values().all(|at| *at <= prompt_deletion_time);
         let total = self.marking_time(waits.len(), pods).times(is_prompt.into());
         waits.into_iter().map(|wait| total - wait).collect()
     }
@@ -73,25 +73,26 @@ impl Evaluator {
         let creations = self.creations(limits.controller, &removals, &replaced);
         let created = creations.iter().flat_map(Queue::exits).map(|at| (at, 1));
         let bindings = limits.scheduler.queue(created.collect(), 1);
-        // Among the pods of one template, those that are created first find capacity.
+        // Among the pods of one template, those that are created first find capacity. So the pods with the worst
+        // outcomes take the last places in the scheduler's queue.
         let mut pods: Vec<_> = replaced.iter().map(|it| (it.0, it.1)).collect();
         pods.sort_by_cached_key(|it| Reverse(outcome.pod_outcomes.get(&it.0)));
-        let (mut siblings, mut delays) = (BTreeMap::new(), Vec::new());
+        let (mut sibling_counts, mut delays) = (BTreeMap::new(), Vec::new());
         for (pod, remover) in pods {
-            let due = outcome.new_pods[&pod].created;
-            let behind = siblings.entry((pod.template, due)).or_insert(0);
-            let removed = removals[remover as usize].last_exit_time(due);
-            let created = creations[self.creator(pod)].last_exit_time(removed);
+            let due_at = outcome.new_pods[&pod].created;
+            let pods_behind = sibling_counts.entry((pod.template, due_at)).or_insert(0);
+            let removed = removals[remover as usize].last_exit_time(due_at);
+            let created = creations[self.creator_index(pod)].last_exit_time(removed);
             delays.push((
                 pod,
-                removed - due,
-                bindings.exit_time(created, *behind) - due,
+                removed - due_at,
+                bindings.exit_time(created, *pods_behind) - due_at,
             ));
-            *behind += 1;
+            *pods_behind += 1;
         }
-        let longest = delays.iter().map(|it| it.2).max().unwrap_or_default();
+        let longest_delay = delays.iter().map(|it| it.2).max().unwrap_or_default();
         let preempted = outcome.new_pods.iter().filter(|it| it.1.from.is_none());
-        delays.extend(preempted.map(|it| (*it.0, longest, longest)));
+        delays.extend(preempted.map(|it| (*it.0, longest_delay, longest_delay)));
         for (pod, removal, binding) in delays {
             let Some(new) = outcome.new_pods.get_mut(&pod) else {
                 continue;
@@ -115,13 +116,13 @@ impl Evaluator {
         loss: &Loss<'_>,
         outcome: &LossOutcome,
     ) -> ([Queue; 2], Vec<(Pod, Remover, Span)>) {
-        let ordered = Loss {
+        let ordered_loss = Loss {
             nodes: loss.nodes,
             is_ordered: true,
             ..Loss::default()
         };
         let (mut evictions, mut collections, mut replaced) = (Vec::new(), Vec::new(), Vec::new());
-        let nodes = loss.nodes.iter().zip(self.taint_delays(&ordered));
+        let nodes = loss.nodes.iter().zip(self.taint_delays(&ordered_loss));
         for ((node, taint), head_start) in nodes.zip(self.head_starts(cluster, loss)) {
             let deleted = loss.deleted.get(node).copied();
             for pod in cluster.pods_on(NodeId(*node)).iter().map(|it| it.pod) {
@@ -129,13 +130,13 @@ impl Evaluator {
                 let Ok(timing) = self.departure(behavior, loss, &taint, deleted) else {
                     continue;
                 };
-                let evicted = (timing.gone != Some(timing.evicted))
+                let evicted_at = (timing.gone != Some(timing.evicted))
                     .then(|| timing.earliest + *taint.as_ref().unwrap_or(&Span::ZERO));
-                evictions.extend(evicted.map(|at| (at, 1)));
+                evictions.extend(evicted_at.map(|at| (at, 1)));
                 let gone = timing.gone.map(|at| at - head_start);
                 collections.extend(gone);
                 let is_replaced_early = !matches!(behavior.replacement, Replacement::OnDeletion(_));
-                let removal = match evicted.filter(|_| is_replaced_early) {
+                let removal = match evicted_at.filter(|_| is_replaced_early) {
                     Some(at) => Some((pod, Remover::TaintEviction, at)),
                     None => gone.map(|at| (pod, Remover::GarbageCollection, at)),
                 };
@@ -148,26 +149,26 @@ impl Evaluator {
         ([evictions, collections], replaced)
     }
 
-    /// Returns the queue of each creating controller, indexed by `creator`.
+    /// Returns the queue of each creating controller, indexed by `creator_index`.
     fn creations(
         &self,
         limit: RateLimit,
         removals: &[Queue; 2],
         replaced: &[(Pod, Remover, Span)],
     ) -> [Queue; 2] {
-        let mut removed = removals.each_ref().map(Queue::dispenser);
+        let mut removed = removals.each_ref().map(Queue::exit_time_allocator);
         let (mut queues, mut templates) = ([Vec::new(), Vec::new()], BTreeSet::new());
         for (pod, remover, at) in replaced {
             let status = STATUS_REQUESTS * u64::from(templates.insert(pod.template));
             let at = removed[*remover as usize](*at);
-            queues[self.creator(*pod)].push((at, 1 + status));
+            queues[self.creator_index(*pod)].push((at, 1 + status));
         }
         queues.map(|it| limit.queue(it, 1))
     }
 
     /// Returns the index of a pod's creating controller: 0 for all controllers that act like the ReplicaSet controller,
     /// and 1 for all that act like the StatefulSet controller.
-    fn creator(&self, pod: Pod) -> usize {
+    fn creator_index(&self, pod: Pod) -> usize {
         let replacement = &self.behaviors[pod.template.0].replacement;
         usize::from(matches!(replacement, Replacement::OnDeletion(_)))
     }

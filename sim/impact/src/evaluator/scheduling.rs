@@ -38,7 +38,7 @@ impl Evaluator {
         }
         let pods = loss.pending.iter().copied().chain(pods);
         let mut scheduled = cluster.schedule_by(pods, seed, &self.protections_after(outcome, seed));
-        let freed = self.replace_victims(cluster, &scheduled.preempted, outcome);
+        let termination_times = self.replace_victims(cluster, &scheduled.preempted, outcome);
         scheduled.bound.retain(|(pod, node)| {
             let behavior = &self.behaviors[pod.template.0];
             if !outcome.new_pods.contains_key(pod) {
@@ -57,7 +57,7 @@ impl Evaluator {
                 outcome.start(
                     *pod,
                     behavior,
-                    freed.get(node).copied().unwrap_or(Span::ZERO),
+                    termination_times.get(node).copied().unwrap_or(Span::ZERO),
                 );
             } else {
                 let why = "its tolerations let the scheduler choose a lost node";
@@ -71,14 +71,15 @@ impl Evaluator {
         outcome.scheduled = scheduled;
     }
 
-    /// Returns how long pods of ordered StatefulSets wait for their predecessors. Omits waits that may not put a pod
-    /// behind the others, which can also be late: by one garbage collection, or because of a webhook.
+    /// Returns how long pods of ordered StatefulSets wait for their predecessors. Only includes waits that certainly
+    /// put a pod behind the other replacements. Those can be late too: by one interval of pod garbage collection, or by
+    /// any time if a webhook is down.
     fn creation_delays(&self, outcome: &LossOutcome) -> BTreeMap<Pod, Span> {
         let mut delays = BTreeMap::<Pod, Span>::new();
         if self.loses_a_webhook(outcome) {
             return delays;
         }
-        for (previous, pod) in self.successions(outcome.new_pods.keys()) {
+        for (previous, pod) in self.consecutive_pods(outcome.new_pods.keys()) {
             let behavior = &self.behaviors[previous.template.0];
             let earlier = delays.get(&previous).copied().unwrap_or_default();
             delays.insert(pod, earlier + behavior.start + behavior.min_ready);
@@ -95,9 +96,9 @@ impl Evaluator {
             .keys()
             .filter(|it| !outcome.new_pods.contains_key(it));
         let lost = not_replaced.chain(outcome.new_pods.keys());
-        let mut used = BTreeMap::<usize, usize>::new();
+        let mut disruptions_by_budget = BTreeMap::<usize, usize>::new();
         for (budget, _) in lost.filter_map(|pod| self.protections.get(pod)?.budget) {
-            *used.entry(budget).or_default() += 1;
+            *disruptions_by_budget.entry(budget).or_default() += 1;
         }
         move |pod| {
             let Some(before) = self.protections.get(&pod) else {
@@ -108,13 +109,15 @@ impl Evaluator {
                 };
             };
             let is_new = outcome.new_pods.contains_key(&pod);
-            let second = if is_new { u64::MAX } else { before.started };
+            let start_second = if is_new { u64::MAX } else { before.started };
             Protection {
-                started: (second << 16) | (random_rank(pod, seed) >> 48),
+                started: (start_second << 16) | (random_rank(pod, seed) >> 48),
                 budget: before.budget.map(|(budget, allowed)| {
                     (
                         budget,
-                        allowed.saturating_sub(used.get(&budget).copied().unwrap_or(0)),
+                        allowed.saturating_sub(
+                            disruptions_by_budget.get(&budget).copied().unwrap_or(0),
+                        ),
                     )
                 }),
             }
@@ -130,24 +133,27 @@ impl Evaluator {
     ) -> BTreeMap<NodeId, Span> {
         let all = || outcome.new_pods.values();
         let earliest = all().map(|it| it.earliest).min().unwrap_or(Span::ZERO);
-        let last = all().map(|it| it.created).max().unwrap_or(Span::ZERO);
+        let last_created = all().map(|it| it.created).max().unwrap_or(Span::ZERO);
         let priority = |pod: &Pod| cluster.template(pod.template).priority;
-        let lowest = victims.iter().map(|it| priority(&it.0)).min();
-        let preemptor = lowest.and_then(|lowest| {
-            let mut higher = outcome.new_pods.keys().filter(|it| priority(it) > lowest);
+        let lowest_priority = victims.iter().map(|it| priority(&it.0)).min();
+        let preemptor = lowest_priority.and_then(|lowest_priority| {
+            let mut higher = outcome
+                .new_pods
+                .keys()
+                .filter(|it| priority(it) > lowest_priority);
             higher.next().copied().filter(|_| higher.next().is_none())
         });
         let unblocked = outcome.unblocked.clone();
-        let mut freed = BTreeMap::new();
+        let mut termination_times = BTreeMap::new();
         for (pod, node) in victims {
             let behavior = &self.behaviors[pod.template.0];
-            let grace = freed.entry(*node).or_insert(Span::ZERO);
+            let grace = termination_times.entry(*node).or_insert(Span::ZERO);
             *grace = behavior.grace.max(*grace);
             if unblocked.contains_key(pod) {
                 outcome.unblocked.remove(pod);
                 continue;
             }
-            let created = last + behavior.grace;
+            let created = last_created + behavior.grace;
             let new = ReplacementPod {
                 earliest,
                 created,
@@ -160,7 +166,7 @@ impl Evaluator {
                 outcome.worsen(*pod, PodOutcome::Unknown(why.to_owned()));
             }
         }
-        freed
+        termination_times
     }
 
     pub(super) fn explain_pending(&self, cluster: &Cluster, outcome: &mut LossOutcome) {

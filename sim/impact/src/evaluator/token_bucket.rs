@@ -46,10 +46,10 @@ impl RateLimit {
         let events = pods.iter().enumerate();
         let events = events.map(|(id, (at, _))| Reverse((*at, id, rounds)));
         let mut events: BinaryHeap<_> = events.collect();
-        let (mut refilled, mut exits) = (Span::ZERO, Vec::new());
+        let (mut bucket_full_at, mut exits) = (Span::ZERO, Vec::new());
         while let Some(Reverse((at, id, rounds))) = events.pop() {
-            refilled = refilled.max(at) + self.interval.times(pods[id].1);
-            let sent = at.max(refilled - self.interval.times(self.burst));
+            bucket_full_at = bucket_full_at.max(at) + self.interval.times(pods[id].1);
+            let sent = at.max(bucket_full_at - self.interval.times(self.burst));
             if rounds > 1 {
                 events.push(Reverse((sent, id, rounds - 1)));
             } else {
@@ -63,16 +63,21 @@ impl RateLimit {
     /// misses a pass waits for the end of that pass, and for the `pause` after it.
     pub(super) fn periodic_queue(self, mut pods: Vec<Span>, requests: u64, pause: Span) -> Queue {
         pods.sort_unstable();
-        let (mut pass_start, mut sent) = (pods.first().copied().unwrap_or_default(), 0_u64);
-        let (mut previous, mut end) = (pass_start, pass_start);
+        let (mut pass_start, mut sent_requests) =
+            (pods.first().copied().unwrap_or_default(), 0_u64);
+        let (mut previous_arrival, mut pass_end) = (pass_start, pass_start);
         let pods = pods.into_iter().map(|at| {
             if at > pass_start {
-                (pass_start, sent) = (at.max(end + pause.min(at - previous)), 0);
+                (pass_start, sent_requests) =
+                    (at.max(pass_end + pause.min(at - previous_arrival)), 0);
             }
-            sent += requests;
-            previous = at;
-            end = pass_start + self.interval.times(sent.saturating_sub(self.burst));
-            (at, end)
+            sent_requests += requests;
+            previous_arrival = at;
+            pass_end = pass_start
+                + self
+                    .interval
+                    .times(sent_requests.saturating_sub(self.burst));
+            (at, pass_end)
         });
         Queue(pods.collect())
     }
@@ -83,10 +88,10 @@ impl Queue {
         self.0.iter().map(|it| it.1)
     }
 
-    /// Returns the latest time at which a pod leaves, if it and `behind` later pods have entered by `time`.
-    pub(super) fn exit_time(&self, time: Span, behind: usize) -> Span {
+    /// Returns the latest time at which a pod leaves, if it and `pods_behind` later pods have entered by `time`.
+    pub(super) fn exit_time(&self, time: Span, pods_behind: usize) -> Span {
         let entered = self.0.partition_point(|it| it.0 <= time);
-        let index = entered.checked_sub(behind + 1);
+        let index = entered.checked_sub(pods_behind + 1);
         index.map_or(Span::ZERO, |it| self.0[it].1)
     }
 
@@ -96,12 +101,12 @@ impl Queue {
     }
 
     /// Returns a function that gives each pod its own exit time: the next unused one for the pod's entry time.
-    pub(super) fn dispenser(&self) -> impl FnMut(Span) -> Span {
-        let mut taken = BTreeMap::<Span, usize>::new();
+    pub(super) fn exit_time_allocator(&self) -> impl FnMut(Span) -> Span {
+        let mut used_exits = BTreeMap::<Span, usize>::new();
         move |time| {
-            let behind = taken.entry(time).or_default();
-            *behind += 1;
-            self.exit_time(time, *behind - 1).max(time)
+            let pods_behind = used_exits.entry(time).or_default();
+            *pods_behind += 1;
+            self.exit_time(time, *pods_behind - 1).max(time)
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Delays replacements that wait for other lost pods: those of a webhook, an autoscaler, a CSI attacher, a registry or
 //! their own StatefulSet. These components can also wait for each other.
 
-use super::awaited::Awaited;
+use super::awaited::AwaitedComponent;
 use super::input::Evaluator;
 use super::outcome::LossOutcome;
 use super::pod_outcome::{CauseKind, PodOutcome};
@@ -21,20 +21,21 @@ impl Evaluator {
             Vec::from_iter(self.awaited().filter(|it| it.recovery(outcome).is_some()));
         if awaited.is_empty() {
             self.wait_for_predecessors(outcome);
-            return self.stand_in(outcome);
+            return self.apply_unblocked_pods(outcome);
         }
-        let base = outcome.pod_outcomes.clone();
-        let states = self.settle(&awaited, None, &base, outcome);
-        let down = Vec::from_iter((0..states.len()).filter(|it| stays_down(states[*it].as_ref())));
-        for at in &down {
+        let base_outcomes = outcome.pod_outcomes.clone();
+        let states = self.settle(&awaited, None, &base_outcomes, outcome);
+        let down_indices =
+            Vec::from_iter((0..states.len()).filter(|it| stays_down(states[*it].as_ref())));
+        for at in &down_indices {
             // The component is deadlocked if it would recover provided that no pod waited for it.
             let mut trial = outcome.clone();
-            self.settle(&awaited, Some(*at), &base, &mut trial);
+            self.settle(&awaited, Some(*at), &base_outcomes, &mut trial);
             let is_deadlocked = !stays_down(awaited[*at].recovery(&trial).as_ref());
             awaited[*at].explain(outcome, is_deadlocked);
         }
-        if !down.is_empty() {
-            self.wait(&awaited, &states, &base, outcome);
+        if !down_indices.is_empty() {
+            self.wait(&awaited, &states, &base_outcomes, outcome);
         }
     }
 
@@ -42,7 +43,7 @@ impl Evaluator {
     /// pod waits for the component at index `exempt`. Returns the states that the outcome is based on.
     fn settle(
         &self,
-        awaited: &[Awaited<'_>],
+        awaited: &[AwaitedComponent<'_>],
         exempt: Option<usize>,
         base: &BTreeMap<Pod, PodOutcome>,
         outcome: &mut LossOutcome,
@@ -70,7 +71,7 @@ impl Evaluator {
     /// Delays the replacements by the awaited components. `base` has their outcomes without any wait.
     fn wait(
         &self,
-        awaited: &[Awaited<'_>],
+        awaited: &[AwaitedComponent<'_>],
         states: &States,
         base: &BTreeMap<Pod, PodOutcome>,
         outcome: &mut LossOutcome,
@@ -90,11 +91,14 @@ impl Evaluator {
         }
         outcome.new_pods = new_pods;
         self.wait_for_predecessors(outcome);
-        self.stand_in(outcome);
+        self.apply_unblocked_pods(outcome);
     }
 
     /// Returns pairs of consecutive `pods`, by ordinal, that belong to the same ordered StatefulSet.
-    pub(crate) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
+    pub(crate) fn consecutive_pods<'p>(
+        &self,
+        pods: impl Iterator<Item = &'p Pod>,
+    ) -> Vec<(Pod, Pod)> {
         let pods = pods.filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
         let mut pods: Vec<_> = pods.collect();
         pods.sort_unstable();
@@ -107,7 +111,7 @@ impl Evaluator {
     }
 
     fn wait_for_predecessors(&self, outcome: &mut LossOutcome) {
-        for (previous, pod) in &self.successions(outcome.pod_outcomes.keys()) {
+        for (previous, pod) in &self.consecutive_pods(outcome.pod_outcomes.keys()) {
             if let Some(new) = outcome.new_pods.get(pod) {
                 let wait = self.behaviors[previous.template.0].min_ready + new.ready_after;
                 let pod_outcome = outcome.pod_outcomes[previous]

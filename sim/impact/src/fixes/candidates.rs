@@ -1,7 +1,7 @@
 //! Chooses the objects to patch for a [`Hit`] (the outage of one subject), and the advice to give if no patch helps.
 
 use super::patch::{Patch, PatchTarget};
-use super::workload::{Candidate, Patchable};
+use super::workload::{Candidate, PatchableWorkload};
 use crate::domain::LossKind;
 use crate::evaluator::CauseKind;
 use crate::model::owners;
@@ -13,7 +13,7 @@ use quorate_placement::{Operator, Requirement, label};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) struct Finder<'a> {
+pub(super) struct CandidateFinder<'a> {
     objects: &'a Objects,
     assessment: &'a Assessment,
     /// The workloads by their titles, each with one of its pods.
@@ -22,7 +22,7 @@ pub(super) struct Finder<'a> {
     topology_key: &'static str,
 }
 
-impl<'a> Finder<'a> {
+impl<'a> CandidateFinder<'a> {
     pub(super) fn new(
         objects: &'a Objects,
         options: &LossOptions,
@@ -62,22 +62,22 @@ impl<'a> Finder<'a> {
             }
             _ => {}
         }
-        let own = self.workload(&hit.subject);
+        let own_workload = self.workload(&hit.subject);
         let webhooks = self.lost_webhooks(hit);
         let backends = webhooks
             .iter()
             .filter_map(|it| self.workload(&format!("Service {}", it.service.as_ref()?)));
-        let operator = own.and_then(|(key, spec)| self.operator(&key.0, spec));
+        let operator = own_workload.and_then(|(key, spec)| self.operator(&key.0, spec));
         let mut seen = BTreeSet::new();
         let origin = hit.origin.as_ref().and_then(|it| self.workload(it));
         let keys = origin
             .into_iter()
             .chain(backends)
             .chain(operator)
-            .chain(own)
+            .chain(own_workload)
             .map(|it| &it.0)
             .filter(|it| seen.insert(*it));
-        let patchable = keys.filter_map(|key| Patchable::new(self.objects, key).ok());
+        let patchable = keys.filter_map(|key| PatchableWorkload::new(self.objects, key).ok());
         let mut candidates: Vec<Candidate> = patchable
             .flat_map(|it| it.candidates(self.topology_key))
             .collect();
@@ -90,7 +90,7 @@ impl<'a> Finder<'a> {
     pub(super) fn advice(&self, hit: &Hit, has_candidates: bool) -> String {
         let refusal = self
             .workload(&hit.subject)
-            .and_then(|it| Patchable::new(self.objects, &it.0).err());
+            .and_then(|it| PatchableWorkload::new(self.objects, &it.0).err());
         let why = match refusal {
             _ if hit.cause_kind == CauseKind::VolumeLost => {
                 "No patch can move a volume.".to_owned()
@@ -132,7 +132,8 @@ impl<'a> Finder<'a> {
         format!("{why} {remedy}")
     }
 
-    /// Finds the workload of a subject such as `Service shop/web`. For a Service or budget, the first that it selects.
+    /// Finds the workload of a subject such as `Service shop/web`. For a Service or budget, this is the workload of the
+    /// first pod that it selects.
     fn workload(&self, subject: &str) -> Option<&(ControllerKey, &'a PodSpec)> {
         self.workloads.get(subject).or_else(|| {
             let (name, pod) = self.selected_pods(subject)?.next()?;
@@ -230,7 +231,8 @@ impl<'a> Finder<'a> {
                 && pod.spec.host_paths.is_empty()
                 && !software::is_data_store(&pod.spec)
         });
-        // A budget is also a requirement for ready pods. Loosening it must not count as a fix for missing those.
+        // A budget also says how many pods must stay ready. If a loss violates that, a looser budget would only hide
+        // the outage.
         let mut hits = self
             .assessment
             .losses

@@ -19,8 +19,8 @@ fn pruned(mut value: Value) -> Value {
     value
 }
 
-/// Requires an even spread over the values of `key`, and keeps the constraints for other keys.
-/// `revision` is the label that keeps old pods from counting during a rolling update. `minor` is the cluster's version.
+/// Requires an even spread over the values of `key`, and keeps the constraints for other keys. `revision` is the label
+/// that keeps old pods from counting during a rolling update. `minor` is the Kubernetes minor version.
 pub(super) fn spread(
     pod: &PodTemplate,
     selector: &LabelSelector,
@@ -28,7 +28,7 @@ pub(super) fn spread(
     revision: Option<&str>,
     minor: u32,
 ) -> Fields {
-    // Earlier versions drop these fields by default.
+    // By default, the API server drops `nodeTaintsPolicy` before 1.26, and `matchLabelKeys` before 1.27.
     let (has_policies, revision) = (minor >= 26, revision.filter(|_| minor >= 27));
     let new = SpreadConstraint {
         topology_key: key.to_owned(),
@@ -78,7 +78,7 @@ pub(super) fn short_tolerations(pod: &PodTemplate) -> Fields {
 }
 
 /// Returns the fields that remove a pod's ties to zones or single nodes. Empty if it has no such ties.
-pub(super) fn unpinned(pod: &PodTemplate) -> Fields {
+pub(super) fn unpinning_fields(pod: &PodTemplate) -> Fields {
     let is_location = |key: &str| key == label::HOSTNAME || key.ends_with(".kubernetes.io/zone");
     let mut fields = Fields::new();
     let keys = pod.node_selector.keys().filter(|it| is_location(it));

@@ -17,20 +17,21 @@ pub(super) struct FixTrials<'a> {
     patches: BTreeSet<Patch>,
     /// The options, with `only` set to the names of the required losses.
     options: LossOptions,
-    state: State,
+    state: LossEffects,
 }
 
+/// The cluster with further patches or an additional node, and the result of evaluating it.
 pub(super) struct Trial {
     objects: Objects,
     patches: BTreeSet<Patch>,
-    state: State,
+    state: LossEffects,
     /// Whether no verdict is worse, no additional drain is blocked, and no additional pod is pending.
     pub(super) is_harmless: bool,
     pub(super) adds_nodes: bool,
 }
 
 /// The effects of the required losses.
-struct State {
+struct LossEffects {
     /// The worst verdict and downtime in seconds, by subject (such as `Deployment shop/web`) and kind of loss.
     worst: BTreeMap<String, BTreeMap<LossKind, (LossVerdict, u64)>>,
     blocking_budgets: BTreeSet<String>,
@@ -42,14 +43,15 @@ impl<'a> FixTrials<'a> {
         options: &LossOptions,
         assessment: &Assessment,
     ) -> Self {
-        let mut widened = LossOptions {
+        let mut trial_options = LossOptions {
             only: Vec::new(),
             ..options.clone()
         };
         // A patch for one failure must not make the other failures worse.
-        let full = (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &widened));
-        let assessment = full.as_ref().unwrap_or(assessment);
-        widened.only.extend(
+        let full_assessment =
+            (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &trial_options));
+        let assessment = full_assessment.as_ref().unwrap_or(assessment);
+        trial_options.only.extend(
             assessment
                 .losses
                 .iter()
@@ -59,8 +61,8 @@ impl<'a> FixTrials<'a> {
         Self {
             objects: Cow::Borrowed(objects),
             patches: BTreeSet::new(),
-            options: widened,
-            state: State::of(assessment),
+            options: trial_options,
+            state: LossEffects::of(assessment),
         }
     }
 
@@ -81,7 +83,7 @@ impl<'a> FixTrials<'a> {
             // The new nodes add losses that are not in `only`.
             self.options.only.clear();
         }
-        let state = State::of(&assess_in(Detail::Hits, &objects, &self.options));
+        let state = LossEffects::of(&assess_in(Detail::Hits, &objects, &self.options));
         let patches = &patches | &self.patches;
         // Two patches for one field would work only in the order in which they were tried.
         let targets: BTreeSet<_> = patches.iter().map(Patch::target).collect();
@@ -119,7 +121,7 @@ impl Trial {
     }
 }
 
-impl State {
+impl LossEffects {
     fn of(assessment: &Assessment) -> Self {
         let mut worst = BTreeMap::<String, BTreeMap<_, _>>::new();
         for loss in assessment.losses.iter().filter(|it| it.required) {

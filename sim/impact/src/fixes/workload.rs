@@ -1,7 +1,7 @@
 //! The patches that can be applied to one workload without risk to its data.
 
 use super::patch::{KEDA_PREFIX, Patch, PatchTarget};
-use super::template::{Fields, TOLERATION_S, short_tolerations, spread, unpinned};
+use super::template::{Fields, TOLERATION_S, short_tolerations, spread, unpinning_fields};
 use crate::overlay::{ControllerKey, autoscaler_of};
 use quorate_kubernetes::{Controller, Objects, OwnerKind, software};
 use quorate_placement::label;
@@ -15,13 +15,13 @@ pub(super) struct Candidate {
 }
 
 /// A workload that users can patch.
-pub(super) struct Patchable<'a> {
+pub(super) struct PatchableWorkload<'a> {
     objects: &'a Objects,
     key: &'a ControllerKey,
     controller: &'a Controller,
 }
 
-impl<'a> Patchable<'a> {
+impl<'a> PatchableWorkload<'a> {
     /// Returns the workload as patchable, or a clause that says why no patch is offered.
     pub(super) fn new(objects: &'a Objects, key: &'a ControllerKey) -> Result<Self, String> {
         let kind = &key.0;
@@ -91,7 +91,7 @@ impl<'a> Patchable<'a> {
     /// Returns the candidates, most promising first. `topology` is the topology key to spread pods over.
     pub(super) fn candidates(&self, topology: &str) -> Vec<Candidate> {
         let (pod, replicas) = (&self.controller.pod.template, self.controller.replicas);
-        let (mut candidates, unpinning) = (Vec::new(), unpinned(pod));
+        let (mut candidates, unpinning) = (Vec::new(), unpinning_fields(pod));
         let can_overlap = self.can_overlap();
         if let Some(selector) = &self.controller.selector {
             let (revision, can_spread) = match self.key.0 {
@@ -99,7 +99,7 @@ impl<'a> Patchable<'a> {
                 OwnerKind::StatefulSet => (None, self.controller.pod.claims.is_empty()),
                 _ => (Some("rollouts-pod-template-hash"), can_overlap),
             };
-            // The volumes of a StatefulSet stay in their zones.
+            // Only a StatefulSet has no revision label. Its volumes stay in their zones, so spread it across nodes.
             let topology = if revision.is_some() {
                 topology
             } else {

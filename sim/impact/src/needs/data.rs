@@ -36,7 +36,7 @@ impl Storage {
     }
 }
 
-/// Whether a pod serves a database. Clients and backup tasks use the same image, but nothing connects to them.
+/// Whether a pod serves a database. Clients and backup tasks use the same image, but no Service selects them.
 fn is_database_server(model: &Model<'_>, id: usize) -> bool {
     let (pod, spec) = (&model.pods[id], model.spec(id));
     let is_selected = || {
@@ -62,16 +62,16 @@ pub(super) fn may_have_data(model: &Model<'_>, id: usize) -> bool {
 }
 
 /// The locations across which software spreads the replicas of each shard.
-pub(super) struct Replicas {
+pub(super) struct ShardLocations {
     /// The ready pods of each location. A location counts as lost if one of its pods is lost.
     pub(super) locations: Vec<Vec<usize>>,
-    /// The number of locations with which every shard is available.
+    /// The number of locations that must stay up for every shard to be available.
     pub(super) needed: usize,
     /// The desired number of pods.
     pub(super) members: usize,
 }
 
-impl Replicas {
+impl ShardLocations {
     /// Returns `None` if all pods are in one location.
     pub(super) fn of(
         model: &Model<'_>,

@@ -16,7 +16,7 @@ pub(crate) use graph::Graph;
 
 use super::groups::Groups;
 use super::outage::Need;
-use super::patterns::Ignored;
+use super::patterns::IgnorePatterns;
 use crate::model::Model;
 use crate::options::LossOptions;
 use builder::Builder;
@@ -26,7 +26,7 @@ pub(super) fn build(
     model: &Model<'_>,
     groups: &Groups,
     options: &LossOptions,
-    ignored: &Ignored,
+    ignored: &IgnorePatterns,
     existing: &[Need],
 ) -> (Graph, Vec<Need>) {
     let mut builder = Builder::new(model, groups, options, existing);

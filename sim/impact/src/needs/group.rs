@@ -16,7 +16,9 @@ pub(super) struct Group {
     pub(super) kind: String,
     pub(super) name: Name,
     line: usize,
+    /// The group's entry in the table of known software.
     pub(super) software: Option<&'static Software>,
+    /// The user's declarations, from annotations and from the requirements file.
     pub(super) declared: Declared,
     pub(super) workloads: Vec<usize>,
     /// The other workloads that may have the same data.
@@ -28,6 +30,7 @@ pub(super) struct Group {
     /// For each pod of a proposed change (`--overlay`) that could not be scheduled, the reason.
     pub(super) unplaced: Vec<String>,
     pub(super) is_ignored: bool,
+    /// Whether the pods are meant to disappear, as those of a CronJob are, so that losing them is not an outage.
     pub(super) is_ephemeral: bool,
     /// Whether the group must have ready pods even if nothing selects them.
     pub(super) is_needed: bool,
@@ -96,7 +99,7 @@ impl Group {
     }
 
     /// Whether neither the table of known software nor the user says how many pods the group needs.
-    pub(super) fn is_plain(&self) -> bool {
+    pub(super) fn has_no_known_needs(&self) -> bool {
         self.software.is_none() && self.declared.needs.is_none() && !self.is_ephemeral
     }
 
@@ -107,8 +110,8 @@ impl Group {
     }
 
     /// Returns the declarations, completed from the table of known software.
-    pub(super) fn traits(&self) -> Declared {
-        let is_known = self.is_cluster() || self.workloads.len() > 1;
+    pub(super) fn effective_declarations(&self) -> Declared {
+        let is_known = self.is_replicated_system() || self.workloads.len() > 1;
         Declared {
             needs: self.needs().or(is_known.then_some(Needed::Pods(1))),
             ephemeral: Some(self.is_ephemeral),
@@ -116,8 +119,8 @@ impl Group {
         }
     }
 
-    /// Whether the members are known to stand in for each other.
-    pub(super) fn is_cluster(&self) -> bool {
+    /// Whether the members are known to take over from each other, as the replicas of a database do.
+    pub(super) fn is_replicated_system(&self) -> bool {
         self.needs() == Some(Needed::Majority)
             || self.declared.failover.is_some()
             || self.declared.group.is_some()
@@ -140,7 +143,9 @@ impl Group {
 
     pub(super) fn need(&self, model: &Model<'_>, options: &LossOptions) -> Need {
         let workloads = self.workloads.iter().map(|it| &model.workloads[*it]);
-        let mut pods: Vec<usize> = workloads.flat_map(|it| model.serving(&it.pods)).collect();
+        let mut pods: Vec<usize> = workloads
+            .flat_map(|it| model.serving_pods(&it.pods))
+            .collect();
         pods.sort_unstable();
         let minimum = self.needs().map_or(1, |it| it.of(self.members)).max(1);
         if minimum > pods.len() {
@@ -152,14 +157,14 @@ impl Group {
             };
         }
         let kind = model.workloads[self.workloads[0]].kind.as_ref();
-        // No pod of a DaemonSet is replaced on another node.
+        // `--min-available` does not apply to a DaemonSet, whose pods are never replaced on another node.
         let share = options
             .min_available
             .filter(|_| self.declared.needs.is_none() && kind != Some(&OwnerKind::DaemonSet));
         let needed = share
             .map_or(0, |it| Needed::Percent(it).of(pods.len()))
             .max(minimum);
-        let is_replicated = self.needs().is_some() || self.is_cluster();
+        let is_replicated = self.needs().is_some() || self.is_replicated_system();
         let peers = self.peers.iter().map(|it| &model.workloads[*it].pods);
         Need {
             subject: self.title(),
@@ -167,7 +172,7 @@ impl Group {
             leader: self.leader(model, &pods),
             rule: self.rule(model, &pods, needed == minimum, options),
             storage: Storage::of(model, &pods, self.declared.data_required, is_replicated),
-            peers: peers.flat_map(|it| model.serving(it)).collect(),
+            peers: peers.flat_map(|it| model.serving_pods(it)).collect(),
             pods,
             needed,
             rto: self.declared.rto,
@@ -175,7 +180,8 @@ impl Group {
         }
     }
 
-    /// How outages are decided. `is_minimum` is true unless `--min-available` requires more than the group needs.
+    /// Returns the rule that decides whether the group is down. `is_minimum` is true unless `--min-available` requires
+    /// more than the group needs.
     fn rule(
         &self,
         model: &Model<'_>,
@@ -196,7 +202,7 @@ impl Group {
         }
         let (members, rto) = (self.members, self.declared.rto.unwrap_or(options.rto));
         if let Some(shards) = self.software.and_then(|it| it.shards)
-            && let Some(shards) = data::Replicas::of(model, pods, members, shards)
+            && let Some(shards) = data::ShardLocations::of(model, pods, members, shards)
         {
             return OutageRule::MaybeShard { shards, rto };
         }
@@ -235,7 +241,8 @@ impl Group {
     }
 }
 
-/// Whether the workload's pods serve only their own nodes. Host ports suggest that they receive traffic.
+/// Whether the workload's pods serve only their own nodes. A DaemonSet with host ports is assumed to receive traffic
+/// from elsewhere, if it has several pods or uses port 80 or 443.
 fn is_agent(workload: &ModelWorkload<'_>, spec: &PodSpec) -> bool {
     let mut ports = spec.template.host_ports.iter();
     let takes_traffic = ports.any(|it| workload.pods.len() > 1 || matches!(it.port, 80 | 443));

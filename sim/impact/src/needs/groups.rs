@@ -1,7 +1,7 @@
 //! Finds the workloads that serve together.
 
 use super::group::{GROUP, Group};
-use super::patterns::Ignored;
+use super::patterns::IgnorePatterns;
 use super::peers::{self, Peers};
 use crate::model::{Model, ModelWorkload, WorkloadKey, owners};
 use crate::options::LossOptions;
@@ -11,24 +11,25 @@ use std::collections::BTreeMap;
 
 pub(super) struct Groups {
     pub(super) all: Vec<Group>,
-    /// For each workload, the index of its group. A workload with several roles has the group of the first.
+    /// For each workload, the index of its group. A workload that runs several known programs is in several groups, and
+    /// this is the first.
     pub(super) of_workload: Vec<usize>,
 }
 
 impl Groups {
-    pub(super) fn of(model: &Model<'_>, options: &LossOptions, ignored: &Ignored) -> Self {
+    pub(super) fn of(model: &Model<'_>, options: &LossOptions, ignored: &IgnorePatterns) -> Self {
         let mut groups = Self {
             all: Vec::new(),
             of_workload: Vec::new(),
         };
         let (pending, peers) = (pending(model), peers::find(model));
-        let (mut clusters, mut operators, no_pod) =
+        let (mut shared_groups, mut operators, no_pod) =
             (BTreeMap::new(), BTreeMap::new(), PodSpec::default());
         for (id, workload) in model.workloads.iter().enumerate() {
             let pending = pending.get(&(workload.kind.clone(), workload.name.clone()));
             let pending = pending.map_or(&[][..], Vec::as_slice);
-            let bound = workload.pods.first().map(|it| model.spec(*it));
-            let spec = bound
+            let running_spec = workload.pods.first().map(|it| model.spec(*it));
+            let spec = running_spec
                 .or(pending.first().map(|it| &*it.spec))
                 .unwrap_or(&no_pod);
             let mut programs: Vec<_> = software::recognize(workload.kind.as_ref(), spec)
@@ -50,20 +51,22 @@ impl Groups {
                         .or_insert_with(|| operator_pods(model, program))
                         .clone()
                 });
-                let mut at = groups.all.len();
-                let peers = peers.get(&id).filter(|_| group.is_plain());
+                let mut group_index = groups.all.len();
+                let peers = peers.get(&id).filter(|_| group.has_no_known_needs());
                 if let Some((kind, name)) = shared_name(&group, spec, peers) {
                     group.kind = kind.to_owned();
                     group.name = name;
                     group.is_ignored |= ignored.matches(kind, &group.name);
                     group.declare(&options.requirements.of(kind, &group.name));
                     let role = program.map(|it| it.members);
-                    at = *clusters.entry((group.title(), role)).or_insert(at);
+                    group_index = *shared_groups
+                        .entry((group.title(), role))
+                        .or_insert(group_index);
                 } else if let Some(Peers::Possible(others)) = peers {
                     group.peers.clone_from(others);
                 }
-                groups.of_workload.resize(id + 1, at);
-                match groups.all.get_mut(at) {
+                groups.of_workload.resize(id + 1, group_index);
+                match groups.all.get_mut(group_index) {
                     Some(cluster) => cluster.join(group),
                     None => groups.all.push(group),
                 }
@@ -140,5 +143,5 @@ fn operator_pods(model: &Model<'_>, software: &Software) -> Vec<usize> {
         let spec = it.pods.first().map(|pod| model.spec(*pod));
         spec.is_some_and(|spec| software.is_operator(&it.name.name, spec))
     });
-    own.flat_map(|it| model.serving(&it.pods)).collect()
+    own.flat_map(|it| model.serving_pods(&it.pods)).collect()
 }

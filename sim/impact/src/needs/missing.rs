@@ -2,7 +2,7 @@
 
 use super::groups::Groups;
 use super::outage::Need;
-use super::patterns::Ignored;
+use super::patterns::IgnorePatterns;
 use crate::evaluator::{CauseKind, PodOutcome};
 use crate::model::{Model, ModelWorkload};
 use quorate_kubernetes::{Controller, OwnerKind};
@@ -10,15 +10,15 @@ use quorate_manifest::text::count_text;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub(super) struct Missing {
+pub(super) struct MissingPods {
     /// The unmet requirements of changes that cannot be rolled out, or that were appended to a dump without pods.
     pub(super) needs: Vec<Need>,
     /// Workloads of the cluster that have no pod at all.
     pub(super) down: Vec<String>,
 }
 
-pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Missing {
-    let mut missing = Missing::default();
+pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &IgnorePatterns) -> MissingPods {
+    let mut missing = MissingPods::default();
     for group in groups
         .all
         .iter()
@@ -104,7 +104,7 @@ fn differs(model: &Model<'_>, workload: &ModelWorkload<'_>, object: &Controller)
             && desired.pod_anti_affinity.required.len() <= actual.pod_anti_affinity.required.len()
             && (desired.node_affinity.is_none() || desired.node_affinity == actual.node_affinity)
     };
-    let pods = model.serving(&workload.pods);
+    let pods = model.serving_pods(&workload.pods);
     let shrinks = object.has_replicas && pods.len() > object.replicas as usize;
     shrinks || !(pods.is_empty() || pods.iter().any(is_alike))
 }

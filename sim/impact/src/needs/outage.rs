@@ -1,7 +1,7 @@
 //! Determines when a *need* is met again, given the outcomes of its pods. A need is the number of pods that a *subject*
 //! (a workload, Service or budget) requires.
 
-use super::data::{Replicas, Storage};
+use super::data::{ShardLocations, Storage};
 use crate::evaluator::{CauseKind, PodOutcome};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
@@ -15,6 +15,7 @@ pub(crate) struct Need {
     pub(crate) line: usize,
     /// The pods that currently serve.
     pub(crate) pods: Vec<usize>,
+    /// How many of `pods` must be ready.
     pub(crate) needed: usize,
     /// The subject's own recovery time objective.
     pub(crate) rto: Option<Span>,
@@ -34,19 +35,22 @@ pub(super) enum OutageRule {
     Count,
     /// The needed pods are a majority of these members, such as `3 RabbitMQ members`.
     Majority(String),
-    /// The subject may need a majority of its members, so the outcome is unknown unless that is back within `rto`.
+    /// The subject may need a majority of its members, so the outcome is unknown unless a majority is ready again
+    /// within `rto`.
     MaybeMajority { members: usize, rto: Span },
     /// Like `MaybeMajority`, for a shard whose replicas may all be lost.
-    MaybeShard { shards: Replicas, rto: Span },
+    MaybeShard { shards: ShardLocations, rto: Span },
     /// The subject selects pods by a role label that one of their siblings may take over.
     Role { siblings: Vec<usize>, rto: Span },
     /// The need is unmet, whatever is lost.
     Unmet(Outage),
 }
 
+/// The leader of a replicated system, such as the primary of a database.
 pub(super) struct Leader {
     /// The leader, or all pods if no label identifies it.
     pub(super) candidates: Vec<usize>,
+    /// How long another pod takes to become the leader.
     pub(super) failover: Span,
     /// The ready pods of the operator that promotes another pod, if a failover requires an operator.
     pub(super) operator: Option<Vec<usize>>,
@@ -156,6 +160,7 @@ impl Need {
             .count()
     }
 
+    /// Returns the outage if fewer than `needed` pods keep running.
     fn shortage(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
         let mut outcome = recovery(&self.pods, self.needed, outcome_of)?;
         let left = self.pods_left(outcome_of);
@@ -183,6 +188,7 @@ impl Need {
         })
     }
 
+    /// Returns an outage with an unknown outcome if the subject may have lost a majority or a shard for too long.
     fn uncertainty(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
         let (outcome, members, rto, why) = match &self.rule {
             OutageRule::MaybeMajority { members, rto } => (

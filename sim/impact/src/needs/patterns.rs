@@ -1,4 +1,4 @@
-//! The patterns that users ignore, and the detection of patterns that match nothing.
+//! The patterns for the objects that users ignore, and the detection of patterns that match nothing.
 
 use crate::model::Model;
 use crate::options::LossOptions;
@@ -7,9 +7,10 @@ use quorate_kubernetes::Name;
 use quorate_kubernetes::software::{Pattern, Requirements};
 use quorate_manifest::diagnostic::nearest;
 
-pub(super) struct Ignored(Vec<Pattern>);
+/// The patterns of `--ignore`.
+pub(super) struct IgnorePatterns(Vec<Pattern>);
 
-impl Ignored {
+impl IgnorePatterns {
     pub(super) fn of(options: &LossOptions) -> Self {
         let texts = options.ignored.iter().flat_map(|it| it.split(','));
         Self(
@@ -27,23 +28,23 @@ impl Ignored {
 
 /// The patterns that have no effect.
 #[derive(Default)]
-pub(super) struct Unmatched {
+pub(super) struct UnmatchedPatterns {
     /// A warning for each pattern.
     pub(super) cautions: Vec<String>,
     /// The unmatched requirement patterns. A renamed workload would otherwise lose its requirement, and pass.
     pub(super) requirements: Vec<NotUnderstood>,
 }
 
-impl Unmatched {
+impl UnmatchedPatterns {
     /// `names` has the kinds and names of the workload groups.
     pub(super) fn of<'m>(
         model: &'m Model<'_>,
         mut names: Vec<(&'m str, &'m Name)>,
         requirements: &Requirements,
-        ignored: &Ignored,
+        ignored: &IgnorePatterns,
     ) -> Self {
         let objects = model.objects;
-        // A controller may have no pods at the moment.
+        // A controller that has no pods at the moment is missing from `names`, but a pattern can still match it.
         let is_for_no_controller = |pattern: &Pattern| {
             let mut controllers = objects.controllers.keys();
             !controllers.any(|(kind, name)| pattern.matches(&kind.to_string(), name))

@@ -16,7 +16,7 @@ pub(super) enum Peers<'a> {
 
 /// What the members of an application have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Likeness<'m> {
+struct MemberProfile<'m> {
     namespace: &'m str,
     programs: Vec<&'m str>,
     has_data: bool,
@@ -31,8 +31,8 @@ struct Link<'a> {
 
 /// Returns the peers of each workload that has any.
 pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
-    let all = (0..model.workloads.len()).filter_map(|id| Some((id, likeness(model, id)?)));
-    let mut candidates: BTreeMap<usize, Likeness<'_>> = all.collect();
+    let all = (0..model.workloads.len()).filter_map(|id| Some((id, profile(model, id)?)));
+    let mut candidates: BTreeMap<usize, MemberProfile<'_>> = all.collect();
     let mut links = links(model, &candidates);
     // Clients that have the address of a single workload depend on that workload.
     for link in links.iter().filter(|it| it.workloads.len() == 1) {
@@ -45,14 +45,14 @@ pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
     links.sort_by_key(|it| it.service.is_none());
     let mut peers = BTreeMap::new();
     for link in links {
-        let mut alike = BTreeMap::<&Likeness<'_>, Vec<usize>>::new();
+        let mut alike = BTreeMap::<&MemberProfile<'_>, Vec<usize>>::new();
         for id in link.workloads.iter().filter(|it| !peers.contains_key(*it)) {
-            if let Some(likeness) = candidates.get(id) {
-                alike.entry(likeness).or_default().push(*id);
+            if let Some(profile) = candidates.get(id) {
+                alike.entry(profile).or_default().push(*id);
             }
         }
-        for (likeness, ids) in alike.into_iter().filter(|it| it.1.len() > 1) {
-            if likeness.has_data {
+        for (profile, ids) in alike.into_iter().filter(|it| it.1.len() > 1) {
+            if profile.has_data {
                 let others = |own: &usize| ids.iter().copied().filter(|it| it != own).collect();
                 peers.extend(ids.iter().map(|id| (*id, Peers::Possible(others(id)))));
             } else if let Some(service) = link.service
@@ -67,7 +67,7 @@ pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
 }
 
 /// Returns `None` if the workload does not look like one member of an application.
-fn likeness<'m>(model: &'m Model<'_>, id: usize) -> Option<Likeness<'m>> {
+fn profile<'m>(model: &'m Model<'_>, id: usize) -> Option<MemberProfile<'m>> {
     let workload = &model.workloads[id];
     let first = *workload.pods.first()?;
     let (spec, has_data) = (model.spec(first), may_have_data(model, first));
@@ -76,7 +76,7 @@ fn likeness<'m>(model: &'m Model<'_>, id: usize) -> Option<Likeness<'m>> {
         Some(OwnerKind::Deployment | OwnerKind::StatefulSet)
     );
     let is_member = selects_zone(&spec.template) || has_data && workload.pods.len() == 1;
-    (is_long_running && is_member).then(|| Likeness {
+    (is_long_running && is_member).then(|| MemberProfile {
         namespace: &workload.name.namespace,
         programs: software::image_names(spec).collect(),
         has_data,
@@ -103,15 +103,15 @@ fn have_own_zones(model: &Model<'_>, workloads: &[usize]) -> bool {
     })
 }
 
-fn links<'a>(model: &Model<'a>, candidates: &BTreeMap<usize, Likeness<'_>>) -> Vec<Link<'a>> {
+fn links<'a>(model: &Model<'a>, candidates: &BTreeMap<usize, MemberProfile<'_>>) -> Vec<Link<'a>> {
     let (mut seen, mut namespaces) = (BTreeSet::new(), BTreeSet::new());
     let mut owned = BTreeMap::<_, BTreeSet<usize>>::new();
-    for (id, likeness) in candidates {
-        if !seen.insert(likeness) {
-            namespaces.insert(likeness.namespace);
+    for (id, profile) in candidates {
+        if !seen.insert(profile) {
+            namespaces.insert(profile.namespace);
         }
         if let Some(owner) = model.workloads[*id].object.and_then(|it| it.owner.as_ref()) {
-            let key = (likeness.namespace, owner);
+            let key = (profile.namespace, owner);
             owned.entry(key).or_default().insert(*id);
         }
     }

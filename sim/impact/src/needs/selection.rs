@@ -3,7 +3,7 @@
 use super::group::Group;
 use super::groups::Groups;
 use super::outage::{Need, OutageRule};
-use super::patterns::Ignored;
+use super::patterns::IgnorePatterns;
 use crate::model::Model;
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared};
@@ -21,7 +21,7 @@ const MEMBER_LABELS: [&str; 4] = [
 ];
 
 /// Returns the pods of a budget, and how many of them it requires.
-pub(crate) fn demand(
+pub(crate) fn budget_demand(
     model: &Model<'_>,
     name: &Name,
     budget: &PodDisruptionBudget,
@@ -35,7 +35,7 @@ pub(crate) fn demand(
     (pods, budget.rule.desired_healthy(expected))
 }
 
-/// The ready pods that a selector matches, of which at least one is relevant to the verdict.
+/// The ready pods that a selector matches, and their workload groups.
 struct Selection<'m, 'a> {
     model: &'m Model<'a>,
     selector: &'m LabelSelector,
@@ -47,7 +47,7 @@ pub(super) fn needs(
     model: &Model<'_>,
     groups: &Groups,
     options: &LossOptions,
-    ignored: &Ignored,
+    ignored: &IgnorePatterns,
 ) -> Vec<Need> {
     let services = model.objects.services.iter();
     let services = services
@@ -67,13 +67,19 @@ pub(super) fn needs(
                 let need = Need::invalid(format!("PodDisruptionBudget {name}"), budget.line, error);
                 return Some(need);
             }
-            let traits: Vec<Declared> = selection.groups.iter().map(|it| it.traits()).collect();
+            let traits: Vec<Declared> = selection
+                .groups
+                .iter()
+                .map(|it| it.effective_declarations())
+                .collect();
             if !software::is_requirement(budget, &traits, options.strict_budgets)
                 || selection.is_covered(false)
             {
                 return None;
             }
-            let needed = demand(model, name, budget).1.min(selection.pods.len());
+            let needed = budget_demand(model, name, budget)
+                .1
+                .min(selection.pods.len());
             let need = selection.need(
                 format!("PodDisruptionBudget {name}"),
                 budget.line,
@@ -84,7 +90,8 @@ pub(super) fn needs(
     services.chain(budgets).collect()
 }
 
-/// Returns the workload groups with ready pods behind a Service, and its own need unless theirs already cover it.
+/// Returns the workload groups with ready pods behind a Service, and the Service's own need, unless the need of its
+/// only group already covers it.
 pub(super) fn backends(
     model: &Model<'_>,
     groups: &Groups,
@@ -106,6 +113,7 @@ pub(super) fn backends(
 }
 
 impl<'m, 'a> Selection<'m, 'a> {
+    /// Returns `None` if all selected pods are ignored or declared ephemeral.
     fn of(
         model: &'m Model<'a>,
         groups: &'m Groups,
@@ -122,7 +130,7 @@ impl<'m, 'a> Selection<'m, 'a> {
         name: &Name,
         selector: &'m LabelSelector,
     ) -> Self {
-        let pods = model.serving(&model.select(&name.namespace, selector));
+        let pods = model.serving_pods(&model.select(&name.namespace, selector));
         let mut ids: Vec<usize> = pods
             .iter()
             .map(|it| groups.of_workload[model.pods[*it].workload])
@@ -177,7 +185,7 @@ impl<'m, 'a> Selection<'m, 'a> {
             let label = program.and_then(|it| it.member_label);
             self.has_key(|it| Some(it) == label)
         });
-        self.groups.iter().all(|it| it.is_cluster())
+        self.groups.iter().all(|it| it.is_replicated_system())
             && (is_headless
                 || is_member
                 || self.has_key(|it| MEMBER_LABELS.contains(&it) || software::is_role_label(it))
@@ -205,7 +213,7 @@ impl<'m, 'a> Selection<'m, 'a> {
         }
         let siblings = self
             .model
-            .serving(&self.model.workloads[first.workload].pods);
+            .serving_pods(&self.model.workloads[first.workload].pods);
         (siblings.len() > self.pods.len()).then_some(siblings)
     }
 }

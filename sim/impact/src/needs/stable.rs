@@ -14,8 +14,8 @@ const TIME_DIGITS: usize = 8;
 
 /// Maps the title of each workload to the stable name that replaces it.
 ///
-/// A baseline entry for a member applies to its group, because earlier releases evaluated each member alone. A group
-/// that the user declares inherits no entries.
+/// A baseline entry for one workload of a group applies to the whole group, because earlier releases evaluated each
+/// workload alone. A group that the user declares inherits no entries.
 pub(super) fn subjects(model: &Model<'_>, groups: &Groups) -> BTreeMap<String, String> {
     let all = model.workloads.iter().zip(&groups.of_workload);
     let all = all.filter_map(|(workload, group)| {

@@ -18,6 +18,7 @@ struct Decisions {
     uncertain: BTreeSet<Name>,
     /// DaemonSet pods for nodes on which their DaemonSet does not run.
     unwanted: Vec<Name>,
+    /// The nodes that autoscalers add.
     nodes: Vec<Node>,
     /// The DaemonSet pods on the added `nodes`.
     daemons: Vec<(Name, Pod)>,
@@ -118,7 +119,8 @@ fn node_name(model: &Model<'_>, node: NodeId) -> String {
     existing.unwrap_or_else(|| format!("added_{}", node.0 + 1))
 }
 
-/// Schedules pods. Pools add only the nodes that they can certainly add or, if `is_uncertain`, only uncertain ones.
+/// Schedules pods. Pools add only the nodes that they can certainly add or, if `is_uncertain`, only the nodes that they
+/// may be unable to add.
 fn schedule(
     model: &Model<'_>,
     cluster: &mut Cluster,

@@ -20,7 +20,7 @@ pub(super) struct NewPod {
 pub(super) enum PodTarget {
     /// Wherever the scheduler places it.
     Anywhere,
-    /// On the node of its predecessor if it fits, so that a new image does not change a verdict.
+    /// On the node of its predecessor if it fits, so that changing only an image moves no pod and changes no verdict.
     Stay(String),
     /// On the node that its template names.
     Pinned(String),
@@ -151,7 +151,7 @@ fn charge_quotas(
         .iter_mut()
         .filter(|it| it.0.namespace == spec.template.namespace)
     {
-        for (resource, hard) in &quota.hard.0 {
+        for (resource, hard_limit) in &quota.hard.0 {
             let usage = |it: &PodSpec| {
                 it.template
                     .requests
@@ -159,12 +159,12 @@ fn charge_quotas(
                     .max((resource == ResourceList::PODS).into())
             };
             let before = quota.used.get(resource);
-            let others = old
+            let other_usage = old
                 .iter()
                 .fold(before, |sum, it| sum.saturating_sub(usage(&it.1.spec)));
-            let after = others.saturating_add(usage(spec).saturating_mul(replicas.into()));
+            let after = other_usage.saturating_add(usage(spec).saturating_mul(replicas.into()));
             quota.used.0.insert(resource.clone(), after);
-            if after > before.max(*hard) {
+            if after > before.max(*hard_limit) {
                 uncertainty = Some(format!("its pods exceed the ResourceQuota {name}"));
             }
         }

@@ -115,7 +115,8 @@ impl<'a> OldNodes<'a> {
         }
     }
 
-    /// Whether to pin a workload to its current architecture. A dump does not show which ones its images support.
+    /// Whether to pin a workload to its current architecture. A dump does not show which architectures the images
+    /// support.
     pub(super) fn needs_architecture(&self, workload: &MovingWorkload<'_>) -> bool {
         self.is_mixed
             && !required_labels(&workload.declared_spec().template, None).contains_key(label::ARCH)

@@ -105,7 +105,8 @@ pub(super) fn workload_spec(
     spec
 }
 
-/// Returns the template, completed from a running pod, which alone shows what admission adds, such as sidecars.
+/// Returns the pod spec of the template, completed from a running pod. Only a running pod shows what admission adds,
+/// such as sidecars.
 fn pod_spec(workload: &MovingWorkload<'_>, template: &Value, running: Option<&Value>) -> Value {
     let mut pod = template.clone();
     match running {
@@ -161,7 +162,7 @@ fn claim_templates(objects: &Objects, workload: &MovingWorkload<'_>) -> Vec<Valu
     let mut templates = Vec::new();
     if let Some(controller) = workload.controller {
         for (name, claim) in &controller.claim_templates {
-            // The expansion of a volume does not change its template.
+            // Expanding a volume does not change its claim template, so take the largest size of any claim.
             let sizes = workload
                 .pods
                 .iter()

@@ -51,7 +51,7 @@ pub(super) fn related_objects(
                 // An operator's own budgets select role labels that no pod template has, and they delay no drain.
                 in_namespace.any(|it| {
                     selector.is_some_and(|selector| it.is_selected(name, selector))
-                        && !it.software().iter().any(|row| row.releases_budget)
+                        && !it.software().iter().any(|program| program.releases_budget)
                 })
             }
             _ => false,
@@ -84,35 +84,38 @@ pub(super) fn notes<'a>(
     objects: &'a Objects,
     moving: &[MovingWorkload<'_>],
 ) -> Vec<(&'static str, &'a Name)> {
-    let mut mounted = BTreeSet::new();
+    let mut mounted_claims = BTreeSet::new();
     for workload in moving.iter().filter(|it| it.has_claims()) {
         let specs = workload
             .pods
             .iter()
             .map(|(_, pod)| &*pod.spec)
             .chain([workload.declared_spec()]);
-        mounted.extend(
+        mounted_claims.extend(
             specs
                 .flat_map(|it| &it.claims)
                 .map(|it| workload.name.sibling(it)),
         );
     }
-    let unused = objects.claims.keys().filter(|it| !mounted.contains(*it));
-    let exposed = objects.services.iter().filter(|(name, it)| {
+    let unused_claims = objects
+        .claims
+        .keys()
+        .filter(|it| !mounted_claims.contains(*it));
+    let exposed_services = objects.services.iter().filter(|(name, it)| {
         matches!(it.kind, ServiceType::NodePort | ServiceType::LoadBalancer)
             && selects(name, it.selector.as_ref(), moving)
     });
-    let unused = unused.map(|name| {
+    let unused_claims = unused_claims.map(|name| {
         (
             "Claims that are not counted, because no lasting pod mounts them",
             name,
         )
     });
-    let exposed = exposed.map(|(name, _)| {
+    let exposed_services = exposed_services.map(|(name, _)| {
         (
             "Services that need a listener if they are to be public",
             name,
         )
     });
-    unused.chain(exposed).collect()
+    unused_claims.chain(exposed_services).collect()
 }

@@ -39,7 +39,8 @@ pub(super) fn is_user_defined(key: &str) -> bool {
         || is_role(key, &WORKER_ROLES))
 }
 
-/// Whether a workload can keep requiring a label. `allows_empty`: the rule accepts the empty value of role labels.
+/// Whether a workload can keep requiring a label. `allows_empty` says whether the rule accepts an empty value, which
+/// role labels have in the new cluster.
 fn can_require(workload: &MovingWorkload<'_>, key: &str, allows_empty: bool) -> bool {
     let taint = Taint::new(label::CONTROL_PLANE, TaintEffect::NoSchedule);
     match key {
@@ -58,7 +59,7 @@ fn can_require(workload: &MovingWorkload<'_>, key: &str, allows_empty: bool) -> 
 
 /// Removes the rules that only the old cluster's nodes can satisfy. Returns whether the caller must report that: rules
 /// on the old platform's own labels (`is_tied_label`) are reported elsewhere, but other rules are not.
-pub(super) fn untie(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
+pub(super) fn remove_old_node_rules(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
     let mut must_report = false;
     let mut keeps = |key: &str, allows_empty: bool| {
         let is_kept = can_require(workload, key, allows_empty);
@@ -77,12 +78,12 @@ pub(super) fn untie(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
         [label::HOSTNAME, label::ZONE, label::REGION].contains(&key) || !is_tied_label(key)
     });
     if let Some(affinity) = pod.pointer_mut("/affinity/nodeAffinity") {
-        untie_affinity(affinity, &mut keeps);
+        remove_old_affinity_rules(affinity, &mut keeps);
     }
     must_report
 }
 
-fn untie_affinity(affinity: &mut Value, keeps: &mut impl FnMut(&str, bool) -> bool) {
+fn remove_old_affinity_rules(affinity: &mut Value, keeps: &mut impl FnMut(&str, bool) -> bool) {
     let terms = affinity.pointer_mut(&format!("/{REQUIRED}/nodeSelectorTerms"));
     let mut allows_any_node = false;
     for term in terms.and_then(Value::as_array_mut).into_iter().flatten() {

@@ -18,7 +18,8 @@ pub struct SurvivedLosses {
     pub workloads: BTreeMap<Domain, BTreeSet<String>>,
 }
 
-/// Ignores an unknown verdict, which an incomplete dump causes and which must not hide that a design is weaker.
+/// Whether the subject recovers in time, even if that is only likely. An incomplete dump makes verdicts unknown, and
+/// counting those as failures would hide that the new cluster's design is weaker.
 fn probably_recovers(hit: &Hit) -> bool {
     let is_in_time = |seconds| seconds <= Resilience::DEFAULT_RTO.as_secs();
     match hit.verdict {

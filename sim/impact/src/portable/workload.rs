@@ -172,7 +172,8 @@ impl<'a> MovingWorkload<'a> {
             && specs.any(|it| selector.matches(&it.template.labels))
     }
 
-    /// Reports a workload that may not replace lost pods. Its export replaces them, but no verdict can rely on that.
+    /// Reports a workload whose lost pods may not be replaced. It is exported as a Deployment or StatefulSet, which
+    /// does replace them, so the simulation would be too optimistic.
     pub(super) fn missing_controller(&self) -> Option<Unknown> {
         let is_replaced = match &self.kind {
             None | Some(OwnerKind::Node) => false,

@@ -4,7 +4,7 @@ use super::ImpactReport;
 use super::hosts::worst_hosts;
 use super::page::{assumptions, baseline, fix_blocks, shorten, unknowns};
 use super::summary::worst_workloads;
-use super::words::{cautions, headline, remedy, size_text, tally, unknown_names};
+use super::words::{cautions, headline, remedy, size_text, unknown_names, verdict_counts_text};
 use quorate_pages::{PageBlock, PageSection, markdown_comment};
 
 /// The maximum number of rows in a table, and of fixes.
@@ -44,7 +44,7 @@ pub fn comment(report: &ImpactReport<'_>) -> String {
         "{}: {}. {}",
         report.source,
         size_text(assessment),
-        tally(assessment)
+        verdict_counts_text(assessment)
     )));
     markdown_comment(&headline(report), &blocks)
 }

@@ -88,7 +88,8 @@ impl HostReport<'_> {
             .is_some_and(|it| it.verdict != LossVerdict::Survives)
     }
 
-    /// `shop.example.com is down for 12m if node a1 fails: web needs postgres, whose volume is on a1.`
+    /// Describes the worst outage: `shop.example.com is down for 12m if node a1 fails: web needs postgres, whose volume
+    /// is on a1.`
     pub(super) fn sentence(&self) -> Option<String> {
         let (loss, outage) = self.loss.zip(self.outage)?;
         let likely = if outage.is_inferred { "probably " } else { "" };
@@ -233,11 +234,11 @@ pub(super) fn hosts_section(hosts: &[HostReport<'_>], limit: usize) -> Option<Pa
         }
     }
     let down = hosts.iter().filter(|it| it.outage.is_some()).count();
-    let lead = format!(
+    let intro = format!(
         "Required failures take down {down} of {}.",
         count_text(hosts.len(), "host")
     );
-    let mut section = PageSection::new("hosts", "Hosts", lead, blocks);
+    let mut section = PageSection::new("hosts", "Hosts", intro, blocks);
     section.tone = match worst.outage {
         Some(outage) if outage.is_inferred && worst.is_at_risk() => Tone::Warn,
         _ => tone(worst.verdict),
@@ -261,7 +262,7 @@ pub(super) fn dependencies_section(assessment: &Assessment) -> Option<PageSectio
         .iter()
         .filter(|it| it.certainty != Certainty::Certain)
         .count();
-    let lead = format!(
+    let intro = format!(
         "Inferred: {inferred} of {}. To confirm or remove one, use the annotation `quorate.dev/depends-on` or `quorate.dev/independent-of`.",
         table.rows.len()
     );
@@ -269,7 +270,7 @@ pub(super) fn dependencies_section(assessment: &Assessment) -> Option<PageSectio
         PageSection::new(
             "dependencies",
             "Dependencies",
-            lead,
+            intro,
             vec![PageBlock::Table(table)],
         )
     })

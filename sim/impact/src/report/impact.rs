@@ -35,6 +35,7 @@ pub struct Impact<'a> {
     /// The workload's line in the input, or 0.
     #[serde(skip)]
     pub line: usize,
+    /// Whether the cluster must survive these failures.
     pub(super) required: bool,
     /// The names of the failures, worst first.
     pub(super) failures: Vec<&'a str>,
@@ -45,10 +46,13 @@ pub struct Impact<'a> {
     pub(super) without_failure: bool,
     pub(super) cause: Cow<'a, str>,
     pub(super) back_after_seconds: Option<u64>,
+    /// The result under the opposite `--lost-nodes` value, if it differs.
     pub(super) otherwise: Option<OtherResult>,
+    /// The number of the workload's pods before the failure.
     pub(super) pods: usize,
-    /// `None` if the workload stays available.
+    /// The number of pods that keep running, or `None` if the workload stays available.
     pub(super) pods_left: Option<usize>,
+    /// The number of pods that keep running, plus the replacements that become ready.
     pub(super) pods_at_end: usize,
     pub(super) phases: Option<RecoveryPhases>,
     /// The entry points that the workload's outage takes down. The workloads that it takes down are in `dependents`.
@@ -67,6 +71,7 @@ pub(super) enum Urgency {
     /// The workload survives, but ends with fewer pods, takes others down until it recovers, or survives only under the
     /// assumption that was made about whether the cloud deletes lost Nodes.
     Fragile,
+    /// The impact would fail the check, but the baseline accepts it.
     Accepted,
     Unknown,
     Fails,
@@ -229,6 +234,7 @@ pub(super) fn by_workload<'a>(
     workloads
 }
 
+/// Merges the impacts that have the same kind, verdict and urgency into the worst of them.
 fn merged(mut impacts: Vec<Impact<'_>>) -> Vec<Impact<'_>> {
     impacts.sort_by_key(|it| Reverse(it.severity()));
     let key = |it: &Impact<'_>| (it.kind, it.verdict, it.urgency());

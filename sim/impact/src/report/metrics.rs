@@ -161,7 +161,7 @@ fn host_gauges(report: &ImpactReport<'_>) -> String {
     .concat()
 }
 
-/// Each series has the worst value of the required failures of its kind.
+/// Renders the gauges of the workloads. Each series has the worst value of the required failures of its kind.
 fn workload_gauges(report: &ImpactReport<'_>) -> String {
     let samples = |worst: fn(f64, f64) -> f64, value: fn(&Impact<'_>) -> Option<f64>| {
         let mut samples = Samples::new();

@@ -3,9 +3,9 @@
 use super::hosts::{dependencies_section, hosts_section};
 use super::impact::Urgency;
 use super::tables::{WorkloadRow, failure_table, other_case_note, workload_sheet, workload_table};
-use super::words::{headline, size_text, tally, tone, unknown_names};
+use super::words::{headline, size_text, tone, unknown_names, verdict_counts_text};
 use super::{ImpactReport, WorkloadReport};
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::result::Assessment;
 use quorate_manifest::text::count_text;
 use quorate_pages::{Page, PageBlock, PageSection, PageTable, Tone};
@@ -13,7 +13,7 @@ use quorate_pages::{Page, PageBlock, PageSection, PageTable, Tone};
 /// The maximum number of rows in a table, and of fixes, on a web page.
 const PAGE_ROWS: usize = 200;
 
-/// The number of rows that a web page shows before it folds the rest.
+/// The number of rows that a web page shows before it collapses the rest.
 const OPEN_ROWS: usize = 10;
 
 /// The output for which a page is rendered.
@@ -33,7 +33,12 @@ pub fn page(report: &ImpactReport<'_>, version: &str, purpose: PageUse) -> Page 
     let assessment = report.assessment;
     let mut blocks = vec![PageBlock::Table(failure_table(assessment))];
     blocks.extend(assessment.cautions.iter().cloned().map(PageBlock::Caution));
-    let mut failures = PageSection::new("failures", "Failures", tally(assessment), blocks);
+    let mut failures = PageSection::new(
+        "failures",
+        "Failures",
+        verdict_counts_text(assessment),
+        blocks,
+    );
     failures.tone = tone(assessment.verdict);
     let max_chains = match purpose {
         PageUse::Web => PAGE_ROWS,
@@ -74,7 +79,7 @@ pub(super) fn shorten(section: &mut PageSection, limit: usize) {
     }
 }
 
-/// Folds the rows after `OPEN_ROWS` in the first table of a section.
+/// Moves the rows after `OPEN_ROWS` in the first table of a section into a collapsed block.
 fn fold(section: &mut PageSection) {
     if let Some(PageBlock::Table(table)) = section.blocks.first_mut()
         && table.rows.len() > OPEN_ROWS
@@ -121,12 +126,12 @@ fn workloads(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
         ],
     };
     blocks.extend(other_case_note(&rows));
-    let lead = format!(
+    let intro = format!(
         "Failures affect {}, with {} failing the check.",
         count_text(report.workloads.len(), "workload"),
         report.failing().count()
     );
-    let mut section = PageSection::new("workloads", "Workloads", lead, blocks);
+    let mut section = PageSection::new("workloads", "Workloads", intro, blocks);
     section.tone = tone(report.verdict());
     section
 }
@@ -142,7 +147,7 @@ fn fixes(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
         .iter()
         .filter(|it| !it.commands().is_empty())
         .count();
-    let lead = match workloads.len() {
+    let intro = match workloads.len() {
         0 => "None.".to_owned(),
         _ if patched == 0 => "Quorate found no patch that helps.".to_owned(),
         workloads => format!(
@@ -166,7 +171,7 @@ fn fixes(report: &ImpactReport<'_>, purpose: PageUse) -> PageSection {
         PageUse::Web => fix_blocks(&workloads, PAGE_ROWS),
         PageUse::Terminal => fix_blocks(&workloads, workloads.len()),
     };
-    PageSection::new("fixes", "Causes and fixes", lead, blocks)
+    PageSection::new("fixes", "Causes and fixes", intro, blocks)
 }
 
 pub(super) fn fix_blocks(workloads: &[&WorkloadReport<'_>], limit: usize) -> Vec<PageBlock> {
@@ -227,12 +232,12 @@ pub(super) fn unknowns(report: &ImpactReport<'_>) -> PageSection {
 }
 
 pub(super) fn assumptions(assessment: &Assessment) -> PageSection {
-    let lead = format!(
+    let intro = format!(
         "The results depend on {}.",
         count_text(assessment.assumptions.len(), "assumption")
     );
     let blocks = assessment.assumptions.iter().cloned().map(PageBlock::Text);
-    PageSection::new("assumptions", "Assumptions", lead, blocks.collect())
+    PageSection::new("assumptions", "Assumptions", intro, blocks.collect())
 }
 
 /// Returns the sections that list the effects of each failure.
@@ -252,7 +257,7 @@ fn details(assessment: &Assessment) -> [PageSection; 5] {
     let drains = assessment.blocked_drains.iter().map(|it| {
         [
             it.budget.clone(),
-            some_of(it.nodes.iter().map(String::as_str), 3),
+            short_list(it.nodes.iter().map(String::as_str), 3),
             it.why.clone(),
         ]
     });
@@ -280,7 +285,7 @@ fn details(assessment: &Assessment) -> [PageSection; 5] {
     ]
 }
 
-/// Returns a section with one table, whose lead sentence names the values of the first column.
+/// Returns a section with one table, whose first sentence names the values of the first column.
 fn table_section<const N: usize>(
     id: &'static str,
     title: &str,
@@ -293,8 +298,8 @@ fn table_section<const N: usize>(
     let mut names: Vec<&str> = rows.iter().map(|it| &*it[0]).collect();
     names.dedup();
     let count = count_text(names.len(), columns[0]);
-    let lead = format!("Caused by {count}: {}.", some_of(names.into_iter(), 2));
+    let intro = format!("Caused by {count}: {}.", short_list(names.into_iter(), 2));
     let mut table = PageTable::of_words(columns, rows);
     table.id = id.into();
-    PageSection::new(id, title, lead, vec![PageBlock::Table(table)])
+    PageSection::new(id, title, intro, vec![PageBlock::Table(table)])
 }

@@ -23,7 +23,7 @@ const NAMED_PODS: usize = 30;
 const FAILS_AT: u32 = 60;
 const LATEST_RECOVERY: u32 = 7_200;
 
-/// Draws the worst failures of each kind. Upgrades are omitted, because they lose their nodes at no single moment.
+/// Draws the worst failures of each kind. Upgrades are omitted, because they do not lose all their nodes at one moment.
 pub(super) fn runs(assessment: &Assessment) -> Vec<PictureRun> {
     let (boxes, mut counts) = (boxes(&assessment.layout), BTreeMap::new());
     let mut losses = grouped_losses(assessment);
@@ -64,7 +64,7 @@ fn item(slot: &PictureSlot, shape: ItemShape, label: &str, look: ItemLook) -> Pi
     }
 }
 
-/// The drawing of one failure in progress.
+/// The picture of one failure, while it is being drawn.
 struct Scene<'a> {
     assessment: &'a Assessment,
     loss: &'a LossResult,
@@ -73,6 +73,7 @@ struct Scene<'a> {
     lost_nodes: BTreeSet<usize>,
     /// The exclusive end of the animation, in seconds.
     end: u32,
+    /// The items drawn so far, each with the seconds during which it is visible.
     items: Vec<(PictureItem, Range<u32>)>,
 }
 
@@ -120,7 +121,7 @@ impl<'a> Scene<'a> {
             .first()
             .map(|it| recovery(it.back_after_seconds, it.verdict));
         let mut marks = vec![(FAILS_AT, "failure".to_owned())];
-        // Closer to the failure, the two labels would overlap.
+        // Mark the RTO only in the last quarter of the animation. Earlier, its label could overlap that of the failure.
         let deadline = Some(run_second(self.assessment.rto_seconds))
             .filter(|it| (self.end * 3 / 4..self.end).contains(it));
         marks.extend(deadline.map(|it| (it, "objective".to_owned())));
@@ -153,6 +154,7 @@ impl<'a> Scene<'a> {
                 .min(self.end)
     }
 
+    /// Returns the subject's availability in each second, in percent, or `None` where it is unknown.
     fn strip(&self, hit: &Hit) -> Vec<Option<u8>> {
         let (outage, down) = (
             self.outage(hit),

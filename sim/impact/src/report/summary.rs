@@ -3,9 +3,9 @@
 use super::hosts::worst_hosts;
 use super::impact::Urgency;
 use super::tables::{WorkloadRow, impact_cell, other_case_note, workload_table};
-use super::words::{cautions, headline, remedy, size_text, tally, without_kind};
+use super::words::{cautions, headline, remedy, size_text, verdict_counts_text, without_kind};
 use super::{ImpactReport, WorkloadReport};
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::result::LossVerdict;
 use quorate_manifest::text::count_text;
 use quorate_pages::terminal::{self, SCREEN, fits_screen};
@@ -71,13 +71,13 @@ fn render(report: &ImpactReport<'_>, limits: SummaryLimits) -> Summary {
         cautions(report).into_iter().map(PageBlock::Caution),
         limits.cautions,
     ));
-    let optional = assessment
+    let optional_losses = assessment
         .losses
         .iter()
         .filter(|it| !it.required && it.verdict == LossVerdict::DoesNotSurvive);
-    let optional: Vec<&str> = optional.map(|it| &*it.title).collect();
-    if !optional.is_empty() {
-        let names = some_of(optional.into_iter(), 2);
+    let optional_losses: Vec<&str> = optional_losses.map(|it| &*it.title).collect();
+    if !optional_losses.is_empty() {
+        let names = short_list(optional_losses.into_iter(), 2);
         notes.push(PageBlock::Caution(format!(
             "Not survived, but not required: {names}."
         )));
@@ -89,7 +89,10 @@ fn render(report: &ImpactReport<'_>, limits: SummaryLimits) -> Summary {
         .unwrap_or_default();
     let totals = [
         format!("{}: {}.{cost}", report.source, size_text(assessment)),
-        format!("{} Use --full for details.", tally(assessment)),
+        format!(
+            "{} Use --full for details.",
+            verdict_counts_text(assessment)
+        ),
     ];
     let footer = remedy(report).map(str::to_owned).into_iter().chain(totals);
     Summary {

@@ -4,7 +4,7 @@ use super::Impact;
 use super::impact::Urgency;
 use super::words::recovery;
 use crate::domain::LossKind;
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::result::{Assessment, LossResult, LossVerdict, LostNodes};
 use quorate_manifest::time::Span;
 use quorate_pages::{PageBlock, PageTable, TableCell, TableColumn, Tone};
@@ -177,7 +177,7 @@ pub(super) fn failure_table(assessment: &Assessment) -> PageTable {
             Some((None, LossVerdict::Unknown)) => TableCell::text("not known").shown_as("unknown"),
             Some((None, _)) => TableCell::text("never"),
         };
-        let down = TableCell::text(some_of(loss.hits.iter().map(|it| &*it.subject), 1));
+        let down = TableCell::text(short_list(loss.hits.iter().map(|it| &*it.subject), 1));
         table.push(vec![
             TableCell::text(title),
             verdict_cell(loss.verdict, loss.required),

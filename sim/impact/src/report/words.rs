@@ -4,7 +4,7 @@ use super::impact::Urgency;
 use super::{Impact, ImpactReport, WorkloadReport};
 use crate::control_plane::CONTROL_PLANE;
 use crate::evaluator::RecoveryPhases;
-use crate::notes::some_of;
+use crate::notes::short_list;
 use crate::result::{Assessment, LossResult, LossVerdict, OtherResult};
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::Span;
@@ -60,7 +60,7 @@ fn verdict_sentence(assessment: &Assessment) -> String {
     }
 }
 
-pub(super) fn tally(assessment: &Assessment) -> String {
+pub(super) fn verdict_counts_text(assessment: &Assessment) -> String {
     if assessment.losses.is_empty() {
         return "No failure could be evaluated.".to_owned();
     }
@@ -107,7 +107,7 @@ pub(super) fn without_kind(subject: &str) -> &str {
     name.filter(|it| it.contains('/')).unwrap_or(subject)
 }
 
-/// `6m25s`, `never` or `unknown`.
+/// Formats a recovery time, such as `6m25s`, `never` or `unknown`.
 pub(super) fn recovery(seconds: Option<u64>, verdict: LossVerdict) -> String {
     match (seconds.map(Span::from_secs), verdict) {
         (Some(time), LossVerdict::Unknown) => format!("probably {time}"),
@@ -158,7 +158,7 @@ fn sentence(text: &str) -> String {
 
 /// Lists the inputs that are not understood, in one sentence.
 pub(super) fn unknown_names(assessment: &Assessment) -> Option<String> {
-    let names = some_of(assessment.unknowns.iter().map(|it| &*it.subject), 4);
+    let names = short_list(assessment.unknowns.iter().map(|it| &*it.subject), 4);
     (!names.is_empty()).then(|| format!("Not understood: {names}."))
 }
 
@@ -185,7 +185,7 @@ pub(super) fn cautions(report: &ImpactReport<'_>) -> Vec<String> {
             caveats.push(caution.clone());
         }
     }
-    let budgets = some_of(assessment.blocked_drains.iter().map(|it| &*it.budget), 3);
+    let budgets = short_list(assessment.blocked_drains.iter().map(|it| &*it.budget), 3);
     if !budgets.is_empty() {
         caveats.push(format!(
             "These PodDisruptionBudgets block node drains: {budgets}."
@@ -251,7 +251,7 @@ impl Impact<'_> {
             });
             let names = Vec::from_iter(hosts.chain(workloads.map(|it| without_kind(it))));
             if !names.is_empty() {
-                text += &format!(" That {verb} down {}.", some_of(names.into_iter(), 3));
+                text += &format!(" That {verb} down {}.", short_list(names.into_iter(), 3));
             }
         }
         match self
@@ -278,7 +278,7 @@ impl Impact<'_> {
             text += &format!(" {}", other_case(other));
         }
         if self.failures.len() > 1 && !self.without_failure {
-            let others = some_of(self.failures[1..].iter().copied(), 3);
+            let others = short_list(self.failures[1..].iter().copied(), 3);
             text += &format!(" The verdict is the same for {others}.");
         }
         text

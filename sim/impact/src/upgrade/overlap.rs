@@ -26,21 +26,21 @@ impl Upgrades<'_, '_, '_> {
         let hits = needs.into_iter().filter_map(|id| {
             let need = &subjects.needs.all[*id];
             let outcome = self.down_together(need, pool, evicted)?;
-            let outcome_of = |pod: usize| outcome.pod_outcomes.get(&model.scheduled(pod));
+            let outcome_of = |pod: usize| outcome.pod_outcomes.get(&model.scheduler_pod(pod));
             let outage = need.outage(&outcome_of, Span::ZERO)?;
             let mut hit = subjects.hit(need, &outage.what, &outage.outcome, &outcome);
             if hit.cause_kind == CauseKind::RecoveryTime {
                 hit.cause_kind = CauseKind::OverlappingDrains;
             }
-            let has_budget = need.pods.iter().all(|it| self.budget_of.contains_key(it));
+            let has_budget = need.pods.iter().all(|it| self.budget_by_pod.contains_key(it));
             hit.cause += if has_budget { "; to make each drain wait for the pods of the last one, let its PodDisruptionBudget allow fewer evictions" } else { "; to make each drain wait for the pods of the last one, add a PodDisruptionBudget" };
             Some(hit)
         });
         hits.collect()
     }
 
-    /// The largest set of the pods of `need` (pods of which enough must be ready) that their budgets allow to be down,
-    /// slowest first. `None` if a single drain evicts them all.
+    /// Returns the outcome if as many pods of `need` are down together as their budgets allow, choosing those that
+    /// recover slowest. Returns `None` if all of these pods are on one node, so that no drains overlap.
     fn down_together(
         &self,
         need: &Need,
@@ -61,7 +61,7 @@ impl Upgrades<'_, '_, '_> {
         down.sort_by(|one, other| other.cmp(one));
         let mut counts = BTreeMap::new();
         down.retain(|(_, id)| {
-            self.budget_of.get(id).is_none_or(|budget| {
+            self.budget_by_pod.get(id).is_none_or(|budget| {
                 let count = counts.entry(*budget).or_insert(0);
                 *count += 1;
                 let budget = &self.budgets[*budget];
@@ -73,10 +73,10 @@ impl Upgrades<'_, '_, '_> {
         let mut outcome = LossOutcome::default();
         outcome.pod_outcomes = down
             .into_iter()
-            .map(|(pod_outcome, id)| (model.scheduled(id), pod_outcome))
+            .map(|(pod_outcome, id)| (model.scheduler_pod(id), pod_outcome))
             .collect();
         // A StatefulSet creates its pods one after the other.
-        for (previous, pod) in evaluator.successions(outcome.pod_outcomes.keys()) {
+        for (previous, pod) in evaluator.consecutive_pods(outcome.pod_outcomes.keys()) {
             let wait = evaluator.behaviors[previous.template.0].min_ready + startup(pod.id);
             let earliest = outcome.pod_outcomes[&previous]
                 .time()

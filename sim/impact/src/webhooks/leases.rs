@@ -27,13 +27,17 @@ pub(crate) fn lost_lease(
     let lost = hooks.iter().filter_map(|hook| {
         let webhook = hook.webhook.filter(|it| it.admits_leases)?;
         let scope = &webhook.scope;
-        let selects = model
+        let selects_kube_system = model
             .objects
             .selects_namespace(&scope.namespace_selector, "kube-system");
         let is_lost = hook.pods.as_deref().is_some_and(are_lost)
             || hook.tunnel.as_ref().is_some_and(|it| are_lost(&it.pods));
-        let is_called = selects != Some(false) && scope.object_selector.matches(&Labels::new());
-        (is_lost && is_called).then_some((webhook, selects.is_some() && !scope.has_conditions))
+        let is_called =
+            selects_kube_system != Some(false) && scope.object_selector.matches(&Labels::new());
+        (is_lost && is_called).then_some((
+            webhook,
+            selects_kube_system.is_some() && !scope.has_conditions,
+        ))
     });
     let lost = Vec::from_iter(lost);
     let (webhook, kind, verb) = match find_blocker(lost.iter().filter(|it| it.1).map(|it| it.0)) {

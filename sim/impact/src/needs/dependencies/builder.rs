@@ -21,6 +21,7 @@ pub(super) struct Builder<'m, 'a> {
     /// The subjects (workloads, Services and budgets) that already have a [`Need`], a required number of pods.
     evaluated: BTreeSet<&'m str>,
     pub(super) needs: Vec<Need>,
+    /// The cached results of [`Self::service`].
     services: BTreeMap<Name, Option<usize>>,
 }
 
@@ -60,7 +61,8 @@ impl<'m, 'a> Builder<'m, 'a> {
         self.graph.vertices.len() - 1
     }
 
-    /// Adds a hidden need for a subject that has no verdict of its own, because something depends on it.
+    /// Adds the need of a dependency, unless the subject already has one. The need is hidden: its outage is reported
+    /// only through the subject's dependents.
     fn add_hidden_need(&mut self, need: Need) {
         if !self.evaluated.contains(need.subject.as_str()) {
             self.needs.push(Need {

@@ -6,8 +6,8 @@ use super::graph::{Edge, Vertex, VertexKind};
 use crate::dependency::Relation;
 use crate::needs::MAX_NAMED;
 use crate::needs::outage::Need;
-use crate::needs::patterns::Ignored;
-use crate::notes::some_of;
+use crate::needs::patterns::IgnorePatterns;
+use crate::notes::short_list;
 use quorate_kubernetes::software::Declared;
 use quorate_kubernetes::{Kind, Name, Route, RouteParent, RouteRule, ServiceType};
 use quorate_manifest::time::Span;
@@ -24,7 +24,7 @@ struct HostRule<'a> {
 type GatewayEdges<'a> = BTreeMap<&'a RouteParent, Vec<Edge>>;
 
 impl<'a> Builder<'_, 'a> {
-    pub(super) fn add_entry_points(&mut self, ignored: &Ignored) {
+    pub(super) fn add_entry_points(&mut self, ignored: &IgnorePatterns) {
         let objects = self.model.objects;
         let parents = BTreeSet::from_iter(objects.routes.values().flat_map(|it| &it.parents));
         let exposed = if parents.is_empty() {
@@ -36,31 +36,31 @@ impl<'a> Builder<'_, 'a> {
             .into_iter()
             .map(|it| (it, self.gateways(it, &exposed)))
             .collect();
-        let missing = Vec::from_iter(
+        let missing_gateways = Vec::from_iter(
             gateways
                 .iter()
                 .filter(|it| it.1.is_empty())
                 .map(|it| gateways::title(it.0)),
         );
-        if !missing.is_empty() {
+        if !missing_gateways.is_empty() {
             self.graph.notes.push(format!(
                 "The dump shows no pods for {}, so these gateways are assumed to survive. If one runs in the cluster, name its Service in the annotation `quorate.dev/depends-on` of the route.",
-                some_of(missing.iter().map(String::as_str), MAX_NAMED)
+                short_list(missing_gateways.iter().map(String::as_str), MAX_NAMED)
             ));
         }
         let pulls = self.model.specs.iter().flat_map(|it| &it.pulls);
         let registries = BTreeSet::from_iter(pulls.map(|it| it.host.clone()));
-        let mut broken = Vec::new();
+        let mut broken_hosts = Vec::new();
         for (host, rules) in self.rules_by_host() {
             if registries.contains(&host) {
                 self.add_registry(&host, &rules, &gateways);
             }
             if !self.add_host(&host, &rules, &gateways, ignored) {
-                broken.push(host);
+                broken_hosts.push(host);
             }
         }
-        if !broken.is_empty() {
-            let names = some_of(broken.iter().map(String::as_str), MAX_NAMED);
+        if !broken_hosts.is_empty() {
+            let names = short_list(broken_hosts.iter().map(String::as_str), MAX_NAMED);
             self.graph.cautions.push(format!(
                 "These hosts have a backend that already has no ready pod: {names}."
             ));
@@ -95,7 +95,7 @@ impl<'a> Builder<'_, 'a> {
         if !names.is_empty() {
             self.graph.cautions.push(format!(
                 "These routes get no verdict, because they have no Gateway as a parent, or no Service with a selector as a backend: {}.",
-                some_of(names.iter().map(String::as_str), MAX_NAMED)
+                short_list(names.iter().map(String::as_str), MAX_NAMED)
             ));
         }
     }
@@ -103,7 +103,7 @@ impl<'a> Builder<'_, 'a> {
     /// Groups the rules by host. A rule without a host gets the hosts of its Gateways, or else the name of its object.
     fn rules_by_host(&self) -> BTreeMap<String, Vec<HostRule<'a>>> {
         let (objects, mut by_host) = (self.model.objects, BTreeMap::<_, Vec<_>>::new());
-        // A route whose parent is a Service configures a service mesh.
+        // Skip routes without a Gateway or IngressClass. Their parent can be a Service, to configure a service mesh.
         for ((kind, name), route) in objects.routes.iter().filter(|it| !it.1.parents.is_empty()) {
             let listeners = route.parents.iter().filter_map(|parent| match parent {
                 RouteParent::Gateway(name) => objects.gateways.get(name),
@@ -137,7 +137,7 @@ impl<'a> Builder<'_, 'a> {
         host: &str,
         rules: &[HostRule<'_>],
         gateways: &GatewayEdges<'_>,
-        ignored: &Ignored,
+        ignored: &IgnorePatterns,
     ) -> bool {
         let (mut all_ready, mut from) = (true, None);
         for HostRule {
@@ -171,7 +171,8 @@ impl<'a> Builder<'_, 'a> {
             let rto = declared.rto.unwrap_or(backend_rto);
             let from =
                 *from.get_or_insert_with(|| self.add_entry_point(host.to_owned(), route.line, rto));
-            // Each backend already has to meet its own objective.
+            // By default, a host gets the longest RTO of its backends, because each backend is also checked against its
+            // own.
             let vertex = &mut self.graph.vertices[from];
             vertex.rto = declared.rto.unwrap_or(vertex.rto.max(rto));
             if let Some(error) = declared.errors.first() {
@@ -225,7 +226,7 @@ impl<'a> Builder<'_, 'a> {
     }
 
     /// Adds Services of type LoadBalancer, except those of gateways, which are already part of their hosts.
-    fn add_load_balancers(&mut self, gateways: &GatewayEdges<'_>, ignored: &Ignored) {
+    fn add_load_balancers(&mut self, gateways: &GatewayEdges<'_>, ignored: &IgnorePatterns) {
         let proxies = BTreeSet::from_iter(gateways.values().flatten().map(|it| it.to));
         let services = self.model.objects.services.iter();
         for (name, service) in services.filter(|it| {

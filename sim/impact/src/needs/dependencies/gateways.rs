@@ -34,11 +34,11 @@ const GATEWAY_NAME: [&str; 2] = [
 const GATEWAY_NAMESPACE: &str = "gateway.envoyproxy.io/owning-gateway-namespace";
 
 /// The workload groups that receive external traffic, by index, each with one pod and the Service that exposes it.
-pub(super) type Exposed<'a> = BTreeMap<usize, (usize, Option<&'a Name>)>;
+pub(super) type ExposedGroups<'a> = BTreeMap<usize, (usize, Option<&'a Name>)>;
 
 impl<'a> Builder<'_, 'a> {
-    pub(super) fn exposed(&self) -> Exposed<'a> {
-        let (model, mut exposed) = (self.model, Exposed::new());
+    pub(super) fn exposed(&self) -> ExposedGroups<'a> {
+        let (model, mut exposed) = (self.model, ExposedGroups::new());
         let group = |pod: usize| self.groups.of_workload[model.pods[pod].workload];
         for (name, service) in &model.objects.services {
             let is_exposed = matches!(
@@ -46,7 +46,7 @@ impl<'a> Builder<'_, 'a> {
                 ServiceType::LoadBalancer | ServiceType::NodePort
             );
             if let Some(selector) = service.selector.as_ref().filter(|_| is_exposed) {
-                for pod in model.serving(&model.select(&name.namespace, selector)) {
+                for pod in model.serving_pods(&model.select(&name.namespace, selector)) {
                     exposed.entry(group(pod)).or_insert((pod, Some(name)));
                 }
             }
@@ -69,7 +69,11 @@ impl<'a> Builder<'_, 'a> {
     }
 
     /// Returns the edges to the proxies of a route's parent. They are only inferred if several installations match.
-    pub(super) fn gateways(&mut self, parent: &RouteParent, exposed: &Exposed<'_>) -> Vec<Edge> {
+    pub(super) fn gateways(
+        &mut self,
+        parent: &RouteParent,
+        exposed: &ExposedGroups<'_>,
+    ) -> Vec<Edge> {
         let (model, objects) = (self.model, self.model.objects);
         let label = |pod: usize, key: &str| model.spec(pod).template.labels.get(key);
         let mut candidates = Vec::from_iter(exposed.iter().map(|(group, it)| (*group, it.0, it.1)));

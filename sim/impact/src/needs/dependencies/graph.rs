@@ -12,6 +12,7 @@ pub(crate) struct Graph {
     pub(super) dependents: Vec<Vec<(usize, usize)>>,
     /// The vertices by their `subject`. The roles of one replicated system, such as a database, share a subject.
     pub(super) by_subject: BTreeMap<String, Vec<usize>>,
+    /// For each workload, the index of its group's vertex.
     pub(super) of_workload: Vec<usize>,
     /// For the host of each in-cluster registry, its Service followed by its gateways.
     pub(super) registries: BTreeMap<String, Vec<usize>>,
@@ -32,6 +33,7 @@ pub(super) struct Vertex {
     pub(super) edges: Vec<Edge>,
     /// The ready pods, if something depends on this vertex and no other vertex represents them.
     pub(super) pods: Vec<usize>,
+    /// How many of `pods` must be ready.
     pub(super) needed: usize,
     /// The node of the only pod, if that pod has a volume that nodes cannot share.
     pub(super) volume_node: Option<String>,

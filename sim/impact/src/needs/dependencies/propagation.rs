@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// Why a vertex is down.
 #[derive(Clone, Copy)]
-struct Reason {
+struct DownReason {
     /// The index in `origins` of the root cause: the hit at the end of the vertex's dependency chain.
     origin: usize,
     /// The index of the vertex's edge toward that hit, or `None` if the hit is its own.
@@ -22,7 +22,7 @@ struct Reason {
 struct DownVertices<'g> {
     graph: &'g Graph,
     origins: &'g [Hit],
-    down: BTreeMap<usize, Reason>,
+    down: BTreeMap<usize, DownReason>,
 }
 
 /// Returns the verdict for a dependent with this `rto` that is down for as long as `origin` lasts.
@@ -36,7 +36,8 @@ fn verdict(origin: &Hit, rto: Span) -> LossVerdict {
 }
 
 impl Graph {
-    /// Adds the dependents and hosts that the hits of a loss take down. Removes hits that matter only as their causes.
+    /// Adds the dependents and hosts that the hits of a loss take down. Removes the hidden hits, which matter only as
+    /// the causes of such outages.
     ///
     /// A dependent gets a hit only if its verdict is worse than the cause's, so that one outage stays one finding.
     pub(crate) fn propagate(&self, result: &mut LossResult, rto: Span) {
@@ -47,7 +48,7 @@ impl Graph {
         let mut origins = Vec::from_iter(result.hits.iter().filter(is_origin).cloned());
         origins.sort_by_key(|it| Reverse((verdict(it, rto), it.seconds())));
         result.hits.retain(|it| !it.is_hidden);
-        // An upgrade drains the workloads behind a Service at different times.
+        // An upgrade drains the workloads behind a Service at different times, so a Service with several stays up.
         let is_simultaneous = result.kind != LossKind::Upgrade;
         let [certain, possible] = [Certainty::Certain, Certainty::Inferred]
             .map(|it| DownVertices::of(self, &origins, it, is_simultaneous));
@@ -69,7 +70,7 @@ impl Graph {
         result.add_hits(hits);
         for (id, reason) in possible.consequences() {
             let vertex = &self.vertices[id];
-            let verdict_of = |it: &Reason| verdict(&origins[it.origin], vertex.rto);
+            let verdict_of = |it: &DownReason| verdict(&origins[it.origin], vertex.rto);
             let is_certain = certain
                 .down
                 .get(&id)
@@ -117,7 +118,8 @@ fn dependent_hit(vertex: &Vertex, origin: &Hit, chain: &[ChainStep]) -> Hit {
 }
 
 impl<'g> DownVertices<'g> {
-    /// The origins are sorted, so each vertex gets the worst origin that it depends on, by the shortest chain.
+    /// Finds the vertices that `origins` take down. The origins are sorted worst first, so each vertex gets the worst
+    /// origin that it depends on, by the shortest chain.
     fn of(
         graph: &'g Graph,
         origins: &'g [Hit],
@@ -131,7 +133,7 @@ impl<'g> DownVertices<'g> {
                 if down.contains_key(&id) {
                     continue;
                 }
-                down.insert(id, Reason { origin, via });
+                down.insert(id, DownReason { origin, via });
                 for (from, at) in &graph.dependents[id] {
                     let Vertex { kind, edges, .. } = &graph.vertices[*from];
                     let has_alternative = *kind == VertexKind::Service
@@ -151,7 +153,7 @@ impl<'g> DownVertices<'g> {
     }
 
     /// Returns the evaluated vertices that are down because of another vertex. Entry points come last.
-    fn consequences(&self) -> impl Iterator<Item = (usize, Reason)> {
+    fn consequences(&self) -> impl Iterator<Item = (usize, DownReason)> {
         let all = self.down.iter().map(|(id, reason)| (*id, *reason));
         all.filter(|(id, reason)| reason.via.is_some() && self.graph.vertices[*id].is_evaluated)
     }

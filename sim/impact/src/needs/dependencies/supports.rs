@@ -33,7 +33,8 @@ impl Graph {
         self.closure(model, roots, owners)
     }
 
-    /// Returns the registries in the cluster. Each needs DNS to reach its database and its storage.
+    /// Returns the registries in the cluster. Each is assumed to need cluster DNS to reach its database and its
+    /// storage.
     pub(crate) fn registries(&self, model: &Model<'_>) -> Vec<Registry> {
         let all = self.registries.iter().map(|(host, vertices)| {
             let dns = self.vertices[vertices[0]]
@@ -85,7 +86,11 @@ impl Graph {
                         &vertex.subject
                     }
                     .to_owned(),
-                    pods: vertex.pods.iter().map(|it| model.scheduled(*it)).collect(),
+                    pods: vertex
+                        .pods
+                        .iter()
+                        .map(|it| model.scheduler_pod(*it))
+                        .collect(),
                     needed: vertex.needed,
                 });
             }

@@ -14,7 +14,8 @@ const DNS_SERVICES: [&str; 4] = [
     "openshift-dns/dns-default",
 ];
 
-/// Words that mark a Service as telemetry, in its name or in the name of its setting. Programs serve without it.
+/// Words that mark a Service as telemetry, in its name or in the name of its setting. A program is assumed to keep
+/// serving while such a Service is down.
 const TELEMETRY: [&str; 9] = [
     "otel",
     "otlp",
@@ -38,7 +39,7 @@ impl Builder<'_, '_> {
         let (model, groups) = (self.model, self.groups);
         for (id, group) in groups.all.iter().enumerate() {
             let workloads = group.workloads.iter().map(|it| &model.workloads[*it]);
-            let mut pods = Vec::from_iter(workloads.flat_map(|it| model.serving(&it.pods)));
+            let mut pods = Vec::from_iter(workloads.flat_map(|it| model.serving_pods(&it.pods)));
             pods.dedup_by_key(|it| model.pods[*it].template);
             let mut edges = Vec::new();
             for pod in &pods {
@@ -51,7 +52,8 @@ impl Builder<'_, '_> {
         }
     }
 
-    /// Returns the edges to called Services and to DNS. DNS is at least inferred: a Secret or image may name hosts.
+    /// Returns the edges to called Services and to DNS. Even a pod without known calls gets an inferred edge to DNS,
+    /// because a Secret or its image may name hosts.
     fn call_edges(&mut self, pod: usize, dns: Option<usize>) -> Vec<Edge> {
         let (spec, mut edges) = (self.model.spec(pod), Vec::new());
         let mut dns_certainty = Certainty::Inferred;
@@ -124,7 +126,7 @@ impl Builder<'_, '_> {
         let selector = LabelSelector::of([("app".to_owned(), "rook-ceph-mon".to_owned())].into());
         let pods = self
             .model
-            .serving(&self.model.select(driver.split('.').next()?, &selector));
+            .serving_pods(&self.model.select(driver.split('.').next()?, &selector));
         let workload = self.model.pods[*pods.first()?].workload;
         Some(self.target(self.groups.of_workload[workload]))
     }
