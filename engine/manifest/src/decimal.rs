@@ -5,14 +5,14 @@
 
 use crate::yaml::quote;
 
-/// The fix for a number with a comma, such as `1,5`. Returns `None` for all other text.
+/// Returns the suggested correction for a number with a comma, such as `1,5`. Returns `None` for all other text.
 pub(crate) fn comma_fix(text: &str) -> Option<String> {
     let (whole, tail, unit) = split_number(text, ',')?;
     Some(fix(whole, tail, unit))
 }
 
-/// The fix for a number whose point may be a thousands separator, such as `1.000`. Only a number with a trailing 0 is
-/// ambiguous; `1.125` is taken as a fraction.
+/// Returns the suggested correction for a number whose point may be a thousands separator, such as `1.000`. Only a
+/// number with a trailing 0 is ambiguous; `1.125` is taken as a fraction.
 pub(crate) fn thousands_fix(text: &str) -> Option<String> {
     let (whole, tail, unit) = split_number(text, '.')?;
     (may_be_thousands(whole, tail) && tail.ends_with('0')).then(|| fix(whole, tail, unit))

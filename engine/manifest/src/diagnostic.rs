@@ -14,7 +14,7 @@ pub enum Severity {
     Error,
     /// The input can be used, but will cause problems.
     Warning,
-    /// Worth knowing.
+    /// The input can be used, and the finding is only information.
     Note,
 }
 
@@ -85,9 +85,9 @@ pub struct Finding {
     pub path: Path,
     /// What is wrong, in one sentence without a full stop.
     pub message: String,
-    /// Why it matters. Empty if the message is enough.
+    /// Why the problem matters. Empty if the message is enough.
     pub why: String,
-    /// What to do about it. Never empty.
+    /// How to correct the problem. Never empty.
     pub fix: String,
 }
 
@@ -118,14 +118,14 @@ impl Finding {
         }
     }
 
-    /// Adds why it matters.
+    /// Sets the explanation of why the problem matters.
     #[must_use]
     pub fn why(mut self, why: impl Into<String>) -> Self {
         self.why = why.into();
         self
     }
 
-    /// Adds what to do about it.
+    /// Sets the advice on how to correct the problem.
     #[must_use]
     pub fn fix(mut self, fix: impl Into<String>) -> Self {
         self.fix = fix.into();
@@ -146,7 +146,8 @@ pub struct TextSpan {
     pub end: usize,
 }
 
-/// The byte offset between the spans of consecutive files of one manifest. It exceeds the size of any file.
+/// The files of one manifest share one range of byte offsets, in which file `n` starts at `n * FILE_STRIDE`. The value
+/// exceeds the size of any file.
 pub(crate) const FILE_STRIDE: usize = 16 << 20;
 
 impl TextSpan {

@@ -1,7 +1,7 @@
 //! Typed documents: decodes YAML into any type that has a JSON Schema, and reports all errors at once.
 //!
-//! The type's JSON Schema (derived by schemars) says what the text may contain, and serde decodes
-//! it. Knows nothing of what the documents mean.
+//! The type's JSON Schema (derived by schemars) says what the text may contain, and serde decodes it. This module does
+//! not depend on any particular document type.
 
 mod aliases;
 mod alternatives;
@@ -104,7 +104,7 @@ where
     }
 }
 
-/// Removes the top-level fields whose names start with `x-`. They exist to define anchors.
+/// Removes the top-level fields whose names start with `x-`. Users add such fields to define YAML anchors.
 pub(crate) fn drop_extensions(root: &mut YamlNode) {
     if let YamlValue::Mapping(entries) = &mut root.value {
         entries.retain(|entry| !entry.key.starts_with("x-"));

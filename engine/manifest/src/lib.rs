@@ -1,7 +1,7 @@
 //! User input as typed values: manifests, their units, and every error with its position.
 //!
-//! Pure: bytes come in, values and diagnostics go out. Knows no rule about what makes a good
-//! cluster, and no other crate of Quorate.
+//! This crate does no IO: it takes bytes, and returns values and diagnostics. The rules for a good cluster are in
+//! `quorate-validate`. Of Quorate's other crates, it depends only on `quorate-placement`.
 
 mod decimal;
 pub mod diagnostic;

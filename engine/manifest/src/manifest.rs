@@ -1,6 +1,6 @@
 //! The `Cluster` manifest: its types, its JSON Schema, and reading it from a file's bytes.
 //!
-//! Checks only the structure. `quorate-validate` has the rules for a good cluster.
+//! This module checks only the structure of a manifest. `quorate-validate` has the rules for a good cluster.
 
 mod compose;
 mod disks;

@@ -16,7 +16,8 @@ pub enum Opaque {
 
 use Opaque::{Encrypted, Placeholder};
 
-/// The prefixes of opaque files and values. The first [`INLINE`] formats also occur in the middle of a text.
+/// The prefixes of opaque files and values. The first [`INLINE_HEADER_COUNT`] formats also occur in the middle of a
+/// text.
 const HEADERS: [(&str, Opaque); 10] = [
     ("ENC[AES256_GCM,", Encrypted("SOPS")),
     ("ENC[PKCS7,", Encrypted("eyaml")),
@@ -32,13 +33,14 @@ const HEADERS: [(&str, Opaque); 10] = [
     ),
     ("/annex/objects/", Placeholder("git-annex")),
 ];
-const INLINE: usize = 4;
+const INLINE_HEADER_COUNT: usize = 4;
 
 /// The file name extensions for content that is meant to stay encrypted.
 const EXTENSIONS: [&str; 7] = ["age", "asc", "enc", "eyaml", "gpg", "sops", "vault"];
 
 impl Opaque {
-    /// Examines a file. A document that is embedded in a YAML string is left to the program that reads it.
+    /// Returns why a file is opaque, if it is. A document that is embedded in a YAML string is not searched for
+    /// encrypted values, because the program that reads that document may decrypt them.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Option<Self> {
         Self::of_header(bytes).or_else(|| {
@@ -94,7 +96,14 @@ fn in_text(text: &str) -> Option<Opaque> {
     let mut lines = documents
         .flat_map(str::lines)
         .filter(|it| !it.trim_start().starts_with('#'));
-    lines.find_map(|line| Some(HEADERS[..INLINE].iter().find(|it| line.contains(it.0))?.1))
+    lines.find_map(|line| {
+        Some(
+            HEADERS[..INLINE_HEADER_COUNT]
+                .iter()
+                .find(|it| line.contains(it.0))?
+                .1,
+        )
+    })
 }
 
 #[cfg(test)]

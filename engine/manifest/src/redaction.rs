@@ -6,9 +6,9 @@ use std::ops::Range;
 /// The placeholder for a removed secret.
 pub const REMOVED: &str = "(removed)";
 
-/// A shorter secret is removed only where it is in quotes.
+/// A secret that is shorter than this is removed only where it is in quotes.
 const MIN_WORD_LEN: usize = 4;
-/// A shorter secret is removed only where it is not part of a longer word.
+/// A secret that is shorter than this is removed only where it is not part of a longer word.
 const MIN_SUBSTRING_LEN: usize = 8;
 
 /// Replaces each secret with `replacement`, even where it is escaped, wrapped or base64-encoded.
@@ -32,7 +32,7 @@ pub fn redact(
             }
             for range in ranges
                 .into_iter()
-                .filter(|it| is_distinct(text, it, form.len()))
+                .filter(|it| is_significant_match(text, it, form.len()))
             {
                 hidden[range].fill(true);
             }
@@ -63,7 +63,7 @@ fn forms(secret: &str) -> Vec<String> {
 }
 
 /// Whether a match for a secret of this length is unlikely to be a coincidence.
-fn is_distinct(text: &str, range: &Range<usize>, length: usize) -> bool {
+fn is_significant_match(text: &str, range: &Range<usize>, length: usize) -> bool {
     let (before, after) = (&text[..range.start], &text[range.end..]);
     match length {
         ..MIN_WORD_LEN => before.ends_with(['"', '\'']) && after.starts_with(['"', '\'', '\\']),
@@ -135,7 +135,7 @@ pub fn named_secrets(text: &str) -> Vec<&str> {
         let mut names = before
             .trim_end_matches(['"', ' '])
             .rsplit(|it: char| !it.is_alphanumeric() && !"_-".contains(it));
-        // The field `secret` names a Kubernetes Secret.
+        // Skip the field `secret:`, whose value is only the name of a Kubernetes Secret.
         names
             .next()
             .filter(|it| is_secret_name(it) && (*it, sign) != ("secret", ":"))?;

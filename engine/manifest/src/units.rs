@@ -22,7 +22,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-/// Why a text is not the unit it should be.
+/// The error for text that cannot be parsed as a unit.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}: {fix}")]
 pub struct UnitError {
@@ -211,7 +211,7 @@ impl fmt::Display for Rate {
 pub struct Percent(pub u64);
 
 impl Percent {
-    /// As a fraction of one.
+    /// Returns the share as a number from 0 to 1.
     #[must_use]
     pub fn fraction(self) -> f64 {
         self.0 as f64 / 1e6

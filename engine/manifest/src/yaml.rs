@@ -1,9 +1,8 @@
 //! YAML as a tree in which every key and value has its position in the text.
 //!
-//! The rules are those of YAML 1.2 and its core schema: `on` is text, `"1"` is text, `1` a number. Merge keys are
-//! those of YAML 1.1.
-//! Limits on bytes, nodes, depth and expanded aliases bound the memory for any input.
-//! Knows nothing of manifests.
+//! The rules are those of YAML 1.2 and its core schema: `on` is text, `"1"` is text, `1` a number. Merge keys are those
+//! of YAML 1.1. Limits on bytes, nodes, depth and expanded aliases bound the memory for any input. This module does not
+//! depend on the types of manifests.
 
 mod build;
 mod decode;
@@ -65,14 +64,14 @@ pub enum YamlStyle {
     Quoted,
 }
 
-/// A field.
+/// A field of a mapping.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct YamlEntry {
-    /// Its name.
+    /// The field's name.
     pub key: String,
     /// The position of the name.
     pub key_span: TextSpan,
-    /// Its value.
+    /// The field's value.
     pub value: YamlNode,
 }
 

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 /// The schema keyword that declares a field's alias.
 pub const ALIAS: &str = "x-alias";
 
-/// Replaces each alias with the field's original name, and keeps its position. The document may be incomplete. Returns
-/// an error for each field that is given under both names.
+/// Replaces each alias with the field's original name, and keeps the key's position in the text. The document may be
+/// incomplete. Returns an error for each field that is given under both names.
 pub fn resolve_aliases<T: JsonSchema>(root: &mut YamlNode) -> Vec<Diagnostic> {
     let schema = cached_schema::<T>();
     let definitions = SchemaDefinitions {

@@ -70,32 +70,37 @@ impl<'s> SchemaDefinitions<'s> {
     /// Returns the alternative that a node was probably meant to be, or `None` if it resembles none of them.
     pub(super) fn choose(
         self,
-        alts: &[ResolvedSchema<'s>],
+        alternatives: &[ResolvedSchema<'s>],
         node: &YamlNode,
     ) -> Option<ResolvedSchema<'s>> {
         match &node.value {
             YamlValue::Scalar { .. } => {
-                let fitting = |alt: &&ResolvedSchema<'_>| fits(**alt, node);
-                alts.iter()
+                let fitting = |alternative: &&ResolvedSchema<'_>| fits(**alternative, node);
+                alternatives
+                    .iter()
                     .find(fitting)
-                    .or_else(|| sole_alternative(alts, is_text))
+                    .or_else(|| sole_alternative(alternatives, is_text))
                     .copied()
             }
-            YamlValue::Sequence(_) => alts
+            YamlValue::Sequence(_) => alternatives
                 .iter()
-                .find(|alt| accepts(alt.schema, "array"))
+                .find(|alternative| accepts(alternative.schema, "array"))
                 .copied(),
             YamlValue::Mapping(_) => {
-                let objects: Vec<_> = alts
+                let objects: Vec<_> = alternatives
                     .iter()
-                    .filter(|alt| accepts(alt.schema, "object"))
+                    .filter(|alternative| accepts(alternative.schema, "object"))
                     .collect();
-                let score = |alt: &&&ResolvedSchema<'_>| self.similarity(alt.schema, node);
-                let best = objects.iter().map(|alt| score(&alt)).max()?;
+                let score =
+                    |alternative: &&&ResolvedSchema<'_>| self.similarity(alternative.schema, node);
+                let best = objects
+                    .iter()
+                    .map(|alternative| score(&alternative))
+                    .max()?;
                 objects
                     .iter()
-                    .find(|alt| score(alt) == best)
-                    .map(|alt| **alt)
+                    .find(|alternative| score(alternative) == best)
+                    .map(|alternative| **alternative)
             }
         }
     }
@@ -122,11 +127,16 @@ impl<'s> SchemaDefinitions<'s> {
     }
 
     /// The field whose constant value distinguishes the alternatives, with all its values.
-    pub(super) fn tag(self, alts: &[ResolvedSchema<'s>]) -> Option<(&'s str, Vec<&'s str>)> {
-        let objects = alts.iter().filter(|alt| accepts(alt.schema, "object"));
+    pub(super) fn tag(
+        self,
+        alternatives: &[ResolvedSchema<'s>],
+    ) -> Option<(&'s str, Vec<&'s str>)> {
+        let objects = alternatives
+            .iter()
+            .filter(|alternative| accepts(alternative.schema, "object"));
         let mut tags: Vec<(&str, &str)> = Vec::new();
-        for alt in objects {
-            let Some(Value::Object(properties)) = alt.schema.keyword("properties") else {
+        for alternative in objects {
+            let Some(Value::Object(properties)) = alternative.schema.keyword("properties") else {
                 return None;
             };
             let constant = |(name, inner): (&'s String, &'s Value)| {
@@ -140,14 +150,19 @@ impl<'s> SchemaDefinitions<'s> {
     }
 
     /// The fields of which exactly one must be present, if that is how the alternatives differ.
-    pub(super) fn exclusive_fields(self, alts: &[ResolvedSchema<'s>]) -> Option<Vec<&'s str>> {
-        let objects = alts.iter().filter(|alt| accepts(alt.schema, "object"));
+    pub(super) fn exclusive_fields(
+        self,
+        alternatives: &[ResolvedSchema<'s>],
+    ) -> Option<Vec<&'s str>> {
+        let objects = alternatives
+            .iter()
+            .filter(|alternative| accepts(alternative.schema, "object"));
         let mut names = Vec::new();
-        for alt in objects {
-            let [Value::String(name)] = alt.schema.list("required") else {
+        for alternative in objects {
+            let [Value::String(name)] = alternative.schema.list("required") else {
                 return None;
             };
-            let Some(Value::Object(properties)) = alt.schema.keyword("properties") else {
+            let Some(Value::Object(properties)) = alternative.schema.keyword("properties") else {
                 return None;
             };
             if properties.len() != 1 {
@@ -159,17 +174,17 @@ impl<'s> SchemaDefinitions<'s> {
     }
 
     /// Describes the expected values in words.
-    pub(super) fn expected(self, alts: &[ResolvedSchema<'s>]) -> String {
-        let words: Vec<&str> = alts
+    pub(super) fn expected(self, alternatives: &[ResolvedSchema<'s>]) -> String {
+        let words: Vec<&str> = alternatives
             .iter()
-            .flat_map(|alt| alt.schema.enum_values())
+            .flat_map(|alternative| alternative.schema.enum_values())
             .collect();
         let mut parts: Vec<String> = words.iter().map(|word| format!("`{word}`")).collect();
-        for alt in alts
+        for alternative in alternatives
             .iter()
-            .filter(|alt| alt.schema.enum_values().is_empty())
+            .filter(|alternative| alternative.schema.enum_values().is_empty())
         {
-            parts.extend(describe(alt));
+            parts.extend(describe(alternative));
         }
         parts.dedup();
         join_with_or(parts)
@@ -186,16 +201,17 @@ pub(super) fn join_with_or(mut parts: Vec<String>) -> String {
 }
 
 fn sole_alternative<'a, 's>(
-    alts: &'a [ResolvedSchema<'s>],
+    alternatives: &'a [ResolvedSchema<'s>],
     test: fn(&ResolvedSchema<'_>) -> bool,
 ) -> Option<&'a ResolvedSchema<'s>> {
-    let mut found = alts.iter().filter(|alt| test(alt));
+    let mut found = alternatives.iter().filter(|alternative| test(alternative));
     let first = found.next()?;
-    (found.next().is_none() && alts.iter().all(|alt| test(alt))).then_some(first)
+    (found.next().is_none() && alternatives.iter().all(|alternative| test(alternative)))
+        .then_some(first)
 }
 
-fn is_text(alt: &ResolvedSchema<'_>) -> bool {
-    accepts(alt.schema, "string")
+fn is_text(alternative: &ResolvedSchema<'_>) -> bool {
+    accepts(alternative.schema, "string")
 }
 
 /// Whether a scalar is valid for this alternative.
@@ -234,8 +250,8 @@ pub(super) fn accepts(schema: &Value, kind: &str) -> bool {
     types.is_empty() || types.contains(&kind) || (kind == "integer" && types.contains(&"number"))
 }
 
-fn describe(alt: &ResolvedSchema<'_>) -> Vec<String> {
-    let schema = alt.schema;
+fn describe(alternative: &ResolvedSchema<'_>) -> Vec<String> {
+    let schema = alternative.schema;
     if let Some(Value::Array(examples)) = schema.keyword("examples") {
         let examples = examples.iter().filter_map(Value::as_str);
         return examples
@@ -260,8 +276,8 @@ fn describe(alt: &ResolvedSchema<'_>) -> Vec<String> {
     parts
 }
 
-/// Describes a number's range: ` from 0 to 255`. A bound that comes only from the integer type, such as 2³² − 1, would
-/// explain nothing.
+/// Describes a number's range: ` from 0 to 255`. The text is empty if the upper bound comes only from the integer type,
+/// such as 2³² − 1.
 fn range(schema: &Value) -> String {
     let is_type_limit = |high: &i128| *high >= i128::from(i32::MAX);
     match bounds(schema) {

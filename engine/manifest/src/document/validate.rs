@@ -11,9 +11,9 @@ use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan};
 use crate::yaml::{YamlEntry, YamlNode, YamlScalar, YamlValue, quote};
 use serde_json::Value;
 
-/// The formats in which values in the thousands are common. Times and percentages are measurements, which often have
-/// three decimal places.
-const AMOUNTS: [&str; 3] = ["Cpu", "Bytes", "Rate"];
+/// The formats that get a warning for a value such as `1.000`, whose point may be meant as a thousands separator. Times
+/// and percentages get none, because they often have three decimal places.
+const AMOUNT_FORMATS: [&str; 3] = ["Cpu", "Bytes", "Rate"];
 
 /// Returns a diagnostic for each violation of `schema` in `root`.
 pub(super) fn validate(schema: &Value, formats: &[Format], root: &YamlNode) -> Vec<Diagnostic> {
@@ -66,10 +66,10 @@ impl<'s> SchemaValidator<'s> {
     }
 
     fn node(&mut self, schema: &'s Value, node: &YamlNode, location: &YamlLocation) {
-        let alts = self.definitions.alternatives(schema);
-        match alts[..] {
+        let alternatives = self.definitions.alternatives(schema);
+        match alternatives[..] {
             [plain] => self.plain(plain, node, location),
-            _ => self.choice(&alts, node, location),
+            _ => self.choice(&alternatives, node, location),
         }
     }
 
@@ -85,13 +85,18 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn choice(&mut self, alts: &[ResolvedSchema<'s>], node: &YamlNode, location: &YamlLocation) {
-        let non_null: Vec<_> = alts
+    fn choice(
+        &mut self,
+        alternatives: &[ResolvedSchema<'s>],
+        node: &YamlNode,
+        location: &YamlLocation,
+    ) {
+        let non_null: Vec<_> = alternatives
             .iter()
             .filter(|p| p.schema.types() != ["null"])
             .copied()
             .collect();
-        if json_type(node) == "null" && non_null.len() < alts.len() {
+        if json_type(node) == "null" && non_null.len() < alternatives.len() {
             return;
         }
         if matches!(node.value, YamlValue::Mapping(_))
@@ -123,7 +128,7 @@ impl<'s> SchemaValidator<'s> {
             if let Err(error) = check(text) {
                 return self.error("value", location, error.message, error.fix);
             }
-            if AMOUNTS.contains(&name)
+            if AMOUNT_FORMATS.contains(&name)
                 && let Some(fix) = thousands_fix(text)
             {
                 let message = format!("the point in {} is read as a decimal point", quote(text));

@@ -1,7 +1,7 @@
 //! Composes one document from several files and from variables: `extends`, `variables`, and `x-` keys.
 //!
-//! Works on YAML trees, so every value keeps its source position. Knows no field below `spec` except `workloadsFrom`
-//! and `addons`, whose paths are relative to their file.
+//! This module works on YAML trees, so every value keeps its source position. It depends on no field below `spec`
+//! except `workloadsFrom` and `addons`, whose paths are relative to their file.
 //!
 //! `metadata` is never inherited, because two manifests with the same name would change the same cluster. In an
 //! environment variable, `3` is a number, and `"3"` with its quotes is a string.
@@ -41,7 +41,7 @@ impl ManifestSources<'_> {
 }
 
 /// A document with its base files merged and its variables substituted.
-pub(super) struct Composed {
+pub(super) struct ComposedDocument {
     /// `None` if there are errors.
     pub(super) document: Option<YamlNode>,
     pub(super) bases: Vec<BaseFile>,
@@ -79,20 +79,21 @@ impl Findings {
 
 /// The fields that identify a file's cluster. They are never inherited: a staging cluster with the production cluster's
 /// name would take over its state and its machines.
-const IDENTITY: [&str; 3] = ["apiVersion", "kind", "metadata"];
+const IDENTITY_FIELDS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
-pub(super) fn compose(root: &YamlNode, sources: ManifestSources<'_>) -> Composed {
+pub(super) fn compose(root: &YamlNode, sources: ManifestSources<'_>) -> ComposedDocument {
     let mut findings = Findings::default();
     let (layers, bases) = bases::layers(root.clone(), sources, &mut findings);
     let document = merge_layers(layers, sources, &mut findings);
-    Composed {
+    ComposedDocument {
         document: document.filter(|_| !findings.has_errors()),
         bases,
         diagnostics: findings.0,
     }
 }
 
-/// Stops after the first stage that has errors, because they would only cause more errors in the next stage.
+/// Substitutes variables, resolves aliases and merges the layers. Stops after the first stage that has errors, because
+/// they would only cause more errors in the next stage.
 fn merge_layers(
     mut layers: Vec<Layer>,
     sources: ManifestSources<'_>,
@@ -125,7 +126,7 @@ fn merge_layers(
     let roots = layers.into_iter().map(bases::prepare_layer);
     let mut document = roots.reduce(|base, next| merge::merge_node(Some(base), next, findings))?;
     if is_composed && let YamlValue::Mapping(entries) = &mut document.value {
-        entries.sort_by_key(|entry| !IDENTITY.contains(&entry.key.as_str()));
+        entries.sort_by_key(|entry| !IDENTITY_FIELDS.contains(&entry.key.as_str()));
     }
     Some(document)
 }

@@ -10,7 +10,7 @@ const GB: u64 = 1_000_000_000;
 const GIB: u64 = 1 << 30;
 
 /// Hetzner's disks in GB, as `hcloud server-type list` shows them.
-const HETZNER: &[(u64, &[&str])] = &[
+const HETZNER_DISKS: &[(u64, &[&str])] = &[
     (40, &["cx23", "cax11", "cpx11", "cpx12"]),
     (80, &["cx33", "cax21", "cpx21", "cpx22", "ccx13"]),
     (160, &["cx43", "cax31", "cpx31", "cpx32", "ccx23"]),
@@ -24,7 +24,7 @@ const HETZNER: &[(u64, &[&str])] = &[
 ];
 
 impl ProviderKind {
-    /// Returns the size in GiB in which an additional disk is ordered. Some vendors have a minimum.
+    /// Returns the size in GiB that Quorate orders for an additional disk of `size`. Some vendors have a minimum.
     #[must_use]
     pub fn disk_gib(self, size: Bytes) -> u64 {
         let gib = size.0.div_ceil(GIB);
@@ -39,7 +39,9 @@ impl ProviderKind {
     #[must_use]
     pub fn included_disk(self, machine_type: &str) -> Option<Bytes> {
         let named = |known: &&str| known.eq_ignore_ascii_case(machine_type);
-        let (gb, _) = HETZNER.iter().find(|(_, types)| types.iter().any(named))?;
+        let (gb, _) = HETZNER_DISKS
+            .iter()
+            .find(|(_, types)| types.iter().any(named))?;
         (self == Self::Hetzner).then_some(Bytes(gb * GB))
     }
 }
@@ -47,7 +49,7 @@ impl ProviderKind {
 /// A node's capacity for volumes, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskCapacity {
-    /// Exactly this many bytes.
+    /// The node has exactly this many bytes.
     Exactly(u64),
     /// This many bytes, or more if the image has a larger disk or somebody attaches another.
     AtLeast(u64),

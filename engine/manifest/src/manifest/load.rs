@@ -1,6 +1,6 @@
 //! Loads one manifest from the bytes of a file: finds the documents and chooses one cluster.
 //!
-//! Knows only Quorate's format. The caller provides other formats as [`ForeignFormat`]s.
+//! This module implements only Quorate's own format. The caller provides other formats as [`ForeignFormat`]s.
 
 use super::compose::{BaseFile, ManifestSources, compose};
 use super::secrets::{list_items, redact_secrets};
@@ -35,10 +35,10 @@ enum ManifestSpans {
 
 /// A format other than Quorate's, whose clusters can be translated.
 pub trait ForeignFormat {
-    /// The `apiVersion` of its documents.
+    /// The `apiVersion` of the format's documents.
     fn api_version(&self) -> &'static str;
 
-    /// The `kind` of its documents.
+    /// The `kind` of the format's documents.
     fn kind(&self) -> &'static str;
 
     /// The names of the clusters in a document, as far as they can be determined before validation.

@@ -7,19 +7,19 @@ use ipnet::Ipv4Net;
 const POD_BITS: u8 = 8;
 
 impl Cluster {
-    /// What to do if the mesh has no address left.
+    /// Returns the advice for a mesh that has no address left.
     #[must_use]
     pub fn full_mesh_advice(&self) -> String {
         self.larger_mesh_advice(self.mesh.cidr.prefix_len().saturating_sub(1))
     }
 
-    /// What to do if the mesh needs the shorter prefix length `prefix`. The `bridge` plugin numbers pod networks from
-    /// the first address of the mesh, and an existing cluster cannot change its pod networks.
+    /// Returns the advice for a mesh that needs the shorter prefix length `prefix`. The `bridge` plugin numbers pod
+    /// networks from the first address of the mesh, and an existing cluster cannot change its pod networks.
     #[must_use]
     pub fn larger_mesh_advice(&self, prefix: u8) -> String {
-        let first = self.mesh.cidr.network();
-        let larger = Ipv4Net::new_assert(first, prefix.min(32)).trunc();
-        let advice = format!("set `spec.mesh.cidr` to `{larger}`");
+        let first_address = self.mesh.cidr.network();
+        let larger_cidr = Ipv4Net::new_assert(first_address, prefix.min(32)).trunc();
+        let advice = format!("set `spec.mesh.cidr` to `{larger_cidr}`");
         let kubernetes = self.kubernetes.as_ref();
         let Some(bridged) = kubernetes.filter(|it| it.cni.name == CniName::Bridge) else {
             return advice;
@@ -31,7 +31,7 @@ impl Cluster {
                  /{pod_prefix}; with the `bridge` plugin, a larger mesh needs a larger pod range, which \
                  an existing cluster cannot change"
             )
-        } else if larger.network() == first {
+        } else if larger_cidr.network() == first_address {
             advice
         } else {
             format!(

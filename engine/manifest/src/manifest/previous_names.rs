@@ -11,11 +11,11 @@ impl Manifest {
     #[must_use]
     pub(super) fn under_previous_names(mut self) -> Self {
         let (metadata, spec) = (&mut self.metadata, &mut self.spec);
-        let cluster = Renamed::restore([(&mut metadata.name, &mut metadata.previous_name)]);
+        let cluster = PreviousNames::restore([(&mut metadata.name, &mut metadata.previous_name)]);
         let all = spec.providers.iter_mut();
-        let providers = Renamed::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
+        let providers = PreviousNames::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
         let all = spec.node_pools.iter_mut();
-        let pools = Renamed::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
+        let pools = PreviousNames::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
 
         let of_pools = spec.node_pools.iter_mut().map(|pool| &mut pool.provider);
         let of_dns = spec.dns.iter_mut().map(|dns| &mut dns.provider);
@@ -71,9 +71,9 @@ impl Manifest {
 }
 
 /// Maps new names to previous names.
-struct Renamed(BTreeMap<String, String>);
+struct PreviousNames(BTreeMap<String, String>);
 
-impl Renamed {
+impl PreviousNames {
     /// Restores the previous name of each item, and returns the mapping.
     fn restore<'a>(
         items: impl IntoIterator<Item = (&'a mut String, &'a mut Option<String>)>,

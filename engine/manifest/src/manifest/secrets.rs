@@ -1,6 +1,6 @@
 //! Recognizes Kubernetes Secrets in a manifest's file, so that no output quotes them.
 //!
-//! Does not read their values.
+//! This module does not read the values of Secrets.
 
 use super::{Credentials, Manifest};
 use crate::diagnostic::Diagnostic;

@@ -237,7 +237,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Whether this DNS provider automatically removes a failed address from its answers. A name server that takes
+    /// Whether a failed address can be removed automatically from this DNS provider's answers. A name server that takes
     /// dynamic updates (RFC 2136) only serves the records that it was given.
     #[must_use]
     pub fn checks_addresses(&self, provider: &str) -> bool {

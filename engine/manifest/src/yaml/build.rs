@@ -38,12 +38,13 @@ pub fn parse(bytes: &[u8]) -> ParsedYaml {
         Ok(parsed) => return parsed,
         Err(failed) => failed,
     };
-    let Some(spaced) = text.with_ascii_spaces() else {
+    let Some(with_ascii_spaces) = text.with_ascii_spaces() else {
         return failure;
     };
-    match build(&text, &spaced) {
+    match build(&text, &with_ascii_spaces) {
         Ok(parsed) => parsed,
-        // Prefer the second attempt's error if that attempt got at least as far: the spaces did not cause that error.
+        // Both attempts failed. If the second got at least as far, report its error, which Unicode spaces cannot have
+        // caused.
         Err(second) if last_error_offset(&second) >= last_error_offset(&failure) => second,
         Err(_) => failure,
     }

@@ -7,8 +7,8 @@ use saphyr_parser::{Event, ScalarStyle};
 
 /// Returns the intended text of a plain scalar, and an error if the intent is uncertain.
 ///
-/// Trims Unicode spaces that YAML treats as content. Text with several words may end with a comma, and quoted text is
-/// never changed, so any text can still be written.
+/// Trims Unicode spaces that YAML treats as content. Reports a single word that ends in a comma or is in typographic
+/// quotes. Quoted scalars do not come here, so any text can still be written.
 pub(super) fn clean_plain(text: &str, span: TextSpan) -> (&str, Option<Diagnostic>) {
     let text = text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c));
     if text.contains(char::is_whitespace) {

@@ -29,7 +29,7 @@ pub(super) fn explain(
         return yaml_error("yaml-syntax", bracket, message, fix);
     }
     let known_cause = trailing_comma(text, span)
-        .or_else(|| foreign_start(text, span))
+        .or_else(|| pasted_line_error(text, span))
         .or_else(|| missing_space(text, span, info));
     if let Some(found) = known_cause {
         return found;
@@ -85,12 +85,12 @@ fn trailing_comma(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
 }
 
 /// Detects a line that starts as in Markdown or a word processor: the line of the error, or the previous line.
-fn foreign_start(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
+fn pasted_line_error(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
     let mut numbers = [span.line, span.line - 1].into_iter();
-    numbers.find_map(|number| foreign_line(text.line(number)?))
+    numbers.find_map(|number| markup_error(text.line(number)?))
 }
 
-fn foreign_line((line, position): (&str, TextSpan)) -> Option<Diagnostic> {
+fn markup_error((line, position): (&str, TextSpan)) -> Option<Diagnostic> {
     if line.starts_with("```") {
         let message = "this line is Markdown and not YAML";
         let fix = "remove the lines that begin with ```";
@@ -102,7 +102,7 @@ fn foreign_line((line, position): (&str, TextSpan)) -> Option<Diagnostic> {
         .then(|| yaml_error("yaml-syntax", position, message, "write `-` and a space"))
 }
 
-/// `region:fsn1` is text and not a field. The parser notices it on the next line.
+/// Detects a missing space after a colon. YAML reads `region:fsn1` as text, so the parser fails only on the next line.
 fn missing_space(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<Diagnostic> {
     if !(info.contains("mapping values") || info.contains("simple key")) {
         return None;

@@ -11,8 +11,8 @@ const MAX_REPORTED: usize = 10;
 pub(super) struct InputText<'t> {
     /// The text without a byte order mark.
     pub(super) text: &'t str,
-    /// The number of input bytes before `text`.
-    skipped: usize,
+    /// The length of the byte order mark that precedes `text` in the input, or 0.
+    bom_len: usize,
     /// The byte offset of every 64th character. Empty if each character is one byte.
     checkpoints: Vec<usize>,
 }
@@ -41,16 +41,16 @@ impl<'t> InputText<'t> {
             let message = "the text is UTF-16, and damaged or without a byte order mark";
             return Err(vec![yaml_error("yaml-not-utf8", start, message, fix)]);
         }
-        let skipped = if bytes.starts_with(&[0xEF, 0xBB, 0xBF]) {
+        let bom_len = if bytes.starts_with(&[0xEF, 0xBB, 0xBF]) {
             3
         } else {
             0
         };
-        let text = match std::str::from_utf8(&bytes[skipped..]) {
+        let text = match std::str::from_utf8(&bytes[bom_len..]) {
             Ok(text) => text,
-            Err(error) => return Err(vec![not_utf8(bytes, skipped + error.valid_up_to())]),
+            Err(error) => return Err(vec![not_utf8(bytes, bom_len + error.valid_up_to())]),
         };
-        let forbidden = forbidden(text, skipped);
+        let forbidden = forbidden(text, bom_len);
         if !forbidden.is_empty() {
             return Err(forbidden);
         }
@@ -74,7 +74,7 @@ impl<'t> InputText<'t> {
         };
         Ok(Self {
             text,
-            skipped,
+            bom_len,
             checkpoints,
         })
     }
@@ -106,19 +106,20 @@ impl<'t> InputText<'t> {
         TextSpan {
             line,
             column,
-            start: self.skipped + from,
-            end: self.skipped + to,
+            start: self.bom_len + from,
+            end: self.bom_len + to,
         }
     }
 
     /// Returns the text with ASCII spaces in place of Unicode spaces, which YAML treats as content, and of tabs after
     /// the indentation. Returns `None` if the text has neither. No character changes its index.
     pub(super) fn with_ascii_spaces(&self) -> Option<String> {
-        let mut indent = true;
+        let mut is_in_indent = true;
         let normalize = |c: char| {
             let is_space = is_unicode_space(c);
-            indent = matches!(c, '\n' | '\r') || (indent && (is_space || matches!(c, ' ' | '\t')));
-            if is_space || (c == '\t' && !indent) {
+            is_in_indent =
+                matches!(c, '\n' | '\r') || (is_in_indent && (is_space || matches!(c, ' ' | '\t')));
+            if is_space || (c == '\t' && !is_in_indent) {
                 ' '
             } else {
                 c
@@ -136,7 +137,7 @@ impl<'t> InputText<'t> {
         let line = whole.trim_start();
         let indent = &whole[..whole.len() - line.len()];
         let line = line.trim_end();
-        let start = self.skipped + from + indent.len();
+        let start = self.bom_len + from + indent.len();
         let span = TextSpan {
             line: number,
             column: indent.chars().count() + 1,
@@ -159,7 +160,7 @@ impl<'t> InputText<'t> {
 
     /// The offset in `text` at which `span` starts.
     fn offset(&self, span: TextSpan) -> usize {
-        span.start.saturating_sub(self.skipped).min(self.text.len())
+        span.start.saturating_sub(self.bom_len).min(self.text.len())
     }
 
     /// Whether the line of `span` is indented by a tab.
@@ -201,7 +202,7 @@ fn not_utf8(bytes: &[u8], at: usize) -> Diagnostic {
 }
 
 /// Reports control characters outside YAML's printable set (section 5.1), and byte order marks within the text.
-fn forbidden(text: &str, skipped: usize) -> Vec<Diagnostic> {
+fn forbidden(text: &str, bom_len: usize) -> Vec<Diagnostic> {
     let allowed = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r' | '\u{85}');
     if text.chars().all(|c| allowed(c) && c != '\u{FEFF}') {
         return Vec::new();
@@ -214,8 +215,8 @@ fn forbidden(text: &str, skipped: usize) -> Vec<Diagnostic> {
             let span = TextSpan {
                 line,
                 column,
-                start: skipped + at,
-                end: skipped + at + c.len_utf8(),
+                start: bom_len + at,
+                end: bom_len + at + c.len_utf8(),
             };
             let message = format!(
                 "the character U+{:04X} is not allowed in YAML",

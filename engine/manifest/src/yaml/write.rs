@@ -70,8 +70,8 @@ fn write_fields(out: &mut String, fields: &Map<String, Value>, column: usize) {
     }
 }
 
-/// Whether a value spans several lines: a list of objects, or an object that contains such a list or is long. Faults,
-/// which have the field `do`, are easier to read on one line.
+/// Whether a value spans several lines: a list of objects, or an object that contains such a list or is long. The
+/// faults of a scenario, which have the field `do`, are easier to read on one line.
 fn is_block(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.iter().any(Value::is_object),

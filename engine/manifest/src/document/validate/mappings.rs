@@ -14,7 +14,7 @@ use serde_json::Value;
 struct ObjectFields<'s> {
     fields: Vec<(&'s str, &'s Value)>,
     required: Vec<&'s str>,
-    /// Whether other fields are errors.
+    /// Whether a field that is not in `fields` is an error.
     is_closed: bool,
     /// The schema of additional fields, if any are allowed.
     additional: Option<&'s Value>,
@@ -28,12 +28,12 @@ impl<'s> SchemaValidator<'s> {
         entries: &[YamlEntry],
         location: &YamlLocation,
     ) {
-        let mut shape = ObjectFields::default();
-        self.gather(schema, node, &mut shape);
+        let mut object_fields = ObjectFields::default();
+        self.gather(schema, node, &mut object_fields);
         let mut entries = entries.iter().peekable();
         while let Some(entry) = entries.next() {
             let location = location.field(entry);
-            if shape.is_closed
+            if object_fields.is_closed
                 && let Some((number, fix)) =
                     entries.peek().and_then(|next| decimal_comma(entry, next))
             {
@@ -42,16 +42,19 @@ impl<'s> SchemaValidator<'s> {
                 entries.next();
                 continue;
             }
-            let declared = shape.fields.iter().find(|(name, _)| *name == entry.key);
-            match (declared, shape.additional) {
+            let declared = object_fields
+                .fields
+                .iter()
+                .find(|(name, _)| *name == entry.key);
+            match (declared, object_fields.additional) {
                 (Some((_, inner)), _) => self.node(inner, &entry.value, &location),
                 (None, Some(inner)) => self.node(inner, &entry.value, &location),
-                (None, None) => self.report_unknown(&shape, entry, &location),
+                (None, None) => self.report_unknown(&object_fields, entry, &location),
             }
         }
-        for name in &shape.required {
+        for name in &object_fields.required {
             if node.get(name).is_none() {
-                let inner = shape.fields.iter().find(|(field, _)| field == name);
+                let inner = object_fields.fields.iter().find(|(field, _)| field == name);
                 let description = inner.and_then(|(_, inner)| inner.string("description"));
                 let message = match description.map(first_clause) {
                     Some(text) if !text.is_empty() => format!("`{name}` is missing ({text})"),
@@ -70,15 +73,18 @@ impl<'s> SchemaValidator<'s> {
     /// Reports an unknown field: as an error if the object is closed, otherwise as a warning.
     fn report_unknown(
         &mut self,
-        shape: &ObjectFields<'_>,
+        object_fields: &ObjectFields<'_>,
         entry: &YamlEntry,
         location: &YamlLocation,
     ) {
-        if shape.fields.is_empty() && !shape.is_closed {
+        if object_fields.fields.is_empty() && !object_fields.is_closed {
             return;
         }
-        let names = shape.fields.iter().map(|(name, _)| *name);
-        let aliases = shape.fields.iter().filter_map(|(_, it)| it.string(ALIAS));
+        let names = object_fields.fields.iter().map(|(name, _)| *name);
+        let aliases = object_fields
+            .fields
+            .iter()
+            .filter_map(|(_, it)| it.string(ALIAS));
         let suggestion = nearest(&entry.key, names.clone().chain(aliases));
         let fix = suggestion.map_or_else(
             || {
@@ -90,7 +96,7 @@ impl<'s> SchemaValidator<'s> {
             |suggestion| format!("write `{suggestion}`"),
         );
         let name = quote(&entry.key);
-        let (severity, message) = if shape.is_closed {
+        let (severity, message) = if object_fields.is_closed {
             (Severity::Error, format!("there is no field {name} here"))
         } else {
             (
@@ -104,12 +110,12 @@ impl<'s> SchemaValidator<'s> {
 
     /// Collects an object's fields: its own, those of the schemas that it references, and those of the alternative that
     /// the node resembles.
-    fn gather(&self, schema: &'s Value, node: &YamlNode, shape: &mut ObjectFields<'s>) {
+    fn gather(&self, schema: &'s Value, node: &YamlNode, object_fields: &mut ObjectFields<'s>) {
         if let Some(name) = schema.string("$ref") {
-            self.gather(self.definitions.definition(name), node, shape);
+            self.gather(self.definitions.definition(name), node, object_fields);
         }
         for part in schema.list("allOf") {
-            self.gather(part, node, shape);
+            self.gather(part, node, object_fields);
         }
         for name in ["oneOf", "anyOf"] {
             let all = schema.list(name).iter();
@@ -117,23 +123,23 @@ impl<'s> SchemaValidator<'s> {
                 .flat_map(|part| self.definitions.alternatives(part))
                 .collect();
             if let Some(chosen) = self.definitions.choose(&all, node) {
-                self.gather(chosen.schema, node, shape);
+                self.gather(chosen.schema, node, object_fields);
             }
         }
         if let Some(Value::Object(fields)) = schema.keyword("properties") {
             for (name, inner) in fields {
-                if shape.fields.iter().all(|(known, _)| known != name) {
-                    shape.fields.push((name, inner));
+                if object_fields.fields.iter().all(|(known, _)| known != name) {
+                    object_fields.fields.push((name, inner));
                 }
             }
         }
-        shape
+        object_fields
             .required
             .extend(schema.list("required").iter().filter_map(Value::as_str));
         for name in ["additionalProperties", "unevaluatedProperties"] {
             match schema.keyword(name) {
-                Some(Value::Bool(false)) => shape.is_closed = true,
-                Some(inner @ Value::Object(_)) => shape.additional = Some(inner),
+                Some(Value::Bool(false)) => object_fields.is_closed = true,
+                Some(inner @ Value::Object(_)) => object_fields.additional = Some(inner),
                 Some(_) | None => {}
             }
         }

@@ -13,11 +13,11 @@ impl<'s> SchemaValidator<'s> {
     /// Reports a mapping that matches no object alternative, if the reason is known. Returns whether it reported one.
     pub(super) fn report_no_match(
         &mut self,
-        alts: &[ResolvedSchema<'s>],
+        alternatives: &[ResolvedSchema<'s>],
         node: &YamlNode,
         location: &YamlLocation,
     ) -> bool {
-        if let Some((tag, values)) = self.definitions.tag(alts) {
+        if let Some((tag, values)) = self.definitions.tag(alternatives) {
             let list = quoted_list(&values);
             match node.entry(tag) {
                 None => {
@@ -42,7 +42,7 @@ impl<'s> SchemaValidator<'s> {
                     }
                 },
             }
-        } else if let Some(names) = self.definitions.exclusive_fields(alts) {
+        } else if let Some(names) = self.definitions.exclusive_fields(alternatives) {
             let YamlValue::Mapping(entries) = &node.value else {
                 return false;
             };
@@ -73,11 +73,11 @@ impl<'s> SchemaValidator<'s> {
 
     pub(super) fn wrong_type(
         &mut self,
-        alts: &[ResolvedSchema<'s>],
+        alternatives: &[ResolvedSchema<'s>],
         node: &YamlNode,
         location: &YamlLocation,
     ) {
-        let expected = self.definitions.expected(alts);
+        let expected = self.definitions.expected(alternatives);
         let actual = match &node.value {
             YamlValue::Scalar { text, .. } => match node.scalar() {
                 None | Some(YamlScalar::Null) => "the value is empty".to_owned(),
@@ -90,9 +90,9 @@ impl<'s> SchemaValidator<'s> {
             YamlValue::Sequence(_) => "this is a list".to_owned(),
             YamlValue::Mapping(_) => "this is a mapping".to_owned(),
         };
-        let words: Vec<&str> = alts
+        let words: Vec<&str> = alternatives
             .iter()
-            .flat_map(|alt| alt.schema.enum_values())
+            .flat_map(|alternative| alternative.schema.enum_values())
             .collect();
         let text = node.text().unwrap_or_default();
         if !words.is_empty() && json_type(node) == "string" {
@@ -103,12 +103,16 @@ impl<'s> SchemaValidator<'s> {
             });
             return self.error("unknown-word", location, message, fix);
         }
-        let allows = |kind: &str| alts.iter().any(|alt| accepts(alt.schema, kind));
-        // Quoting a number does not add its missing unit.
-        let has_format = alts
+        let allows = |kind: &str| {
+            alternatives
+                .iter()
+                .any(|alternative| accepts(alternative.schema, kind))
+        };
+        // A schema with examples expects a unit, so quoting a bare number would not correct it.
+        let has_format = alternatives
             .iter()
             .any(|it| it.schema.keyword("examples").is_some());
-        let is_switch = alts
+        let is_switch = alternatives
             .iter()
             .any(|it| it.schema.keyword(ENABLED_IF_SET).is_some());
         let fix = match json_type(node) {

@@ -1,6 +1,6 @@
 //! `extends`: reads a manifest's base files, and puts them in merge order.
 
-use super::{Findings, IDENTITY, Layer, ManifestSources};
+use super::{Findings, IDENTITY_FIELDS, Layer, ManifestSources};
 use crate::diagnostic::{Diagnostic, TextSpan};
 use crate::manifest::{API_VERSION, KIND};
 use crate::text::plain;
@@ -13,7 +13,7 @@ const MAX_BASES: usize = 32;
 pub struct BaseFile {
     /// The path relative to the manifest's directory.
     pub path: String,
-    /// Its content.
+    /// The file's content.
     pub bytes: Vec<u8>,
 }
 
@@ -91,7 +91,7 @@ impl BaseReader<'_> {
             }
         };
         let parsed = yaml::parse(&bytes);
-        // Such a file could contain secrets. It is not kept, so that no diagnostic quotes it.
+        // A file that is not part of a manifest could contain secrets. It is not kept, so that no diagnostic quotes it.
         if !is_part_of_a_manifest(&bytes, parsed.documents.first()) {
             let message = format!(
                 "{} is not a Quorate manifest or a part of one",
@@ -158,7 +158,7 @@ fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
     let identity = [field_is("apiVersion", API_VERSION), field_is("kind", KIND)];
     let mut keys = entries.iter().map(|it| it.key.as_str());
     !identity.contains(&Some(false))
-        && (keys.clone().all(|it| IDENTITY.contains(&it))
+        && (keys.clone().all(|it| IDENTITY_FIELDS.contains(&it))
             || identity[0].is_some()
             || keys.any(is_our_key))
 }
@@ -190,7 +190,7 @@ pub(super) fn prepare_layer(Layer { path, mut root }: Layer) -> YamlNode {
     if path.is_empty() {
         return root;
     }
-    for name in IDENTITY {
+    for name in IDENTITY_FIELDS {
         root.take(name);
     }
     let paths: [&[&str]; 5] = [

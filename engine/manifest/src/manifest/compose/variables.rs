@@ -1,7 +1,7 @@
 //! `variables`: reads their values from the files and the environment, and substitutes each `${NAME}`.
 //!
 //! Only a file that has `variables` is changed, so scripts in other files stay as they are. Only environment variables
-//! with a prefix are read, so no manifest can copy a credential into a state or a report.
+//! with the prefix `QUORATE_VAR_` are read, so no manifest can copy a credential into a state or a report.
 
 use super::references::{TextPart, is_name, parts};
 use super::{Findings, Layer, ManifestSources};
@@ -89,7 +89,8 @@ impl Variables<'_> {
         }
     }
 
-    /// Sets only variables that have no value in any file: a leftover shell variable must not change another cluster.
+    /// Reads from the environment only the variables that have no value in any file: a leftover shell variable must not
+    /// change another cluster.
     fn read_environment(&mut self, sources: ManifestSources<'_>) {
         for (name, variable) in &mut self.by_name {
             let env_name = format!("{PREFIX}{name}");
@@ -117,7 +118,7 @@ impl Variables<'_> {
         let (text, span) = (node.text().unwrap_or_default().to_owned(), node.span);
         let parts = parts(&text);
         if let [TextPart::Variable(name)] = parts[..] {
-            // The value keeps its type, and its position for messages.
+            // The scalar is a single reference, so it takes the value's type, and the value's position for messages.
             if let Some(value) = self.value(name, span) {
                 *node = value;
             }
@@ -212,9 +213,9 @@ impl Variables<'_> {
         }
         let unused = self.by_name.iter().filter(|(_, it)| !it.is_used);
         for (name, variable) in unused.take(crate::yaml::MAX_ERRORS) {
-            let used = self.by_name.iter().filter(|(_, it)| it.is_used);
+            let used_variables = self.by_name.iter().filter(|(_, it)| it.is_used);
             let message = format!("no file uses the variable `{name}`");
-            let finding = match nearest(name, used.map(|(name, _)| name.as_str())) {
+            let finding = match nearest(name, used_variables.map(|(name, _)| name.as_str())) {
                 Some(near) => Finding::error("variable-unused", &Path::root(), message)
                     .fix(format!("write `{near}`, or remove it")),
                 None => {

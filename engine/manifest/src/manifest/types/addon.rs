@@ -113,9 +113,9 @@ pub struct AddonFiles {
 
 /// One file of an add-on.
 pub struct AddonFile {
-    /// Its relative path.
+    /// The file's relative path.
     pub name: String,
-    /// Its content.
+    /// The file's content.
     pub bytes: Vec<u8>,
 }
 
@@ -132,7 +132,8 @@ impl Addon {
         self.namespace.as_deref().unwrap_or("default")
     }
 
-    /// A string that changes whenever the add-on has to be applied again. Hash it; do not show it.
+    /// A string that changes whenever the add-on has to be applied again. It can contain the add-on's values, so use it
+    /// only as the input of a hash.
     #[must_use]
     pub fn identity(&self) -> String {
         let declared = || serde_json::json!(self).to_string();

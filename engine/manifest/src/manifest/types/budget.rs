@@ -9,7 +9,7 @@ use std::fmt;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WorkloadBudget {
-    /// Its namespace and name, such as `shop/web`.
+    /// The budget's namespace and name, such as `shop/web`.
     pub name: String,
     /// The requirement for all selected pods together.
     pub rule: BudgetRule,

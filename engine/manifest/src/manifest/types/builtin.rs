@@ -38,7 +38,7 @@ impl Builtin {
     /// All built-in add-ons, in the order of installation.
     pub const ALL: [Self; 3] = [Self::NetworkPolicy, Self::LocalStorage, Self::MetricsServer];
 
-    /// Its name as an add-on.
+    /// The add-on's name, such as `network-policy`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -48,7 +48,7 @@ impl Builtin {
         }
     }
 
-    /// Its field in `spec.kubernetes`.
+    /// The field of `spec.kubernetes` that turns the add-on on.
     #[must_use]
     pub fn field(self) -> &'static str {
         match self {

@@ -62,7 +62,8 @@ impl Cluster {
         self.failover.is_some_and(|it| it.endpoints && it.degraded)
     }
 
-    /// Whether volumes move off a lost node if and only if fencing proves that their writer has stopped.
+    /// Whether `failover.volumes` is set: volumes then move off a lost node only after fencing, which proves that the
+    /// pods there have stopped writing.
     #[must_use]
     pub fn moves_volumes_with_fencing(&self) -> bool {
         self.failover.is_some_and(|it| it.volumes)

@@ -125,7 +125,7 @@ pub enum Protocol {
 }
 
 impl Protocol {
-    /// Whether it is TCP.
+    /// Whether the protocol is TCP.
     #[must_use]
     pub fn is_tcp(&self) -> bool {
         *self == Self::Tcp

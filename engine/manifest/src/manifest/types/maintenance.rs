@@ -1,6 +1,6 @@
 //! Reboots and security updates of machines, and the weekly window in which they start.
 //!
-//! Reads no clock: times are passed in as seconds since the Unix epoch.
+//! This module reads no clock: times are passed in as seconds since the Unix epoch.
 
 use crate::time::Span;
 use crate::units::{ClockTime, Duration, UtcOffset};

@@ -29,8 +29,8 @@ impl NodeTimers {
         }
     }
 
-    /// The timers of a cluster. An invalid duration gives the default here, whereas a real component does not start
-    /// with it, and keeps its old settings.
+    /// The timers of a cluster. An invalid duration is replaced by the default here. In a real cluster, the component
+    /// would not start with that value, and its old settings would stay in effect.
     #[must_use]
     pub fn of(kubernetes: &Kubernetes) -> Self {
         let defaults = Self::of_minor(kubernetes.minor().unwrap_or(u32::MAX));
@@ -50,7 +50,7 @@ impl NodeTimers {
     }
 }
 
-/// Longer durations count as never. The limit keeps their sums from overflowing.
+/// Longer durations are reduced to this one, which in effect means never. The limit keeps sums from overflowing.
 const MAX_DURATION: Span = Span::from_secs(365 * 86_400);
 
 fn parse_span(text: &str) -> Option<Span> {

@@ -68,8 +68,8 @@ impl VolumeBackups {
         names_claim(&self.exclude, claim)
     }
 
-    /// Returns `None` if `to` is invalid. Unlike other bucket URLs, `to` takes nothing from the user's environment or
-    /// profiles, which nodes do not have.
+    /// Returns the location of the cluster's backups, or `None` if the field `to` is invalid. Unlike other bucket URLs,
+    /// `to` takes nothing from the user's environment or profiles, which nodes do not have.
     #[must_use]
     pub fn location(&self, cluster: &str) -> Option<BackupLocation> {
         let rest = self.to.strip_prefix("s3://")?;

@@ -255,7 +255,8 @@ impl Workload {
         needed.clamp(1, self.replicas.max(1))
     }
 
-    /// Whether the pods have volumes. A workload without an `object` is then a StatefulSet, and otherwise a Deployment.
+    /// Whether the pods have volumes. A workload that was not read from an object is a StatefulSet if it has volumes,
+    /// and a Deployment if not.
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.data.is_some()

@@ -11,11 +11,11 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct WorkloadObject {
-    /// Its kind.
+    /// The object's kind, such as `Deployment`.
     pub kind: String,
-    /// Its name in its namespace.
+    /// The object's name, without its namespace.
     pub name: String,
-    /// Its file, relative to the manifest.
+    /// The file that contains the object, relative to the manifest.
     pub file: String,
     /// The line at which the object starts.
     pub line: usize,
@@ -25,31 +25,32 @@ pub struct WorkloadObject {
     pub spread: Option<Spread>,
     /// Whether a HorizontalPodAutoscaler sets the number of replicas.
     pub is_autoscaled: bool,
-    /// The number of pods that its disruption budget keeps, or 0 without one. Drains use `budgets` if there are any.
+    /// The number of pods that the workload's PodDisruptionBudget keeps available, or 0 without a budget. Drains use
+    /// `budgets` if there are any.
     pub budget: u32,
-    /// How long its pods stay on an unreachable node, if they have a toleration of their own.
+    /// How long the pods stay on an unreachable node, if they have a toleration of their own.
     pub toleration: Option<Duration>,
-    /// Why its verdict is unknown, as in "it has resource claims".
+    /// Why the workload's verdict is unknown, as in "it has resource claims".
     pub unknown_rule: Option<String>,
-    /// The PodDisruptionBudgets that select its pods.
+    /// The PodDisruptionBudgets that select the workload's pods.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<WorkloadBudget>,
-    /// The webhooks that intercept its pods and fail closed.
+    /// The webhooks that intercept the workload's pods and fail closed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WorkloadWebhook>,
-    /// How many pods its software needs, if that is known.
+    /// How many pods the workload's software needs, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub needs: Option<PodsNeeded>,
     /// The time that probes add to each start of a pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ready_delay: Option<Duration>,
-    /// The Helm template that it was rendered from.
+    /// The Helm template that the object was rendered from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub template: Option<String>,
-    /// How its Service routes calls from other pods, if the Service has a setting of its own.
+    /// How the workload's Service routes calls from other pods, if the Service has a setting of its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub internal_routing: Option<ServiceRouting>,
-    /// How its Service routes requests from load balancers, if the Service has a setting of its own.
+    /// How the workload's Service routes requests from load balancers, if the Service has a setting of its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub external_routing: Option<ServiceRouting>,
 }
@@ -58,9 +59,9 @@ pub struct WorkloadObject {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WorkloadWebhook {
-    /// Its name.
+    /// The webhook's name.
     pub name: String,
-    /// The workloads behind its Service. One ready pod of any of them is enough.
+    /// The workloads behind the webhook's Service. One ready pod of any of them is enough.
     pub backends: Vec<String>,
 }
 
@@ -68,9 +69,9 @@ pub struct WorkloadWebhook {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum PodsNeeded {
-    /// More than half of its replicas.
+    /// More than half of the replicas.
     Majority,
-    /// This number. It is 0 for pods that are meant to disappear.
+    /// This many pods. The number is 0 for an ephemeral workload, whose loss is not an outage.
     Count(u32),
 }
 

@@ -61,9 +61,9 @@ pub struct UnknownInput {
     pub message: String,
     /// Whether a verdict could be different if the input were understood.
     pub affects_verdict: bool,
-    /// Its file, relative to the manifest. Empty if it has none.
+    /// The file that contains the input, relative to the manifest. Empty if there is no such file.
     pub file: String,
-    /// Its line in that file, or 0.
+    /// The line in that file, or 0.
     pub line: usize,
 }
 

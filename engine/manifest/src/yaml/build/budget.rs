@@ -6,7 +6,8 @@ use crate::yaml::{MAX_BYTES, MAX_DEPTH, MAX_NODES, yaml_error};
 /// The maximum total length of all scalars. An alias counts with its expansion at each use.
 const MAX_TEXT: usize = 2 * MAX_BYTES;
 
-pub(super) type Fatal = Box<Diagnostic>;
+/// An error that ends the parsing.
+pub(super) type FatalError = Box<Diagnostic>;
 
 /// The size of a node with its children: the number of nodes, the bytes of text, and the nesting depth.
 #[derive(Clone, Copy, Default)]
@@ -16,12 +17,13 @@ pub(super) struct NodeCost {
     pub(super) depth: usize,
 }
 
+/// Fails if a node of this `cost`, nested at `depth`, exceeds a limit together with what is already `spent`.
 pub(super) fn check_limits(
     spent: NodeCost,
     cost: NodeCost,
     depth: usize,
     span: TextSpan,
-) -> Result<(), Fatal> {
+) -> Result<(), FatalError> {
     let (code, message, fix) = if depth + cost.depth > MAX_DEPTH {
         let message = format!("the nesting is deeper than {MAX_DEPTH} levels");
         (

@@ -1,6 +1,6 @@
 //! Builds trees of nodes from the parser's events, one event at a time.
 
-use super::budget::{Fatal, NodeCost, check_limits};
+use super::budget::{FatalError, NodeCost, check_limits};
 use super::keys::{PendingKey, begin_entry, report};
 use super::merge_key;
 use crate::diagnostic::{Diagnostic, TextSpan};
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 /// A collection whose end event has not arrived yet.
 pub(super) struct OpenCollection {
     pub(super) span: TextSpan,
+    /// The parser's ID of the collection's anchor, or 0 if it has none.
     anchor: usize,
     cost: NodeCost,
     items: CollectionItems,
@@ -25,7 +26,9 @@ enum CollectionItems {
         entries: Vec<YamlEntry>,
         /// The fields from the mapping's merge key.
         merged: Vec<YamlEntry>,
+        /// The position of each key so far, to report duplicates.
         seen: BTreeMap<String, TextSpan>,
+        /// The key whose value comes next, or `None` if a key comes next.
         key: Option<PendingKey>,
     },
 }
@@ -36,6 +39,7 @@ pub(super) struct TreeBuilder {
     pub(super) diagnostics: Vec<Diagnostic>,
     pub(super) stack: Vec<OpenCollection>,
     anchors: BTreeMap<usize, (YamlNode, NodeCost)>,
+    /// The total size of all nodes so far, which counts toward the limits.
     spent: NodeCost,
 }
 
@@ -47,7 +51,11 @@ impl TreeBuilder {
         }
     }
 
-    pub(super) fn handle_event(&mut self, event: Event<'_>, span: TextSpan) -> Result<(), Fatal> {
+    pub(super) fn handle_event(
+        &mut self,
+        event: Event<'_>,
+        span: TextSpan,
+    ) -> Result<(), FatalError> {
         match event {
             Event::Nothing | Event::StreamStart | Event::StreamEnd => Ok(()),
             Event::DocumentStart(_) | Event::DocumentEnd => {
@@ -90,7 +98,7 @@ impl TreeBuilder {
         style: YamlStyle,
         anchor: usize,
         span: TextSpan,
-    ) -> Result<(), Fatal> {
+    ) -> Result<(), FatalError> {
         let cost = NodeCost {
             nodes: 1,
             text: text.len(),
@@ -102,7 +110,12 @@ impl TreeBuilder {
         self.attach(YamlNode { span, value }, cost, anchor)
     }
 
-    fn open(&mut self, items: CollectionItems, anchor: usize, span: TextSpan) -> Result<(), Fatal> {
+    fn open(
+        &mut self,
+        items: CollectionItems,
+        anchor: usize,
+        span: TextSpan,
+    ) -> Result<(), FatalError> {
         let cost = NodeCost {
             nodes: 1,
             text: 0,
@@ -118,7 +131,7 @@ impl TreeBuilder {
         Ok(())
     }
 
-    fn close(&mut self, end: TextSpan) -> Result<(), Fatal> {
+    fn close(&mut self, end: TextSpan) -> Result<(), FatalError> {
         let frame = self
             .stack
             .pop()
@@ -149,7 +162,7 @@ impl TreeBuilder {
         self.attach(YamlNode { span, value }, frame.cost, frame.anchor)
     }
 
-    fn alias(&mut self, anchor: usize, span: TextSpan) -> Result<(), Fatal> {
+    fn alias(&mut self, anchor: usize, span: TextSpan) -> Result<(), FatalError> {
         let Some((node, cost)) = self.anchors.get(&anchor) else {
             let fix = "write the value out";
             let message = "an alias refers to a value that contains it";
@@ -163,7 +176,7 @@ impl TreeBuilder {
     }
 
     /// Adds a complete node to its parent collection, or to the documents.
-    fn attach(&mut self, node: YamlNode, cost: NodeCost, anchor: usize) -> Result<(), Fatal> {
+    fn attach(&mut self, node: YamlNode, cost: NodeCost, anchor: usize) -> Result<(), FatalError> {
         if anchor > 0 {
             // An anchored node is stored as a copy, so it is charged to the budget again.
             self.spend(cost, node.span)?;
@@ -209,7 +222,7 @@ impl TreeBuilder {
         Ok(())
     }
 
-    fn spend(&mut self, cost: NodeCost, span: TextSpan) -> Result<(), Fatal> {
+    fn spend(&mut self, cost: NodeCost, span: TextSpan) -> Result<(), FatalError> {
         check_limits(self.spent, cost, self.stack.len(), span)?;
         self.spent.nodes += cost.nodes;
         self.spent.text += cost.text;
