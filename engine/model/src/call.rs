@@ -1,6 +1,6 @@
 //! A call from the engine to a world, and its response: the types that every adapter understands.
 //!
-//! Plain data. Knows neither who decides to make a call nor how an adapter executes it.
+//! This module has only plain data. It knows neither who decides to make a call nor how an adapter executes it.
 
 mod addons;
 mod backups;
@@ -134,8 +134,8 @@ impl Call {
     }
 }
 
-/// Identifies the run that changed a machine. A copy of Quorate's state that does not contain this run is outdated or
-/// has diverged.
+/// Identifies the run that changed a machine. If a machine reports a run that a copy of Quorate's state does not
+/// contain, that copy is outdated or has diverged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateSerial {
     /// The number of the run.
@@ -144,7 +144,7 @@ pub struct StateSerial {
     pub plan: u64,
 }
 
-/// The operation of a call.
+/// The operation of a call. Each variant's comment starts with the adapter that executes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verb {
@@ -299,7 +299,7 @@ pub struct ApiError {
     pub retry_after: Option<Span>,
     /// Whether the call transferred more data, so that a retry continues from there.
     pub made_progress: bool,
-    /// Where the error arose, for the adapter that made the request. It is not stored.
+    /// Where the error arose. Only the adapter that made the request reads this field, and it is not stored.
     pub origin: ErrorOrigin,
     /// How many bytes at the end of `detail` are advice, for [`Self::without_advice`]. It is not stored.
     pub advice_length: usize,
@@ -393,7 +393,7 @@ pub enum ErrorClass {
     Retryable,
     /// Locked by another change, or not ready yet; try again.
     Busy,
-    /// A resource of this name exists: use it if it has our labels.
+    /// A resource of this name exists. The executor uses it if it has the cluster's ownership labels.
     Exists,
     /// The provider has no machine of this type available in that location.
     Capacity,
@@ -407,7 +407,7 @@ pub enum ErrorClass {
     NotFound,
     /// Sent, but no response arrived, so it may or may not have taken effect. Check before retrying.
     Unknown,
-    /// Refused by a guard, or by etcd's own rule.
+    /// Refused by the quorum guard or the data guard, or by etcd's own rule.
     Refused,
     /// A policy or a setting of the account forbids the request, whatever the permissions are.
     Policy,

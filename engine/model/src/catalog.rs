@@ -1,6 +1,6 @@
 //! Providers' regions, machine types, networks and round-trip times, from dated files and tables that are compiled in.
 //!
-//! Knows no prices and queries no provider, so a name that is not listed here may still exist. This crate's
+//! This module has no prices and queries no provider, so a name that is not listed here may still exist. This crate's
 //! `data/README.md` describes the files and their sources.
 
 mod disks;

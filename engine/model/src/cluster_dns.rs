@@ -1,6 +1,6 @@
 //! The placement of the pods of CoreDNS, which resolves names inside the cluster.
 //!
-//! Does not know how those pods are deployed.
+//! This module does not know how those pods are deployed.
 
 use quorate_manifest::manifest::{Kubernetes, Manifest};
 

@@ -1,7 +1,8 @@
 //! How the health check of a DNS record probes a load balancer. The DNS adapters and the simulator use these rules.
 //!
-//! A request to one listener decides whether an address is healthy. A load balancer can also publish a *rank*, where
-//! lower is better. [`record_filter`] combines the two.
+//! A request to one listener decides whether an address is healthy. A load balancer can also publish a *rank*: the sum
+//! of its penalties for being degraded or having no healthy backend. DNS prefers the addresses with the lowest rank.
+//! [`record_filter`] combines health and rank.
 
 use quorate_manifest::manifest::{Cluster, Dns, LbKind, LbRole, LoadBalancer};
 
@@ -14,7 +15,8 @@ pub const RANK_HEADER: &str = "quorate-rank";
 /// The penalty that a load balancer adds to its rank while the failover agents avoid it as degraded.
 pub const RANK_IF_AVOIDED: u8 = 1;
 
-/// The penalty for each listener without a healthy backend. It is higher, as an avoided load balancer still serves.
+/// The penalty for each listener without a healthy backend. It exceeds [`RANK_IF_AVOIDED`], because an avoided load
+/// balancer still serves.
 pub const RANK_PER_EMPTY_LISTENER: u8 = 2;
 
 /// Returns the load balancer of a record and the listener that its health check uses, unless it has no TCP listener.
@@ -26,8 +28,9 @@ pub fn checked_listener<'a>(
     let mut balancers = spec.load_balancers.iter();
     let balancer = balancers.find(|it| it.name == dns.load_balancer)?;
     let listeners = balancer.listeners.iter().filter(|it| it.protocol.is_tcp());
-    // First comes a listener that also forwards to a migration's old cluster: it serves even while this cluster is
-    // down. Then API servers, which report their own readiness. A listener for Services is closed until one claims it.
+    // The first choice is a listener that also forwards to a migration's old cluster, because it serves even while this
+    // cluster is down. The second is a listener for API servers, which report their own readiness. The last is a
+    // listener for Services, because its port is closed until a Service claims it.
     let order = |it: &&LbRole| (it.old_cluster.is_none(), it.kind != LbKind::Api, it.service);
     Some((balancer, listeners.min_by_key(order)?))
 }
@@ -52,17 +55,17 @@ pub(crate) fn publishes_rank(spec: &Cluster, balancer: &LoadBalancer) -> bool {
 /// The results of the health checks for one address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AddressState {
-    /// Whether it fails its health check.
+    /// Whether the address fails its health check.
     pub is_unhealthy: bool,
-    /// The rank that it publishes, if it responds on [`RANK_PORT`].
+    /// The rank that the load balancer publishes, if it responds on [`RANK_PORT`].
     pub rank: Option<u8>,
 }
 
 /// Returns a predicate that selects which of a record's `addresses` are published. At least one passes.
 ///
-/// It selects the healthy addresses with the lowest rank; a missing rank counts as 0. An unhealthy address stays if its
-/// rank is even lower, because a check of the API can fail while the other listeners serve. If no address is healthy,
-/// it omits only the addresses whose rank is higher than the lowest published rank.
+/// It selects the healthy addresses with the lowest rank; a missing rank counts as 0. An unhealthy address is also
+/// selected if its rank is even lower, because a check of the API can fail while the other listeners serve. If no
+/// address is healthy, it omits only the addresses whose rank is higher than the lowest published rank.
 pub fn record_filter(
     addresses: impl Iterator<Item = AddressState> + Clone,
 ) -> impl Fn(AddressState) -> bool {

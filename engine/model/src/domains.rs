@@ -26,9 +26,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A set of nodes and services that can fail together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FailureDomain {
-    /// Its kind.
+    /// The domain's kind.
     pub kind: DomainKind,
-    /// Such as `htz`, `aws/eu-central-1/eu-central-1a`, `shop/rack/1`, or `htz+htz2/fsn1` for two accounts' region.
+    /// The domain's name, such as `htz`, `aws/eu-central-1/eu-central-1a`, `shop/rack/1`, or `htz+htz2/fsn1` for two
+    /// accounts' region.
     pub name: String,
     /// Its nodes, as indices of [`Topology::nodes`].
     pub nodes: BTreeSet<usize>,

@@ -118,12 +118,12 @@ impl EtcdVersion {
     /// `server/etcdserver/server.go`, tags compared).
     #[must_use]
     pub fn strict_add_rule(self) -> AddRule {
-        let counted = match (self.major, self.minor) {
+        let counts_new_member = match (self.major, self.minor) {
             (3, 5) => self.patch >= 30,
             (3, 6) => self.patch >= 11,
             release => release >= (3, 7),
         };
-        if counted {
+        if counts_new_member {
             AddRule::Counted
         } else {
             AddRule::EveryVoter

@@ -143,7 +143,8 @@ fn changed_network(running: Option<&ClusterNetwork>, desired: &Manifest) -> Vec<
         .collect()
 }
 
-/// The storage engine is fixed: nothing moves volumes between engines, and both would claim the default class.
+/// The storage engine cannot change: nothing moves volumes between engines, and both would claim the default
+/// StorageClass.
 fn changed_storage(running: Option<StorageEngine>, desired: &Manifest) -> Option<FixedSetting> {
     let name = |engine| match engine {
         StorageEngine::Longhorn => "longhorn".to_owned(),

@@ -1,6 +1,6 @@
 //! The desired resources and the dependencies between them. All dependencies are defined here.
 //!
-//! Does not know what already exists; the planner makes that comparison.
+//! This module does not know what already exists; the planner makes that comparison.
 
 mod access;
 mod addons;

@@ -10,7 +10,7 @@ use quorate_manifest::manifest::{
 };
 use quorate_manifest::text::plain;
 
-/// A machine reports this setting from the start of an update until the update has succeeded.
+/// The key of a pseudo-setting that a machine reports from the start of an update until the update has succeeded.
 const UNFINISHED: &str = "update";
 
 const REGISTRIES: &str = "registries.";
@@ -67,6 +67,7 @@ pub fn pool_backups<'a>(manifest: &'a Manifest, pool: &NodePool) -> Option<&'a V
     manifest.spec.volume_backups.as_ref().filter(|_| has_nodes)
 }
 
+/// Describes a registry's credentials and CA by their names, such as ` (login $TOKEN) (CA ca.pem)`.
 fn access_text(credentials: Option<&Credentials>, ca: Option<&str>) -> String {
     let login = match credentials {
         Some(Credentials::Env(name)) => format!(" (login ${name})"),

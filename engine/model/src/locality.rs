@@ -45,6 +45,7 @@ pub fn caller_shares(topology: &Topology) -> BTreeMap<&str, u32> {
     shares.map(|(it, share)| (it, share as u32)).collect()
 }
 
+/// Returns each provider's share of these nodes, in parts per million.
 fn node_shares<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeMap<&'a str, u64> {
     let mut shares = BTreeMap::new();
     for node in nodes {
@@ -57,8 +58,10 @@ fn node_shares<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeMap<&'a str, u
     shares
 }
 
-/// A provider can receive all traffic of its own load balancers, plus a part of the traffic that other providers do not
-/// [reserve for their own targets](crate::resource::LocalBackends::reserved_per_mille).
+/// Returns the share of a listener's traffic that a provider's targets can receive, in parts per million. `balancers`
+/// and `targets` are the results of [`node_shares`]. A provider can receive all traffic of its own load balancers, plus
+/// a part of the traffic that other providers do not [reserve for their own
+/// targets](crate::resource::LocalBackends::reserved_per_mille).
 fn ingress_share(
     provider: &str,
     balancers: &BTreeMap<&str, u64>,

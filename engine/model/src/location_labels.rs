@@ -63,22 +63,27 @@ fn replaced_label(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
 pub fn with_storage_labels(manifest: &Manifest, mut labels: Labels) -> Labels {
     let replaced = replaced_label(manifest);
     let replaced = replaced.and_then(|(key, source)| Some((key, labels.get(source)?.clone())));
-    let real = replaced.and_then(|(key, value)| Some((key, labels.insert(key.to_owned(), value)?)));
-    let Some((key, real)) = real else {
+    let overridden =
+        replaced.and_then(|(key, value)| Some((key, labels.insert(key.to_owned(), value)?)));
+    let Some((key, real_value)) = overridden else {
         return labels;
     };
-    let declared = manifest
+    let declared_workloads = manifest
         .spec
         .workloads
         .iter()
         .filter(|it| it.object.is_none());
-    let mut spreads = declared.filter_map(|it| it.spread);
+    let mut spreads = declared_workloads.filter_map(|it| it.spread);
     if let Some(spread) = spreads.find(|spread| standard_key(spread.across) == key) {
-        labels.insert(spread_key(manifest, spread.across).to_owned(), real.clone());
+        labels.insert(
+            spread_key(manifest, spread.across).to_owned(),
+            real_value.clone(),
+        );
     }
     if key == ZONE {
-        // Otherwise losing a real zone looks like a partial loss of a larger zone, where Kubernetes evicts nothing.
-        labels.insert(EVICTION_ZONE.to_owned(), real);
+        // Without this label, Kubernetes would treat the loss of a real zone as a partial loss of the larger zone, and
+        // could stop evicting pods there.
+        labels.insert(EVICTION_ZONE.to_owned(), real_value);
     }
     labels
 }

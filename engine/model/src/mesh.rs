@@ -1,6 +1,6 @@
 //! The mesh: its peers, and the tunnels that are derived from them.
 //!
-//! Pure. Knows neither WireGuard's packets nor how a machine is configured.
+//! This module knows neither WireGuard's packets nor how a machine is configured.
 
 mod key;
 mod table;

@@ -30,9 +30,9 @@ pub struct Observation {
     #[serde(with = "pairs")]
     #[serde(rename = "hosts")]
     pub machines: BTreeMap<ResourceId, Result<MachineReport, ApiError>>,
-    /// The state of the cluster, or its error; none if there is no cluster yet.
+    /// The state of the cluster, or its error; `None` if there is no cluster yet.
     pub cluster: Option<Result<ClusterView, ApiError>>,
-    /// Other signs of life of machines that have failed to respond twice in a row.
+    /// Signs of life of the machines that have failed to respond over SSH twice in a row.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub life_signs: BTreeMap<ResourceId, LifeSign>,
     /// Additional facts from the journal.
@@ -70,7 +70,7 @@ pub struct History {
     /// The run in which the renewal of each kubelet serving certificate last failed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_renewals: BTreeMap<ResourceId, u32>,
-    /// Resources that we have created and not removed since.
+    /// Resources that Quorate has created and not removed since.
     #[serde(default)]
     #[serde(rename = "made")]
     pub created: BTreeSet<ResourceId>,
@@ -236,8 +236,8 @@ impl Observation {
             .collect()
     }
 
-    /// Whether a machine is unreachable and its provider reports it as not running. Kubernetes still reports such a
-    /// node as ready for most of a minute.
+    /// Whether a machine is unreachable, and its provider reports it as not running or no longer lists it. Kubernetes
+    /// still reports such a node as ready for most of a minute.
     #[must_use]
     pub fn is_off(&self, machine: &ResourceId) -> bool {
         if self.responds(machine) {

@@ -15,12 +15,12 @@ pub struct Seed(pub u64);
 /// The random generator of one stream. It is cheap to create and to clone.
 #[derive(Debug, Clone)]
 pub struct SeededRng {
-    /// The stream's key, plus [`GOLDEN`] for each number drawn so far.
+    /// The stream's key, plus [`GOLDEN_GAMMA`] for each number drawn so far.
     state: u64,
 }
 
 /// The increment of SplitMix64 (Steele, Lea, Flood 2014): an odd constant from the golden ratio.
-const GOLDEN: u64 = 0x9E37_79B9_7F4A_7C15;
+const GOLDEN_GAMMA: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// The finalizer of SplitMix64: a bijection in which every input bit affects every output bit.
 #[must_use]
@@ -86,7 +86,7 @@ impl Seed {
     /// Like [`Self::stream`], for an entity that is identified by a number.
     #[must_use]
     pub fn stream_of(self, entity: u64, purpose: &str) -> SeededRng {
-        let key = mix(self.0 ^ GOLDEN).wrapping_add(mix(entity.wrapping_add(GOLDEN)));
+        let key = mix(self.0 ^ GOLDEN_GAMMA).wrapping_add(mix(entity.wrapping_add(GOLDEN_GAMMA)));
         SeededRng {
             state: mix(key) ^ hash_name(purpose),
         }
@@ -97,7 +97,7 @@ impl SeededRng {
     /// The next 64 random bits.
     #[inline]
     pub fn bits(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(GOLDEN);
+        self.state = self.state.wrapping_add(GOLDEN_GAMMA);
         mix(self.state)
     }
 
@@ -136,7 +136,7 @@ impl SeededRng {
         self.normal_at_least(f64::NEG_INFINITY)
     }
 
-    /// The larger of [`Self::normal`] and `floor`. A high floor saves most of the calculation.
+    /// The larger of [`Self::normal`] and `floor`. With a high floor, most draws skip the logarithm and the cosine.
     pub fn normal_at_least(&mut self, floor: f64) -> f64 {
         let (uniform, angle) = (self.unit(), self.unit());
         // Under this condition the radius is below the floor, because -ln(1 - x) is at most x / sqrt(1 - x).
@@ -154,7 +154,7 @@ impl SeededRng {
     }
 }
 
-/// For `rand`'s ranges, shuffles and choices.
+/// Lets a stream be used with `rand`'s ranges, shuffles and choices.
 impl TryRng for SeededRng {
     type Error = Infallible;
 

@@ -1,6 +1,6 @@
 //! Resources: the parts of a cluster, each with a stable id and a desired spec.
 //!
-//! Does not know how a resource is created.
+//! This module does not know how a resource is created.
 
 mod access;
 mod addon;
@@ -31,7 +31,7 @@ use std::net::Ipv4Addr;
 /// A desired resource.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Resource {
-    /// Its stable path.
+    /// The resource's stable id.
     pub id: ResourceId,
     /// Its provider's name in the manifest; empty for parts of the whole cluster.
     pub provider: String,
@@ -143,30 +143,32 @@ pub struct HintDuty {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AgentDuties {
-    /// If set, a witness evicts the stateless pods of lost nodes early, if they have this default toleration (seconds).
+    /// If set, a witness evicts stateless pods from lost nodes before their toleration ends. This applies only to pods
+    /// whose `tolerationSeconds` has this value, which is the cluster's default.
     pub evicts: Option<u64>,
-    /// Machines at avoided providers: a witness removes their pods from the endpoints, although they respond.
+    /// The machines at providers that the manifest avoids. A witness removes their pods from the endpoints of Services,
+    /// although the machines respond.
     pub avoided: Vec<Ipv4Addr>,
-    /// A control plane node assigns the ports of these load balancers to Services.
+    /// On a control plane node: the load balancers whose ports the agent assigns to Services.
     pub balancers: Vec<ServiceBalancer>,
-    /// A load balancer queries these control plane nodes for the assignment of ports to Services.
+    /// On a load balancer: the control plane nodes that the agent queries for the assignment of ports to Services.
     pub controllers: Vec<Ipv4Addr>,
-    /// A node marks the agents' probes to its pods, so that kube-router lets them pass.
+    /// Whether the node marks the packets with which agents probe its pods, so that NetworkPolicies do not block them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub marks_probes: bool,
-    /// A control plane node sets topology hints on EndpointSlices.
+    /// On a control plane node: the settings with which the agent sets topology hints on EndpointSlices.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hints: Option<HintDuty>,
     /// The machines of each provider.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub providers: BTreeMap<String, Vec<Ipv4Addr>>,
-    /// The agents move traffic away from degraded nodes, providers and paths.
+    /// Whether the agents move traffic away from degraded nodes, providers and paths.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub avoids_degraded: bool,
     /// How long clients may still connect to the load balancers of an avoided provider.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain_seconds: Option<u64>,
-    /// A machine behind a NAT returns to the relay node of its mesh links when that node works again.
+    /// Whether a machine behind a NAT switches back to its configured relay node when that node works again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub returns_to_relay_nodes: bool,
 }

@@ -1,7 +1,7 @@
 //! Translates a manifest into the scheduler's terms: a workload to a pod template, and a pool's machine to a node.
 //!
-//! Validation, reports, the simulated world and the objects for real clusters all use this translation. It must not
-//! know where pods are placed.
+//! Validation, reports, the simulated world and the objects for real clusters all use this translation. This module
+//! does not decide where pods are placed.
 
 mod allocatable;
 mod builtin_pods;

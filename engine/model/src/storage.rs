@@ -1,7 +1,7 @@
 //! Replicated storage: which release supports which Kubernetes version, which providers can keep all replicas of a
 //! volume, and which Ceph monitor has to move.
 //!
-//! Does not know what a release consists of.
+//! This module does not know what a release consists of.
 
 use crate::resource::LocalVolumes;
 use quorate_manifest::manifest::{Domain, Manifest, Role, StorageEngine};
@@ -23,6 +23,7 @@ const LONGHORN: Releases = &[
 /// (<https://rook.io/docs/rook/v1.20/Getting-Started/Prerequisites/prerequisites/>).
 const ROOK: Releases = &[(26..=30, "v1.15.6"), (31..=36, "v1.20.6")];
 
+/// Returns the supported releases of a storage engine, oldest first.
 fn releases(engine: StorageEngine) -> Releases {
     match engine {
         StorageEngine::Longhorn => LONGHORN,
@@ -56,25 +57,25 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
     if storage.engine == StorageEngine::RookCeph && storage.spread != Domain::Provider {
         return Vec::new();
     }
-    let mut locals: Vec<LocalVolumes> = Vec::new();
+    let mut by_provider: Vec<LocalVolumes> = Vec::new();
     for pool in &manifest.spec.node_pools {
         if !pool.roles.contains(&Role::Worker) {
             continue;
         }
         let nodes = pool.node_range().0 as u32;
-        match locals
+        match by_provider
             .iter_mut()
             .find(|local| local.provider == pool.provider)
         {
             Some(local) => local.replicas = local.replicas.saturating_add(nodes),
-            None => locals.push(LocalVolumes {
+            None => by_provider.push(LocalVolumes {
                 provider: pool.provider.clone(),
                 replicas: nodes,
                 class: None,
             }),
         }
     }
-    for local in &mut locals {
+    for local in &mut by_provider {
         local.replicas = storage.replicas.min(local.replicas.max(1));
         let provider = manifest
             .spec
@@ -83,7 +84,7 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
             .find(|it| it.name == local.provider);
         local.class = provider.and_then(|it| it.storage_class.clone());
     }
-    locals
+    by_provider
 }
 
 /// The name of Longhorn's StorageClass for the volumes at one provider.

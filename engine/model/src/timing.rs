@@ -20,7 +20,7 @@ pub const ELECTION_MAX: Span = Span::from_secs(50);
 pub const HEARTBEATS_PER_ELECTION: u64 = 5;
 /// The shortest election timeout that etcd's tuning guide recommends, in round trips and in heartbeats.
 pub const ROUND_TRIPS_PER_ELECTION: u64 = 10;
-/// Computed values are multiples of this.
+/// Computed heartbeat intervals and election timeouts are rounded up to a multiple of this.
 const STEP_MS: u64 = 50;
 
 /// The longest round trip between nodes of one role.
@@ -153,6 +153,7 @@ fn solve(rtt: Span, explicit: (Option<Span>, Option<Span>)) -> (Span, Span) {
     let max_heartbeat = Span(ELECTION_MAX.0 / ROUND_TRIPS_PER_ELECTION);
     let ideal = round_up(rtt.max(HEARTBEAT)).min(max_heartbeat);
     let election = |heartbeat: Span| {
+        // The election timeout is at least ten heartbeats and ten round trips.
         let least = heartbeat
             .times(ROUND_TRIPS_PER_ELECTION)
             .max(round_up(rtt.times(ROUND_TRIPS_PER_ELECTION)));

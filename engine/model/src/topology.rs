@@ -41,7 +41,7 @@ pub struct Node {
     pub zone: String,
     /// Its roles.
     pub roles: Vec<Role>,
-    /// Its CPU, memory and disk, if known from the manifest or the catalogue.
+    /// Its CPU and memory, if known from the manifest or the catalogue.
     pub capacity: Option<Resources>,
     /// Its mesh address, which never changes.
     pub mesh_address: Ipv4Addr,
@@ -90,7 +90,7 @@ pub struct Topology {
     pub allocated: Vec<(ResourceId, Ipv4Addr)>,
     /// The ranges of existing networks.
     pub networks: BTreeMap<ResourceId, Ipv4Net>,
-    /// Machines that stay without a packet filter for now.
+    /// Machines that get no packet filter yet; see [`TopologyInputs::unfiltered`].
     pub unfiltered: BTreeSet<ResourceId>,
 }
 
@@ -99,20 +99,21 @@ pub struct Topology {
 pub struct TopologyInputs {
     /// Existing machines, which keep their numbers.
     pub existing: BTreeSet<ResourceId>,
-    /// The existing machines that are gone or have failed permanently. A pool above its size removes these first.
+    /// The machines in `existing` that are deleted or have failed permanently. A pool that has too many machines
+    /// removes these first.
     pub gone: BTreeSet<ResourceId>,
     /// Machines that must be replaced. Their numbers are not reused.
     pub retired: BTreeSet<ResourceId>,
     /// Sizes of autoscaled pools, by name. Other pools have their minimum size.
     pub sizes: BTreeMap<String, u32>,
-    /// Surge nodes by pool name, while a pool's workers are upgraded.
+    /// The number of extra (surge) nodes that a pool has while its workers are upgraded, by pool name.
     pub surge: BTreeMap<String, u32>,
     /// Mesh addresses that are assigned already.
     pub addresses: BTreeMap<ResourceId, Ipv4Addr>,
     /// The ranges of existing networks, which no provider can change.
     pub networks: BTreeMap<ResourceId, Ipv4Net>,
-    /// Machines that were set up by a release without packet filters. They get their first filter only through a plan
-    /// that a user reviews.
+    /// Machines that were set up by a release of Quorate without packet filters. They get their first filter only
+    /// through a plan that a user reviews.
     pub unfiltered: BTreeSet<ResourceId>,
 }
 

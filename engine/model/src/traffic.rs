@@ -41,8 +41,8 @@ impl ClusterSide {
 pub struct TrafficShare {
     /// Identifies the command that set the share. A later command has a greater epoch.
     pub epoch: u64,
-    /// Counts that command's changes of the share. Above 0, the new cluster is in service: even at 0%, it gets the
-    /// connections of a listener that has no healthy backend in the old cluster.
+    /// Counts that command's changes of the share. Once the count is above 0, the new cluster is in service: even with
+    /// a share of 0%, it gets the connections of a listener that has no healthy backend in the old cluster.
     pub step: u32,
     /// The share, from 0 to 100.
     pub percent: u8,

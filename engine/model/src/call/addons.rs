@@ -30,7 +30,7 @@ pub struct AddonView {
     /// All objects that were applied for the add-on, including those that were since removed from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub objects: Vec<String>,
-    /// The leftovers: the subset of `objects` that were removed from the add-on.
+    /// The subset of `objects` that were removed from the add-on, but left in the cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,
 }
@@ -42,7 +42,7 @@ pub struct ReleaseView {
     pub namespace: String,
     /// The number of the revision.
     pub revision: u64,
-    /// Its status in Helm, such as `deployed`, `failed` or `pending-install`.
+    /// The revision's status in Helm, such as `deployed`, `failed` or `pending-install`.
     pub status: String,
     /// Whether Quorate created the revision.
     pub is_own: bool,

@@ -42,7 +42,7 @@ pub enum BackupGap {
     Outdated,
     /// The claim's volume is not a directory on one named node.
     Unsupported,
-    /// The claim belongs to CloudNativePG, which has no recent completed Backup of it.
+    /// The claim belongs to a CloudNativePG Cluster that has no recent completed Backup.
     Database,
     /// The claim belongs to CloudNativePG, whose Backups cannot be read.
     Unknown,

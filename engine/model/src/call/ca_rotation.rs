@@ -4,7 +4,7 @@ use super::{CertificateAge, CertificateReport};
 use serde::{Deserialize, Serialize};
 
 /// The tolerance for a CA's issue time: kubeadm backdates a new CA by five minutes to allow for clock skew.
-const BACKDATED_S: u64 = 600;
+const ISSUE_TIME_TOLERANCE_S: u64 = 600;
 
 /// A node's report on the Kubernetes CAs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub enum CaRotationStage {
     Trusted,
     /// All of the node's certificates are signed by the new CAs.
     Used,
-    /// The node trusts only the new CAs.
+    /// The node trusts only its newest CAs: the rotation is complete, or none has started.
     Alone,
 }
 
@@ -44,7 +44,8 @@ impl CaReport {
         stage: CaRotationStage,
         (required_after_s, now_s): (Option<u64>, u64),
     ) -> Self {
-        let predates = |cutoff_s: u64| issued_s + BACKDATED_S < cutoff_s && cutoff_s <= now_s;
+        let predates =
+            |cutoff_s: u64| issued_s + ISSUE_TIME_TOLERANCE_S < cutoff_s && cutoff_s <= now_s;
         let age = if required_after_s.is_some_and(predates) {
             combined.age.max(CertificateAge::Due)
         } else {

@@ -63,12 +63,12 @@ impl<'de> Deserialize<'de> for CertificateHash {
     }
 }
 
-/// The control plane certificates that are not renewed automatically. Kubelets renew their own.
+/// The expiry of one or more certificates that Quorate has to renew, such as those of a control plane node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateReport {
     /// The earliest expiry time, in seconds since the Unix epoch, or since the start of a simulated world.
     pub expires_s: u64,
-    /// Whether it is time to renew them.
+    /// Whether the certificates are due for renewal.
     pub age: CertificateAge,
 }
 
@@ -76,11 +76,11 @@ pub struct CertificateReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CertificateAge {
-    /// A third or more.
+    /// A third or more of the lifetime remains.
     Fresh,
-    /// Less than a third: the certificate is due for renewal.
+    /// Less than a third of the lifetime remains, so the certificate is due for renewal.
     Due,
-    /// None: the certificate is no longer accepted, or its key has been replaced.
+    /// The certificate has expired, or its key has been replaced.
     Expired,
 }
 

@@ -22,13 +22,14 @@ pub struct DataView {
     /// The other local volumes, in groups that move together.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub volume_groups: Vec<super::VolumeGroupView>,
-    /// The machines that the replicated storage knows, sorted. A deleted machine is listed until the storage system has
-    /// removed its record.
+    /// The machines that are registered with the replicated storage, sorted. A deleted machine is listed until the
+    /// storage system has removed its record.
     pub nodes: Vec<StorageNodeView>,
     /// The bytes that the storage system still has to copy for rebuilds and evacuations. A falling number shows
     /// progress.
     pub bytes_to_copy: u64,
-    /// Why the replicated storage could not be read. Any of `nodes` may then have the last replica of a volume.
+    /// Why the replicated storage could not be read. If this is set, any of `nodes` may have the last replica of a
+    /// volume.
     pub unread: Option<String>,
     /// Why the replicated storage cannot currently provision a volume.
     pub unusable: Option<String>,
@@ -38,7 +39,8 @@ pub struct DataView {
     /// With `failover.volumes`: for each node, the claims of its pods whose volumes can be attached to other nodes.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub writers: BTreeMap<ResourceId, BTreeSet<String>>,
-    /// The names of local volumes that are older than their Node, and whose pods are all Pending.
+    /// The names of local volumes that may have lost their disk: they are older than their Node object, and all their
+    /// pods are Pending.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub stranded: BTreeSet<String>,
     /// The state of volume backups.

@@ -18,8 +18,8 @@ pub struct DatabaseView {
     pub desired: u32,
     /// The number of up-to-date replicas that it needs to accept writes, including the primary.
     pub needed: u32,
-    /// Why its state is currently unreliable: a switchover or a rollout is in progress, it has no primary, or its
-    /// operator does not respond.
+    /// Why the database's reported state is currently unreliable: a switchover or a rollout is in progress, it has no
+    /// primary, or its operator does not respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsettled: Option<String>,
     /// The name of the replica that its controller reports as the primary, whether that replica is healthy or not.
@@ -27,7 +27,7 @@ pub struct DatabaseView {
     pub primary: Option<String>,
     /// Its replicas that have a volume on a machine, in order of name.
     pub replicas: Vec<ReplicaView>,
-    /// Whether its pods have no readiness probe, although readiness is the only sign that they have caught up.
+    /// Whether readiness is the only sign that a replica has caught up, and the pods have no readiness probe.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_readiness_probe: bool,
     /// Why one of its pods is not Ready, as a sentence that names the pod.
@@ -56,11 +56,12 @@ pub struct ReplicaView {
     pub retained: Option<RetainedVolumes>,
 }
 
-/// The options for a removed replica's retained volumes, which are released once the database has all replicas.
+/// What can be done with the retained PersistentVolumes of a removed replica. Quorate releases them once the database
+/// has all its replicas again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetainedVolumes {
-    /// The volumes can only be released.
+    /// The volumes cannot be returned to the old replica, and are only kept until their release.
     Kept,
     /// The successor has not become Ready, so the volumes can be returned to the old replica.
     Returnable,
@@ -76,7 +77,7 @@ pub enum ReplicaState {
     Current,
     /// The replica is being created or started, or lags behind.
     CatchingUp,
-    /// Anything else.
+    /// The replica is unhealthy, or its state cannot be determined.
     Unknown,
     /// Quorate has marked the replica for removal, and its claims or its pod still exist.
     Retiring,

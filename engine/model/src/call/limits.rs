@@ -2,7 +2,7 @@
 
 use quorate_manifest::time::Span;
 
-/// A drain that takes longer fails.
+/// The timeout of a node drain.
 pub const DRAIN_TIMEOUT: Span = Span::from_secs(900);
 
 /// Limits of one adapter.

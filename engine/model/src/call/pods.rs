@@ -19,7 +19,7 @@ pub struct PodsView {
 }
 
 impl PodsView {
-    /// The suffix of a call's target that adds this view to a read of the cluster.
+    /// A read of the cluster includes this view if the call's target is `CLUSTER/pods`.
     pub const TARGET: &str = "pods";
 }
 

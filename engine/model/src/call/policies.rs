@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub struct UnenforcedPolicies {
     /// The machines of ready nodes without a ready pod that enforces policies.
     pub machines: Vec<ResourceId>,
-    /// Why it could not be determined whether the cluster has policies.
+    /// Why Quorate could not determine whether the cluster has NetworkPolicies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<String>,
 }

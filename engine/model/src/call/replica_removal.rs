@@ -11,13 +11,13 @@ type IsHealthy<'a> = &'a dyn Fn(&ResourceId) -> bool;
 pub enum DatabaseRefusal {
     /// All of the database's replicas are on the machine that is to be removed or drained.
     AllOnMachine,
-    /// This many of its replicas are on the machine, and a drain would stop them all at once.
+    /// This many of the database's replicas are on the machine, and a drain would stop them all at once.
     Several(u32),
-    /// It has a replica on the given machine, which is not healthy.
+    /// The database has a replica on the given machine, which is not healthy.
     Down(ResourceId),
     /// The given replica is not up to date. `None` means that a replica is missing.
     Behind(Option<ReplicaView>),
-    /// Its state is unreliable, for the given reason.
+    /// The database's reported state is unreliable, for the given reason.
     Unsettled(String),
     /// No node could run the successor (the replica that replaces the removed one), for the given reason.
     NoSuccessor(String),
@@ -131,7 +131,8 @@ impl DatabaseView {
             .filter(|_| current_count < self.desired as usize)
     }
 
-    /// Checks whether the removed replica `old` may replace its successor: the other replicas must have every write.
+    /// Checks whether the removed replica `old` may get its volumes back and replace its successor. The other replicas
+    /// must have every write.
     pub fn allow_rollback(
         &self,
         old: &ReplicaView,
@@ -157,28 +158,34 @@ impl DatabaseView {
         })
     }
 
-    /// Checks that the database is stable, and that `include` selects at least `desired - may_lack` current replicas.
+    /// Checks that the database is stable, and that `include` selects at least `desired - allowed_missing` up-to-date
+    /// replicas.
     pub fn require_current(
         &self,
-        may_lack: u32,
+        allowed_missing: u32,
         include: impl Fn(&ReplicaView) -> bool,
         is_healthy: IsHealthy,
     ) -> Result<(), DatabaseRefusal> {
-        let counted = || self.remaining_replicas().filter(|replica| include(replica));
+        let selected_replicas = || self.remaining_replicas().filter(|replica| include(replica));
         let is_current = |it: &&ReplicaView| it.state.is_current() && is_healthy(&it.machine);
-        let current = counted().filter(is_current).count() as u32;
-        let required = self.desired.saturating_sub(may_lack).max(1);
+        let current = selected_replicas().filter(is_current).count() as u32;
+        let required = self.desired.saturating_sub(allowed_missing).max(1);
         if current < required {
-            return Err(match counted().find(|it| !is_healthy(&it.machine)) {
-                Some(down) => DatabaseRefusal::Down(down.machine.clone()),
-                None => DatabaseRefusal::Behind(counted().find(|it| !is_current(it)).cloned()),
-            });
+            return Err(
+                match selected_replicas().find(|it| !is_healthy(&it.machine)) {
+                    Some(down) => DatabaseRefusal::Down(down.machine.clone()),
+                    None => DatabaseRefusal::Behind(
+                        selected_replicas().find(|it| !is_current(it)).cloned(),
+                    ),
+                },
+            );
         }
         let unsettled = self.unsettled.clone().or_else(|| self.unready_primary());
         unsettled.map_or(Ok(()), |why| Err(DatabaseRefusal::Unsettled(why)))
     }
 
-    /// A primary whose pod is not ready has the same state as any broken replica, but may be ahead of the others.
+    /// Returns a message if the primary is not ready. Such a primary has the same [`ReplicaState`] as any broken
+    /// replica, but may have writes that the other replicas lack.
     fn unready_primary(&self) -> Option<String> {
         let primary = self.primary.as_ref()?;
         let state = self

@@ -35,11 +35,12 @@ impl SoftwareReport {
 /// The version of an agent, as the SHA-256 of its binary.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentVersion {
-    /// Which agent it is.
+    /// The agent.
     pub agent: AgentKind,
     /// The version on the machine.
     pub installed: String,
-    /// The version that this program would install. None if it has no agent for the machine's CPU architecture.
+    /// The version that this program would install. `None` if this program has no agent binary for the machine's CPU
+    /// architecture.
     pub desired: Option<String>,
 }
 

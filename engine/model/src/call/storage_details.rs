@@ -10,7 +10,8 @@ use std::collections::BTreeSet;
 pub struct StorageDetails {
     /// A machine whose Ceph monitor Rook could now move to a failure domain that has no monitor.
     pub monitor_to_move: Option<ResourceId>,
-    /// Ready workers without an OSD, for which Rook's operator has not been restarted yet.
+    /// Ready workers that have no OSD, and for which Rook's operator has not been restarted yet. A restart makes the
+    /// operator look for their disks.
     pub without_osd: BTreeSet<ResourceId>,
     /// Ceph's pools with one replica, including empty pools.
     pub single_replica_pools: BTreeSet<String>,

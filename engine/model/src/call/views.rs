@@ -37,8 +37,8 @@ pub struct ProviderResource {
     /// Address in the provider's private network, where it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<Ipv4Addr>,
-    /// The ssh host key it was created with, as in an OpenSSH public key file; none where the
-    /// provider cannot deliver one.
+    /// The SSH host key that the machine was created with, as in an OpenSSH public key file. `None` if the provider
+    /// cannot install a host key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_key: Option<String>,
     /// Fields of its spec as the provider's API shows them, by name. A difference is drift. Fields
@@ -90,10 +90,11 @@ pub enum MachineState {
 pub struct MachineReport {
     /// Fingerprints of the installed specs, in order of kind.
     pub installed: Vec<(Kind, u64)>,
-    /// Whether it has the cluster's marker file, which shows that preparation has started even if nothing is installed.
+    /// Whether the machine has the file that marks it as part of this cluster. The file shows that Quorate has started
+    /// to prepare the machine, even if nothing is installed yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub marked: bool,
-    /// Whether a release without packet filters set up its mesh interface, so that it has no filter yet.
+    /// Whether the machine has no packet filter yet, because an older release of Quorate set up its mesh interface.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unfiltered: bool,
     /// The public key of its mesh interface, where it has one.
@@ -124,7 +125,7 @@ pub struct MachineReport {
     /// Its pending maintenance, if the manifest has a maintenance window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<MaintenanceReport>,
-    /// The manifest's Kubernetes settings that are applied to it, if it is a node.
+    /// The manifest's Kubernetes settings that are applied to the machine, if it is a node.
     #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
     pub settings: NodeSettings,
     /// Its registries, packages, files, sysctls and kernel modules: see [`crate::host_settings`].
@@ -156,36 +157,37 @@ pub struct MaintenanceReport {
 /// The state of etcd and Kubernetes.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ClusterView {
-    /// Members of etcd, by machine.
+    /// The members of etcd.
     pub members: Vec<MemberView>,
-    /// Nodes, by machine.
+    /// The Kubernetes nodes.
     pub nodes: Vec<NodeView>,
-    /// Pods that the scheduler cannot place.
+    /// The number of pods that the scheduler cannot place.
     pub pending_pods: u32,
     /// All pods, if the call requests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pods: Option<Box<PodsView>>,
     /// Fingerprint of the installed replicated storage, if any.
     pub storage: Option<u64>,
-    /// Its add-ons.
+    /// The cluster's add-ons.
     #[serde(default, skip_serializing_if = "AddonsView::is_empty")]
     pub addons: Box<AddonsView>,
-    /// Its volumes and their replicas.
+    /// The cluster's volumes and their replicas.
     #[serde(default, skip_serializing_if = "DataView::is_empty")]
     pub data: Box<DataView>,
-    /// What its pods can lose besides the data of their PersistentVolumes.
+    /// What the cluster's pods can lose besides the data of their PersistentVolumes.
     #[serde(default, skip_serializing_if = "PodRisks::is_empty")]
     pub pod_risks: Box<PodRisks>,
-    /// Its CoreDNS. `None` if it has none, or if its Kubernetes release does not support a CoreDNS pod on each node.
+    /// The state of CoreDNS. `None` if it is not installed, or if the Kubernetes release does not support a CoreDNS pod
+    /// on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,
-    /// Its NetworkPolicies, if some nodes do not enforce them.
+    /// The nodes that do not enforce the cluster's NetworkPolicies, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unenforced_policies: Option<Box<UnenforcedPolicies>>,
-    /// Its network, if it was read.
+    /// The cluster's address ranges and network plugin, if they were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<ClusterNetwork>,
-    /// Its CAs, as reported by the control plane node that was queried.
+    /// The cluster's CAs, as reported by the control plane node that was queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Box<ClusterCa>>,
     /// The CAs that are about to replace `ca`.
@@ -245,7 +247,7 @@ pub struct MemberView {
     pub learner: bool,
     /// Whether the member has started at least once, and so has a name.
     pub started: bool,
-    /// Connected for at least 5 s without a break (etcd's health interval).
+    /// Whether the member has been connected for at least 5 s without a break (etcd's health interval).
     pub healthy: bool,
     /// Whether the member is the leader.
     pub leader: bool,
@@ -278,7 +280,7 @@ pub struct NodeView {
     /// Its taints with the effect NoExecute.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evicting_taints: Vec<Taint>,
-    /// The identity fields that it is missing.
+    /// Whether the Node lacks its `providerID` or its instance type label.
     #[serde(default, skip_serializing_if = "MissingIdentity::is_nothing")]
     pub missing: MissingIdentity,
 }

@@ -29,8 +29,8 @@ const AZURE_TIERS: [(u64, u8); 14] = [
     (u64::MAX, 80),
 ];
 
-/// Returns an SSD-backed disk type, because the vendor's default is too slow for etcd. A3 Ultra, bare metal and all
-/// machine types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
+/// Returns an SSD-backed disk type at Google Cloud, because the vendor's default is too slow for etcd. A3 Ultra, bare
+/// metal and all machine types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
 #[must_use]
 pub fn gcp_disk_type(machine_type: &str) -> &'static str {
     let series = machine_type.split('-').next().unwrap_or_default();
@@ -45,7 +45,7 @@ pub fn gcp_disk_type(machine_type: &str) -> &'static str {
     }
 }
 
-/// Whether a machine type supports premium disks, which etcd needs. Such types have an `s` in their size, as in
+/// Whether an Azure machine type supports premium disks, which etcd needs. Such types have an `s` in their size, as in
 /// `Standard_D2s_v5`.
 #[must_use]
 pub fn azure_has_premium_disks(machine_type: &str) -> bool {

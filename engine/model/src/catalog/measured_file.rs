@@ -1,6 +1,6 @@
 //! The file of measured round trips, in the format of this crate's `rtt.csv`.
 //!
-//! Parses text into rows and reports all errors at once. Reads no file and measures nothing.
+//! This module parses text into rows and reports all errors at once. It reads no file and measures nothing.
 
 mod fields;
 mod header;
@@ -53,9 +53,9 @@ fn format_ms(span: Span) -> String {
 pub struct BadRow {
     /// The line number, counted from 1 and including the header.
     pub line: usize,
-    /// What is wrong.
+    /// The error message.
     pub what: String,
-    /// What to do about it.
+    /// The advice on how to correct the row.
     pub fix: String,
 }
 

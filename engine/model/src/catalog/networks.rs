@@ -12,9 +12,9 @@ const DIGITALOCEAN_RESERVED: [&str; 4] = [
     "10.246.0.0/24",
 ];
 
-/// The ranges of DigitalOcean's anchor IPs by region: each droplet's second address on its public interface, for
-/// reserved IPs. Those of fra1, nyc3, sfo3 and tor1 were read in the output of droplets; the others are general
-/// knowledge.
+/// The ranges of DigitalOcean's anchor IPs by region: an anchor IP is a droplet's second address on its public
+/// interface, which receives the traffic of reserved IPs. The ranges of fra1, nyc3, sfo3 and tor1 were read in the
+/// output of droplets; the others are general knowledge.
 const DIGITALOCEAN_ANCHORS: [(&str, &str); 12] = [
     ("ams3", "10.18.0.0/16"),
     ("blr1", "10.47.0.0/16"),

@@ -1,6 +1,6 @@
 //! The round-trip time between two locations: measured if the catalogue has a row, otherwise estimated from distance.
 //!
-//! Knows nothing of load or faults: the simulated network adds them.
+//! The times exclude load and faults, which the simulated network adds.
 
 use super::{distance, normalize_name, region, rows};
 use quorate_manifest::manifest::ProviderKind;
@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 pub struct Rtt {
     /// The typical round-trip time.
     pub rtt: Span,
-    /// Its mean deviation.
+    /// The mean deviation of the round-trip time.
     pub jitter: Span,
     /// Where the figures come from.
     pub source: RttSource,

@@ -8,7 +8,7 @@ use quorate_manifest::manifest::ProviderKind;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// A zone that offers only these families of machine types.
+/// A zone that offers only some old families of machine types.
 struct OldZone {
     kind: ProviderKind,
     name: &'static str,
@@ -64,6 +64,7 @@ impl ZoneSpread {
         if self.available.contains(&zone) {
             return Some(zone);
         }
+        // This zone does not offer the type, so its slots go to the zones that do, in turn.
         let round = slot / self.zones.len();
         Some(self.available[round % self.available.len()])
     }

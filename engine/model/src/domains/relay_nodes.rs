@@ -29,16 +29,18 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     for (at, node) in nodes.iter().enumerate().filter(|(_, it)| it.behind_nat) {
         for tunnel in tunnels(&node.id, &table) {
             let relay_node = node_by_ip[&table[&tunnel.machine].address];
-            let reached = tunnel
+            let reached_nodes = tunnel
                 .allowed
                 .iter()
                 .map(|network| node_by_ip[&network.addr()]);
-            relay_nodes.extend(reached.filter(|other| *other != relay_node).map(|other| {
-                MeshRelayNode {
-                    between: [at, other],
-                    relay_node,
-                }
-            }));
+            relay_nodes.extend(
+                reached_nodes
+                    .filter(|other| *other != relay_node)
+                    .map(|other| MeshRelayNode {
+                        between: [at, other],
+                        relay_node,
+                    }),
+            );
         }
     }
     relay_nodes

@@ -28,6 +28,7 @@ impl UsedRegion<'_> {
         ResourceId::new(format!("{}/{kind}.{}", self.cluster, self.underlay()))
     }
 
+    /// Returns the error for a region that switches to the kind of network that the manifest now has.
     fn refusal(&self) -> FixedSetting {
         let (provider, region) = (&self.provider.name, self.name);
         let managed = format!("Quorate's own network for {provider} in {region}");
@@ -56,7 +57,8 @@ fn used_regions(manifest: &Manifest) -> BTreeMap<(&str, &str), UsedRegion<'_>> {
         let pools = manifest.spec.node_pools.iter();
         let pools = pools.filter(|it| it.provider == provider.name && it.hosts.is_empty());
         let names = pools.filter_map(|it| it.region.as_deref());
-        // Subnets without node pools count, too: the provider's adapter already acts on them.
+        // A region with subnets but no node pools counts too, because the provider's adapter already uses those
+        // subnets.
         let names = names.chain(provider.regions.keys().map(String::as_str));
         regions.extend(names.map(|name| {
             let region = UsedRegion {
@@ -115,6 +117,7 @@ pub(super) fn switched_observed_networks(
     switched.map(|region| region.refusal()).collect()
 }
 
+/// Whether a listed resource is a machine in this region.
 fn runs_in(listed: &ProviderResource, region: &UsedRegion<'_>, observed: &Observation) -> bool {
     let peer = observed.history.peers.get(&listed.id);
     let listed_region = listed.fields.get("region");

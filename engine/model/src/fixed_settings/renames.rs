@@ -33,8 +33,8 @@ pub(super) fn renamed_pools(observed: &Observation, manifest: &Manifest) -> Vec<
         .iter()
         .map(ResourceId::pool)
         .collect();
-    let is_gone = |name: &&str| pools.iter().all(|pool| pool.name != *name);
-    if !running_pools.iter().any(is_gone) {
+    let is_dropped = |name: &&str| pools.iter().all(|pool| pool.name != *name);
+    if !running_pools.iter().any(is_dropped) {
         return Vec::new();
     }
     let Ok(topology) = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default())
@@ -60,7 +60,7 @@ pub(super) fn renamed_pools(observed: &Observation, manifest: &Manifest) -> Vec<
             .as_ref()
             .and_then(|it| hosts.other_at(&node.id, it));
         let candidates = same_spec.map(|(_, machine)| &machine.id).chain(host);
-        if let Some(previous) = candidates.map(ResourceId::pool).find(is_gone) {
+        if let Some(previous) = candidates.map(ResourceId::pool).find(is_dropped) {
             renamed.entry(previous).or_insert(pool);
         }
     }
@@ -91,14 +91,14 @@ pub(super) fn renamed_dns_providers(
     manifest: &Manifest,
 ) -> Vec<FixedSetting> {
     let created = &observed.history.created;
-    let is_gone = |name: &str| manifest.spec.providers.iter().all(|it| it.name != name);
+    let is_dropped = |name: &str| manifest.spec.providers.iter().all(|it| it.name != name);
     let mut renamed = BTreeMap::new();
     for record in record_ids(manifest).filter(|id| !created.contains(id)) {
         let Some((provider, name)) = record_parts(&record) else {
             continue;
         };
         let mut old = created.iter().filter_map(record_parts);
-        let previous = old.find(|(owner, old)| *old == name && is_gone(owner));
+        let previous = old.find(|(owner, old)| *old == name && is_dropped(owner));
         renamed.extend(previous.map(|(previous, _)| (previous, provider.to_owned())));
     }
     let refusal = |(previous, name): (&str, String)| FixedSetting {

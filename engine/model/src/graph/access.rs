@@ -31,7 +31,7 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
         keys: keys.clone(),
         ..MachineAccess::default()
     };
-    // The packet filter cannot be turned off where it replaces a provider's firewall, which is always on.
+    // At a provider without firewalls, the packet filter is a machine's only protection, so it cannot be turned off.
     let is_optional = catalog::has_networks(node.provider_kind);
     if is_optional && !firewall.machines {
         return unfiltered_access(HostFirewall::Off);

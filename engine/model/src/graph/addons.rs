@@ -12,16 +12,19 @@ impl GraphBuilder<'_> {
         let manifest = &*topology.manifest;
         let builtins = manifest.spec.builtins();
         let builtins = builtins.map(|addon| builtin_spec(manifest, addon));
-        let mut earlier = Vec::new();
+        let mut earlier_addons = Vec::new();
         for spec in builtins.chain(manifest.spec.addons.iter().map(AddonSpec::of)) {
             let id = ResourceId::addon(&manifest.metadata.name, &spec.name);
-            // Validation reports a name that is used twice.
-            if earlier.contains(&id) {
+            // Skip a duplicate name. Validation reports it as an error.
+            if earlier_addons.contains(&id) {
                 continue;
             }
-            let needs: Vec<_> = earlier.iter().filter(|_| spec.builtin.is_none()).collect();
+            let needs: Vec<_> = earlier_addons
+                .iter()
+                .filter(|_| spec.builtin.is_none())
+                .collect();
             self.add(&id, "", ResourceSpec::Addon(spec), &needs);
-            earlier.push(id);
+            earlier_addons.push(id);
         }
     }
 }
@@ -36,7 +39,7 @@ fn builtin_spec(manifest: &Manifest, addon: Builtin) -> AddonSpec {
     }
 }
 
-/// Whether an earlier release has recorded this fingerprint for the current content of an add-on.
+/// Whether an earlier release of Quorate would have recorded this fingerprint for the current content of an add-on.
 #[must_use]
 pub fn is_legacy_fingerprint(manifest: &Manifest, addon: &str, fingerprint: u64) -> bool {
     let declared = manifest.spec.addons.iter().find(|it| it.name == addon);

@@ -1,7 +1,8 @@
-//! Built-in add-ons: their releases and their settings.
+//! Built-in add-ons: their upstream releases and their settings.
 //!
 //! kube-router has a pod on every node, and metrics-server on every control plane node. The single pod of
-//! local-path-provisioner has no resource requests and can run on any node. This module does not know their objects.
+//! local-path-provisioner has no resource requests and can run on any node. This module does not know their Kubernetes
+//! objects.
 
 use super::cluster_ports::node_ports;
 use ipnet::Ipv4Net;

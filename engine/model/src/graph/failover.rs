@@ -18,7 +18,8 @@ pub const FAILOVER_PORT: u16 = 7445;
 /// The TCP port on which control plane nodes and load balancers exchange information about Services.
 pub const SERVICES_PORT: u16 = 7446;
 
-/// Kept low, as an agent that cannot reach a machine queries all relay nodes. With two, a region can lose one.
+/// The number of relay nodes in each region. Two tolerate the loss of one, and more would add load, because an agent
+/// that cannot reach a machine queries all relay nodes.
 const RELAY_NODES_IN_A_REGION: usize = 2;
 
 /// Browsers and language runtimes cache an address for up to this long, in addition to its TTL.
@@ -67,7 +68,8 @@ impl GraphBuilder<'_> {
                 continue;
             };
             let config = serde_json::to_string(&(&spec.providers, &spec.load_balancers, &spec.dns));
-            // An update checks that the standby has the files and logins with which it replaces machines.
+            // The hash covers the local files and credentials that a standby needs to replace machines, so that a
+            // change to that list causes an update, which checks that the standby has them.
             let sources = local_sources(&topology.manifest).join("\n");
             let reads_ranks = spec.dns.iter().any(|it| reads_rank(spec, it));
             let sources = sources + if reads_ranks { "\nranks" } else { "" };
@@ -93,7 +95,8 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
     duties.marks_probes = spec.has_builtin(Builtin::NetworkPolicy)
         && spec.failover.is_some_and(|it| it.endpoints)
         && (node.has_role(Role::Worker) || node.has_role(Role::ControlPlane));
-    // Both ends must switch back to the relay node together, which agents from before private pools do not do.
+    // Both ends of a tunnel must switch back to their relay node together. Agents that predate private pools cannot, so
+    // this is enabled only in clusters with a private pool.
     duties.returns_to_relay_nodes = node.behind_nat
         && spec.failover.is_some_and(|it| it.relays)
         && spec.node_pools.iter().any(NodePool::is_private);
@@ -169,7 +172,7 @@ pub fn failover_relay_nodes(topology: &Topology) -> Vec<usize> {
     if !spec.failover.is_some_and(|failover| failover.relays) {
         return Vec::new();
     }
-    let rank = |node: &Node| {
+    let preference = |node: &Node| {
         let pool = &spec.node_pools[node.pool];
         let is_ephemeral = pool.spot || pool.autoscale.is_some();
         (
@@ -189,7 +192,7 @@ pub fn failover_relay_nodes(topology: &Topology) -> Vec<usize> {
             .push(at);
     }
     let best = |mut nodes: Vec<usize>| {
-        nodes.sort_by_key(|at| rank(&topology.nodes[*at]));
+        nodes.sort_by_key(|at| preference(&topology.nodes[*at]));
         nodes.into_iter().take(RELAY_NODES_IN_A_REGION)
     };
     regions.into_values().flat_map(best).collect()

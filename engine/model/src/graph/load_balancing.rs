@@ -44,7 +44,8 @@ pub(super) fn backends<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<ProxyBa
     nodes.map(backend).collect()
 }
 
-/// Returns the load balancer machines that clients connect to. Those at avoided providers are only a last resort.
+/// Returns the load balancer machines that clients connect to. Machines at providers that the manifest avoids are
+/// included only if there are no others.
 pub(super) fn entry_nodes<'a>(
     topology: &'a Topology,
     balancer: &'a LoadBalancer,
@@ -86,7 +87,8 @@ pub fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
         };
         let targets = || topology.with_role(target_role).filter(targeted);
         let avoided = targets().filter(|it| topology.manifest.spec.avoids(&it.provider));
-        // A migration counts and closes connections in one HAProxy backend per cluster, so no target is preferred.
+        // Steering (a preference for some targets) is off during a migration, which needs a single HAProxy backend per
+        // cluster to count and close connections.
         let is_steered = !api && listener.old_cluster.is_none();
         let spec = &topology.manifest.spec;
         let steering = Steering {

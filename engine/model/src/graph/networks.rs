@@ -106,10 +106,11 @@ fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -
     let limits = max_machines(&topology.manifest, provider);
     let demands = regions.iter().map(|(region, machines)| {
         let (network, _) = network_ids(topology, provider, region);
-        let kept = topology.networks.get(&network).copied();
+        let existing_range = topology.networks.get(&network).copied();
         RegionDemand {
             machines: limits.get(*region).copied().unwrap_or(0).max(*machines),
-            existing: kept.filter(|net| cidr.contains(net) && machines_in(*net) >= *machines),
+            existing: existing_range
+                .filter(|net| cidr.contains(net) && machines_in(*net) >= *machines),
         }
     });
     let demands: Vec<_> = demands.collect();

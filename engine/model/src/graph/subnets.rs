@@ -1,6 +1,6 @@
 //! Divides a provider's range among its regions, each of which has one network.
 //!
-//! Arithmetic only: knows neither manifests nor who requests a network.
+//! This module does only arithmetic. It knows neither manifests nor who requests a network.
 
 use ipnet::Ipv4Net;
 use std::iter;
@@ -12,7 +12,7 @@ const SMALL_PREFIX: u8 = 24;
 /// free, because its range can never change.
 const SPARE_BITS: u8 = 2;
 /// The addresses that providers reserve in each network: five at AWS and Azure, fewer elsewhere.
-const RESERVED: u64 = 5;
+const RESERVED_ADDRESSES: u64 = 5;
 
 /// The addresses that a region needs.
 #[derive(Debug, Clone, Copy)]
@@ -26,7 +26,7 @@ pub struct RegionDemand {
 /// How many machines a network has addresses for.
 #[must_use]
 pub fn machines_in(network: Ipv4Net) -> u64 {
-    (1u64 << (32 - network.prefix_len())).saturating_sub(RESERVED)
+    (1u64 << (32 - network.prefix_len())).saturating_sub(RESERVED_ADDRESSES)
 }
 
 /// Returns the range of each region's network, or `None` if no free range is large enough. The ranges overlap neither
@@ -46,20 +46,20 @@ pub fn region_ranges(
         .chain(ranges.iter().flatten())
         .copied()
         .collect();
-    let needed: Vec<u8> = regions
+    let needed_prefixes: Vec<u8> = regions
         .iter()
         .map(|region| prefix_for(region.machines))
         .collect();
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && needed[at] == SMALL_PREFIX {
+        if range.is_none() && needed_prefixes[at] == SMALL_PREFIX {
             let indices = iter::once(at as u64).chain(0..block_count(whole, SMALL_PREFIX));
             *range = free_block(whole, SMALL_PREFIX, indices, &taken);
             taken.extend(*range);
         }
     }
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && needed[at] < SMALL_PREFIX {
-            let mut prefixes = needed[at].saturating_sub(SPARE_BITS)..=needed[at];
+        if range.is_none() && needed_prefixes[at] < SMALL_PREFIX {
+            let mut prefixes = needed_prefixes[at].saturating_sub(SPARE_BITS)..=needed_prefixes[at];
             *range = prefixes.find_map(|prefix| {
                 let indices = (0..block_count(whole, prefix)).rev();
                 free_block(whole, prefix, indices, &taken)

@@ -108,7 +108,8 @@ impl PeerTable {
     }
 }
 
-/// Tables that share their data are equal without a comparison, and most unequal ones differ in their fingerprints.
+/// Avoids comparing the peers where possible: tables that share their data are equal, and tables with different
+/// fingerprints are not.
 impl PartialEq for PeerTable {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)

@@ -64,8 +64,8 @@ pub fn tunnels(machine: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
     tunnels.into_values().collect()
 }
 
-/// Returns the peers that can relay between two others, sorted by machine. For a private machine, only the peers
-/// closest to either end qualify, so that the loss of a third region or provider does not separate the two.
+/// Returns the peers that can relay between two others, sorted by machine. If either is a private machine, only the
+/// peers closest to either end qualify, so that the loss of a third region or provider does not separate the two.
 fn relay_candidates<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a MeshPeer> {
     let can_relay = |peer: &&MeshPeer| peer.endpoint(a).is_some() && peer.endpoint(b).is_some();
     let mut candidates: Vec<_> = table.values().filter(can_relay).collect();
@@ -96,8 +96,8 @@ fn relay_node_between<'a>(
         let rank = |peer: &&MeshPeer| mix(pair_hash ^ peer.machine.stable_hash());
         return candidates.iter().copied().max_by_key(rank);
     }
-    // The links' fingerprint does not include this choice. If the formula changed for existing hosts, repairing the
-    // links at only one end would separate the two peers permanently.
+    // This formula for existing hosts must never change. The links' fingerprint does not include its result, so after a
+    // change a repair of the links would update only one end, and the two peers would stay disconnected.
     let count = candidates.len() as u64;
     candidates.get((pair_hash % count.max(1)) as usize).copied()
 }

@@ -27,7 +27,7 @@ impl Observation {
         let topology = &desired.topology;
         let providers = topology.manifest.spec.providers.iter();
         // Existing hosts appear in no provider's list.
-        let with_api = providers.filter(|provider| provider.kind != ProviderKind::Static);
+        let providers_with_api = providers.filter(|provider| provider.kind != ProviderKind::Static);
         let cluster = cluster(topology);
         let first_member = cluster.as_ref().and_then(|view| view.members.first());
         let history = History {
@@ -39,7 +39,7 @@ impl Observation {
         };
         let machines = topology.nodes.iter();
         let mut observed = Self {
-            providers: with_api
+            providers: providers_with_api
                 .map(|provider| (provider.name.clone(), Ok(Vec::new())))
                 .collect(),
             machines: machines
@@ -69,8 +69,8 @@ impl Observation {
         public_ips: &BTreeMap<&ResourceId, Ipv4Addr>,
     ) {
         let (id, kind) = (&resource.id, resource.spec.kind());
-        let referred = resource.spec.refers_to().iter();
-        let addresses: Vec<_> = referred
+        let referenced_machines = resource.spec.refers_to().iter();
+        let addresses: Vec<_> = referenced_machines
             .filter_map(|id| Some((id.clone(), *public_ips.get(id)?)))
             .collect();
         let fingerprint = match kind {
@@ -113,7 +113,7 @@ impl Observation {
     }
 }
 
-/// The cluster with all its nodes; none without Kubernetes.
+/// Returns the cluster with all its nodes, or `None` without Kubernetes.
 fn cluster(topology: &Topology) -> Option<ClusterView> {
     let kubernetes = topology.manifest.spec.kubernetes.as_ref()?;
     let mut cluster = ClusterView {

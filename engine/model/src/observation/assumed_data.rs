@@ -18,20 +18,20 @@ const MAX_PODS: u32 = 1_000;
 /// Returns the volumes of the manifest's workloads, each with all its replicas.
 pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let spec = &topology.manifest.spec;
-    let workers_in = |fit: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
+    let workers_in = |includes_pool: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
         let workers = topology.with_role(Role::Worker);
         workers
-            .filter(|node| fit(&spec.node_pools[node.pool]))
+            .filter(|node| includes_pool(&spec.node_pools[node.pool]))
             .collect()
     };
     let workers = workers_in(&|pool| spec.stores_volumes(pool));
-    let untainted = workers_in(&NodePool::takes_pods);
+    let untainted_workers = workers_in(&NodePool::takes_pods);
     let (mut volumes, mut databases, mut volume_groups) = (Vec::new(), Vec::new(), Vec::new());
     for workload in &spec.workloads {
         let storage = spec.storage_of(workload);
         let (system, desired, needed) = volume_replicas_of(storage);
         let spread = storage.map_or(Domain::Node, |storage| storage.spread);
-        let workers = storage.map_or(&untainted, |_| &workers);
+        let workers = storage.map_or(&untainted_workers, |_| &workers);
         let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
             continue;
         };
@@ -58,7 +58,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     databases.sort_by(|a, b| a.name.cmp(&b.name));
     let storage = spec.storage.as_ref();
     let ceph = storage.filter(|it| it.engine == StorageEngine::RookCeph && !workers.is_empty());
-    volumes.extend(ceph.map(|it| monitors(&untainted, it.spread)));
+    volumes.extend(ceph.map(|it| monitors(&untainted_workers, it.spread)));
     let node = |node: &&Node| StorageNodeView {
         machine: node.id.clone(),
         evacuating: false,
@@ -78,6 +78,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     }
 }
 
+/// Returns Ceph's monitors, each in its own failure domain if there are enough domains, or else on its own node.
 fn monitors(workers: &[&Node], spread: Domain) -> VolumeView {
     let mut replicas = place_replicas(workers, 0, CEPH_MONITORS, spread);
     if replicas.len() < CEPH_MONITORS as usize {
@@ -95,7 +96,7 @@ fn monitors(workers: &[&Node], spread: Domain) -> VolumeView {
     }
 }
 
-/// The local volumes of one workload, each of which can move to any worker.
+/// Returns one group for each local volume of a workload. Each group can move to any worker.
 fn groups(volumes: &[VolumeView], workers: &[&Node]) -> Vec<VolumeGroupView> {
     let group = |volume: &VolumeView| VolumeGroupView {
         machine: volume.replicas[0].machine.clone(),

@@ -20,7 +20,7 @@ impl Observation {
             .cluster()
             .filter(|_| has_evicting_taints(&topology.manifest));
         let nodes = cluster.into_iter().flat_map(|cluster| &cluster.nodes);
-        let due = nodes.filter_map(|node| {
+        let tainted_nodes = nodes.filter_map(|node| {
             let pool = &topology.manifest.spec.node_pools[topology.node(&node.machine)?.pool];
             let taints = evicting_taints(&pool.taints);
             let needs_update = |(part, kind)| {
@@ -36,6 +36,6 @@ impl Observation {
                 && parts.into_iter().any(needs_update);
             is_due.then(|| (node.machine.clone(), taints))
         });
-        due.collect()
+        tainted_nodes.collect()
     }
 }

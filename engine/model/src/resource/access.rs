@@ -1,6 +1,6 @@
 //! Access from outside the cluster: the ports that firewalls and machines open, and who may log in.
 //!
-//! Does not know how a provider or a machine filters packets.
+//! This module does not know how a provider or a machine filters packets.
 
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::{Protocol, Role};
@@ -72,10 +72,10 @@ pub enum HostFirewall {
     Closed,
     /// Only these ports.
     Only(Vec<ClusterPorts>),
-    /// None: the user manages the packet filter.
+    /// No ports: the user manages the packet filter.
     Off,
-    /// None yet. The machine was set up by a release without packet filters, and gets its first filter only through a
-    /// plan that a user reviews.
+    /// No ports yet. The machine was set up by a release of Quorate without packet filters, and gets its first filter
+    /// only through a plan that a user reviews.
     Later,
 }
 
@@ -89,7 +89,8 @@ impl HostFirewall {
 /// manages no keys.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MachineAccess {
-    /// The addresses from which SSH is accepted; empty means all. Only the machine knows the port.
+    /// The addresses from which SSH is accepted; empty means all. The port is not part of the spec: the machine
+    /// supplies it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ssh: Vec<Ipv4Net>,
     /// The ports of the components that run on the machine, sorted.

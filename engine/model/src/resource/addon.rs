@@ -15,7 +15,7 @@ pub struct AddonSpec {
     pub builtin: Option<Builtin>,
     /// The description of its content in a plan, such as `metrics-server 0.9.0`.
     pub summary: String,
-    /// Changes whenever the content changes.
+    /// A hash of the add-on's content.
     pub digest: String,
     /// Its objects, such as `Deployment shop/web`. Empty if they are not known before it is applied.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -28,10 +28,10 @@ pub struct CreationOptions {
     /// The GPUs to attach.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gpus: Option<AttachedGpus>,
-    /// The machine has no public address.
+    /// Whether the machine has no public address.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub private: bool,
-    /// The machine uses Secure Boot.
+    /// Whether the machine uses Secure Boot.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub secure_boot: bool,
 }

@@ -57,7 +57,7 @@ impl ResourceId {
         Self(Arc::from(path.as_ref()))
     }
 
-    /// The resource `name` below this one.
+    /// Returns this id with `name` appended as another segment.
     #[must_use]
     pub fn child(&self, name: &str) -> Self {
         let mut path = String::with_capacity(self.0.len() + 1 + name.len());

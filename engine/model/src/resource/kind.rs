@@ -49,7 +49,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Whether a provider's API creates and deletes it.
+    /// Whether a provider's API creates and deletes resources of this kind.
     #[must_use]
     pub fn at_provider(self) -> bool {
         matches!(

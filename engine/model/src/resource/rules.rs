@@ -1,6 +1,6 @@
 //! The rules of a provider's firewall in a vendor-neutral text form, derived from a spec or reported by the provider.
 //!
-//! Does not know any vendor's rule format.
+//! This module does not know any vendor's rule format.
 
 use super::{OpenPort, ResourceSpec};
 use ipnet::IpNet;
@@ -102,12 +102,12 @@ impl FirewallRules {
             .into_iter()
             .map(move |name| (name, self.0.get(name), other.0.get(name)));
         sides
-            .filter(|(_, ours, theirs)| ours != theirs)
-            .map(|(name, ours, theirs)| {
+            .filter(|(_, own_sources, other_sources)| own_sources != other_sources)
+            .map(|(name, own_sources, other_sources)| {
                 (
                     name.as_str(),
-                    describe_sources(ours),
-                    describe_sources(theirs),
+                    describe_sources(own_sources),
+                    describe_sources(other_sources),
                 )
             })
     }

@@ -1,6 +1,6 @@
 //! The manifest's Kubernetes settings for one node, as a flat list that can be compared.
 //!
-//! Does not know what a setting means.
+//! This module does not know what a setting means.
 
 use crate::kubelet::kubelet_settings;
 use crate::random::hash_name;

@@ -78,7 +78,7 @@ pub enum ResourceSpec {
         /// Whether volumes are attached through iSCSI, as Longhorn's are.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         iscsi: bool,
-        /// Its proxy and its name servers.
+        /// The machine's HTTP proxy and name servers.
         #[serde(default, skip_serializing_if = "Egress::is_default")]
         egress: Egress,
     },
@@ -110,7 +110,7 @@ pub enum ResourceSpec {
     /// See [`Kind::Links`]. The peers are part of the call and not of the spec, because their keys are generated on the
     /// machines.
     Links {
-        /// The interval of keepalives to peers behind NAT, in seconds; 0 turns them off.
+        /// The interval at which a machine behind a NAT sends keepalives, in seconds; 0 turns them off.
         keepalive_s: u16,
     },
     /// See [`Kind::EtcdMember`].
@@ -158,7 +158,7 @@ pub enum ResourceSpec {
     },
     /// See [`Kind::ApiProxy`].
     ApiProxy {
-        /// The API's name, which nodes resolve to the API servers themselves.
+        /// The API's host name, which each node resolves locally to an API server.
         name: String,
         /// Its port on the loopback address.
         port: u16,
@@ -180,7 +180,8 @@ pub enum ResourceSpec {
     },
     /// See [`Kind::Standby`].
     Standby {
-        /// A hash of the parts of the manifest that DNS health checks need, which a standby reads only when it starts.
+        /// A hash of the parts of the manifest that a standby reads only at startup, such as the settings of DNS health
+        /// checks, and of the names of the files and credentials that it needs.
         #[serde(rename = "names")]
         config_hash: u64,
     },
@@ -316,8 +317,7 @@ impl ResourceSpec {
     /// record set is outdated after a machine is replaced although its spec has not changed.
     #[must_use]
     pub fn fingerprint_with(&self, addresses: &[(ResourceId, Ipv4Addr)]) -> u64 {
-        let address_of =
-            |id: &ResourceId| addresses.iter().find(|(address_of, _)| address_of == id);
+        let address_of = |id: &ResourceId| addresses.iter().find(|(machine, _)| machine == id);
         let referenced = self.refers_to().iter().filter_map(address_of);
         referenced.fold(self.fingerprint(), |hash, (_, address)| {
             mix(hash ^ u64::from(address.to_bits()))

@@ -25,7 +25,7 @@ impl Steering {
 /// The backends at the provider of a load balancer machine, and the share of all clients that arrives there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalBackends {
-    /// Their mesh addresses.
+    /// The mesh addresses of the local backends.
     pub addresses: Vec<Ipv4Addr>,
     /// The number of the load balancer's machines at this provider.
     pub balancers: usize,

@@ -18,7 +18,7 @@ const MAX_PODS: u64 = 110;
 const SYSTEM_PODS: u64 = 3;
 
 /// The ephemeral storage of a node whose boot disk is unknown: 64 TiB, which no request exceeds.
-const AMPLE_DISK: u64 = 1 << 46;
+const UNKNOWN_DISK_BYTES: u64 = 1 << 46;
 
 /// CPU, memory and pods that are left for workloads on a machine of this size.
 #[must_use]
@@ -27,7 +27,7 @@ pub fn allocatable(manifest: &Manifest, size: Option<Resources>) -> ResourceList
     let setting = |name: &str| manifest.spec.kubernetes.as_ref()?.kubelet.get(name);
     let text = |name: &str, key: &str| match setting(name)?.get(key)? {
         Value::String(text) => Some(text.clone()),
-        positive => Some(positive.to_string()),
+        number => Some(number.to_string()),
     };
     let cpu = |name| Some(text(name, "cpu")?.parse::<Cpu>().ok()?.0);
     let memory = |(name, key)| {
@@ -46,11 +46,11 @@ pub fn allocatable(manifest: &Manifest, size: Option<Resources>) -> ResourceList
         ("evictionHard", "memory.available"),
     ]
     .map(memory);
-    let positive = |name| setting(name)?.as_u64().filter(|positive| *positive > 0);
-    let by_cores =
-        positive("podsPerCore").map(|per_core| per_core.saturating_mul(capacity.cpu.0) / 1_000);
-    let pods = positive("maxPods").unwrap_or(MAX_PODS);
-    let pods = pods.min(by_cores.unwrap_or(u64::MAX));
+    let positive_setting = |name| setting(name)?.as_u64().filter(|value| *value > 0);
+    let pod_limit_by_cores = positive_setting("podsPerCore")
+        .map(|per_core| per_core.saturating_mul(capacity.cpu.0) / 1_000);
+    let pods = positive_setting("maxPods").unwrap_or(MAX_PODS);
+    let pods = pods.min(pod_limit_by_cores.unwrap_or(u64::MAX));
     ResourceList::new(
         unreserved(capacity.cpu.0, &cpu),
         unreserved(capacity.memory.0, &memory),
@@ -61,9 +61,10 @@ pub fn allocatable(manifest: &Manifest, size: Option<Resources>) -> ResourceList
 /// The ephemeral storage of a pool's node. By default, the kubelet keeps a tenth of the boot disk free.
 pub fn ephemeral_storage(manifest: &Manifest, pool: &NodePool) -> u64 {
     let disk = manifest.spec.boot_disk(pool).bytes();
-    disk.map_or(AMPLE_DISK, |whole| unreserved(whole, &[]))
+    disk.map_or(UNKNOWN_DISK_BYTES, |whole| unreserved(whole, &[]))
 }
 
+/// Subtracts the `reserved` amounts from a capacity, and at least [`RESERVED_PERCENT`] of it.
 fn unreserved(capacity: u64, reserved: &[Option<u64>]) -> u64 {
     let default = (u128::from(capacity) * u128::from(100 - RESERVED_PERCENT) / 100) as u64;
     let reserved = reserved.iter().flatten().copied();

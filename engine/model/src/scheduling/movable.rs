@@ -14,11 +14,11 @@ pub const STORAGE_NAMESPACES: [&str; 2] = ["longhorn-system", "rook-ceph"];
 /// A pod of Longhorn or Rook. The data guard, not the autoscaler, decides whether its data blocks a node's removal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoragePod {
-    /// Runs on every storage node, without a DaemonSet: an instance manager or an OSD.
+    /// The pod runs on every storage node, without a DaemonSet: an instance manager or an OSD.
     OnEachNode,
-    /// Serves data from its node's disk, and runs only on some nodes: a Ceph monitor.
+    /// The pod serves data from its node's disk, and runs only on some nodes: a Ceph monitor.
     OnSomeNodes,
-    /// Can run on any node, and keeps only sockets and logs there: an operator or a CSI controller.
+    /// The pod can run on any node, and keeps only sockets and logs there: an operator or a CSI controller.
     Movable,
 }
 
@@ -74,7 +74,7 @@ pub fn is_disposable_volume(annotations: &Labels, volume: &str) -> bool {
 pub struct PodFacts<'a> {
     /// The pod as the scheduler sees it.
     pub template: &'a PodTemplate,
-    /// Whether a controller would recreate it.
+    /// Whether a controller would recreate the pod.
     pub has_controller: bool,
     /// Its annotations.
     pub annotations: &'a Labels,

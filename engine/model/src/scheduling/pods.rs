@@ -31,10 +31,10 @@ pub const LOWEST_PRIORITY_TO_GROW: i32 = -10;
 pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
     if let Some(object) = &workload.object {
         let mut pod = PodTemplate::clone(&object.pod);
-        let added = workload.spread.filter(|it| Some(*it) != object.spread);
+        let added_spread = workload.spread.filter(|it| Some(*it) != object.spread);
         let own_labels = LabelSelector::of(pod.labels.clone());
         pod.spread
-            .extend(added.map(|it| constraint(manifest, it, &own_labels)));
+            .extend(added_spread.map(|it| constraint(manifest, it, &own_labels)));
         return pod;
     }
     let labels = Labels::from([(NAME.to_owned(), workload.name.clone())]);
@@ -71,8 +71,8 @@ pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
     }
     let mut providers = workload.preference_spread().unwrap_or(EVENLY);
     if !has_minor(manifest, TAINTS_POLICY) {
-        // A strict rule would leave pods pending after the loss of a provider. Schedulers without `nodeTaintsPolicy`
-        // still follow the preference.
+        // Without `nodeTaintsPolicy`, the nodes of a lost provider still count for the skew, so `DoNotSchedule` would
+        // leave pods pending. With `ScheduleAnyway`, the scheduler still prefers the spread.
         providers.when_unsatisfiable = WhenUnsatisfiable::ScheduleAnyway;
     }
     let nodes = Spread {
@@ -83,7 +83,7 @@ pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
     let own_level = workload.spread.map(|spread| spread.across);
     let defaults = [providers, nodes].into_iter();
     let defaults =
-        defaults.filter(|defaults| workload.replicas > 1 && own_level != Some(defaults.across));
+        defaults.filter(|spread| workload.replicas > 1 && own_level != Some(spread.across));
     workload.spread.into_iter().chain(defaults).collect()
 }
 

@@ -10,21 +10,22 @@ use std::net::Ipv4Addr;
 pub(super) struct AddressAllocator<'a> {
     manifest: &'a Manifest,
     recorded: &'a BTreeMap<ResourceId, Ipv4Addr>,
-    used: BTreeSet<Ipv4Addr>,
-    free: ipnet::Ipv4AddrRange,
+    taken: BTreeSet<Ipv4Addr>,
+    candidates: ipnet::Ipv4AddrRange,
+    /// The addresses that this allocator has newly assigned.
     pub(super) allocated: Vec<(ResourceId, Ipv4Addr)>,
 }
 
 impl<'a> AddressAllocator<'a> {
     pub(super) fn new(manifest: &'a Manifest, inputs: &'a TopologyInputs) -> Self {
         let recorded = &inputs.addresses;
-        let used = recorded.values().copied().collect();
-        let free = manifest.spec.mesh.cidr.hosts();
+        let taken = recorded.values().copied().collect();
+        let candidates = manifest.spec.mesh.cidr.hosts();
         Self {
             manifest,
             recorded,
-            used,
-            free,
+            taken,
+            candidates,
             allocated: Vec::new(),
         }
     }
@@ -33,8 +34,8 @@ impl<'a> AddressAllocator<'a> {
         if let Some(address) = self.recorded.get(id) {
             return Ok(*address);
         }
-        let used = &self.used;
-        let Some(address) = self.free.find(|address| !used.contains(address)) else {
+        let taken = &self.taken;
+        let Some(address) = self.candidates.find(|address| !taken.contains(address)) else {
             let cidr = self.manifest.spec.mesh.cidr.to_string();
             return Err(MeshFull {
                 cidr,

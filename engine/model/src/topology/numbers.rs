@@ -21,32 +21,35 @@ pub(super) fn numbers(
         numbers.filter_map(|number| number.parse().ok()).collect()
     };
     let (retired, gone) = (numbers_in(&inputs.retired), numbers_in(&inputs.gone));
-    let mut kept = &numbers_in(&inputs.existing) - &retired;
+    let mut kept_numbers = &numbers_in(&inputs.existing) - &retired;
     // The number of machines that each zone is missing; negative if it has too many.
     let mut deficits: BTreeMap<_, i64> = BTreeMap::new();
     (1..=size).for_each(|number| *deficits.entry(zone(number)).or_default() += 1);
-    (kept.iter()).for_each(|number| *deficits.entry(zone(*number)).or_default() -= 1);
+    (kept_numbers.iter()).for_each(|number| *deficits.entry(zone(*number)).or_default() -= 1);
 
-    // Drop gone machines in zones with a surplus. While the pool is too large, drop other gone ones, then any surplus.
+    // Three passes drop machines, highest number first. The first drops the machines in `gone` from zones with a
+    // surplus. Only while the pool is still too large, the second drops the other machines in `gone`, and the third
+    // drops any machine from a zone with a surplus.
     for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
-        for number in kept.clone().into_iter().rev() {
+        for number in kept_numbers.clone().into_iter().rev() {
             let deficit = deficits.entry(zone(number)).or_default();
             let is_candidate =
                 (!only_gone || gone.contains(&number)) && (!only_surplus || *deficit < 0);
-            if is_candidate && (kept.len() > size as usize || (only_gone && only_surplus)) {
-                kept.remove(&number);
+            if is_candidate && (kept_numbers.len() > size as usize || (only_gone && only_surplus)) {
+                kept_numbers.remove(&number);
                 *deficit += 1;
             }
         }
     }
-    let free = (1..).filter(|number| !kept.contains(number) && !retired.contains(number));
-    let needed = free.filter(|number| {
+    let free_numbers =
+        (1..).filter(|number| !kept_numbers.contains(number) && !retired.contains(number));
+    let wanted_numbers = free_numbers.filter(|number| {
         let deficit = deficits.entry(zone(*number)).or_default();
         *deficit -= 1;
         *deficit >= 0
     });
-    let new = needed.take(size as usize - kept.len());
-    kept.iter().copied().chain(new).collect()
+    let new = wanted_numbers.take(size as usize - kept_numbers.len());
+    kept_numbers.iter().copied().chain(new).collect()
 }
 
 #[cfg(test)]

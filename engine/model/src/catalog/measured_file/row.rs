@@ -72,12 +72,12 @@ pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, 
             "write `measured`, `read` or `general knowledge`".to_owned(),
         ));
     }
-    let ((Some(a_kind), Some(b_kind)), Some(rtt), true) = (locations, rtt, errors.is_empty())
+    let ((Some(a_place), Some(b_place)), Some(rtt), true) = (locations, rtt, errors.is_empty())
     else {
         return Err(errors);
     };
     Ok(Distance {
-        between: [a_kind, b_kind],
+        between: [a_place, b_place],
         rtt: Duration(rtt),
         jitter: jitter.flatten().map(Duration),
         statistic: statistic.to_owned(),
@@ -118,10 +118,7 @@ fn milliseconds(text: &str) -> Option<Span> {
 fn is_date(text: &str) -> bool {
     let parts: Vec<_> = text.split('-').collect();
     let is_in_range = |text: &str, length: usize, range: std::ops::RangeInclusive<u32>| {
-        text.len() == length
-            && text
-                .parse()
-                .is_ok_and(|is_in_range| range.contains(&is_in_range))
+        text.len() == length && text.parse().is_ok_and(|number| range.contains(&number))
     };
     match parts[..] {
         [year, month, day] => {
