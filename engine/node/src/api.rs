@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// How long a procedure may rely on the quorum guard's decision, in seconds.
+/// How long a procedure may rely on the quorum guard's approval of an etcd restart, in seconds.
 const GUARD_VALID_S: u64 = 10;
 
 /// The node's own API server.
@@ -133,7 +133,7 @@ impl StoredComponent {
 
 impl StoredConfig {
     /// Returns the SANs of the API servers' certificates.
-    pub(crate) fn names(&self) -> &[String] {
+    pub(crate) fn cert_sans(&self) -> &[String] {
         &self.api_server.names
     }
 
@@ -141,8 +141,9 @@ impl StoredConfig {
         self.etcd.local.argument(name)
     }
 
-    /// Whether controller managers sign with [`paths::SIGNER`], because they reject a file with two certificates.
-    pub(crate) fn signs_with_own_file(&self) -> bool {
+    /// Whether controller managers are configured to sign with [`paths::SIGNER`] instead of `ca.crt`. During a CA
+    /// rotation, `ca.crt` has two certificates, which they would reject.
+    pub(crate) fn uses_signer_file(&self) -> bool {
         let file = self
             .controller_manager
             .argument("cluster-signing-cert-file");
@@ -150,12 +151,12 @@ impl StoredConfig {
     }
 }
 
-pub(crate) fn system_map(name: &str) -> ClusterObject {
+pub(crate) fn system_config_map(name: &str) -> ClusterObject {
     ClusterObject::new("configmaps", "kube-system", name)
 }
 
-pub(crate) fn kubeadm_map() -> ClusterObject {
-    system_map("kubeadm-config")
+pub(crate) fn kubeadm_config_map() -> ClusterObject {
+    system_config_map("kubeadm-config")
 }
 
 /// The ConfigMap that nodes read first when they join.
@@ -211,7 +212,7 @@ pub(crate) async fn annotate_cluster(
     value: &str,
 ) -> NodeResult {
     let annotation = json!({"metadata": {"annotations": {name: value}}});
-    patch(node, ApiRoute::Local, kubeadm_map(), annotation).await
+    patch(node, ApiRoute::Local, kubeadm_config_map(), annotation).await
 }
 
 /// Whether the API server on this node is ready.
@@ -240,7 +241,7 @@ pub(crate) async fn is_ready_within(node: &mut NodeSession<'_>, seconds: u64) ->
 }
 
 /// Waits until the local API server is ready. `suffix` is appended to the error message.
-pub(crate) async fn await_response(
+pub(crate) async fn await_api_server(
     node: &mut NodeSession<'_>,
     seconds: u64,
     suffix: &str,
@@ -252,14 +253,15 @@ pub(crate) async fn await_response(
     node.fail(ErrorClass::Retryable, why)
 }
 
-/// Like [`await_response`], for use before an etcd restart. After a long wait, the quorum may have only just returned
-/// with one member fewer, so the call fails and the quorum guard decides again before the retry.
-pub(crate) async fn await_response_under_guard(
+/// Like [`await_api_server`], for use before an etcd restart. Fails if the wait was long, because the quorum may then
+/// have only just returned, with one member fewer than the quorum guard counted. The guard decides again before the
+/// call is retried.
+pub(crate) async fn await_api_server_before_restart(
     node: &mut NodeSession<'_>,
     seconds: u64,
 ) -> NodeResult {
     let guard_expires = node.deadline(GUARD_VALID_S);
-    await_response(node, seconds, "").await?;
+    await_api_server(node, seconds, "").await?;
     if node.now() > guard_expires {
         let why = "the API server on this machine has only just become available again";
         return node.fail(ErrorClass::Retryable, why);
@@ -272,7 +274,9 @@ pub(crate) async fn find_stored_config(
     node: &mut NodeSession<'_>,
     route: ApiRoute,
 ) -> NodeResult<Option<StoredConfig>> {
-    let map = get::<ConfigMap>(node, route, kubeadm_map()).await?.found();
+    let map = get::<ConfigMap>(node, route, kubeadm_config_map())
+        .await?
+        .found();
     Ok(map.and_then(|map| {
         let stored: StoredConfig = yaml::parse(map.data.get("ClusterConfiguration")?)?;
         let metadata = map.metadata;

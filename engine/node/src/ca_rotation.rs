@@ -1,7 +1,7 @@
 //! Rotates the certificate authorities (CAs) on a node. The planner starts a step once every node has taken the
 //! previous one. A step is complete when the node has recorded it, and can be repeated until then.
 
-use crate::certificates::{self, READERS};
+use crate::certificates::{self, CERTIFICATE_READERS};
 use crate::credentials::{self, IssuedCertificate};
 use crate::files::FileChange;
 use crate::node::{Finished, LockMode, NodeResult, NodeSession};
@@ -94,14 +94,14 @@ async fn take_step(
         CaRotationStep::Forget => None,
         CaRotationStep::Make => unreachable!("another procedure makes them"),
     };
-    if !store_next(node, new).await? || Some(node.files().trimmed_text(STAGE)) == next_stage {
+    if !store_next_cas(node, new).await? || Some(node.files().trimmed_text(STAGE)) == next_stage {
         return Ok(());
     }
     let is_control_plane = node.has_pod(Component::ApiServer);
     if is_control_plane {
-        api::await_response_under_guard(node, 60).await?;
+        api::await_api_server_before_restart(node, 60).await?;
         kubelet::require_running(node).await?;
-        sign_with_own_file(node).await?;
+        use_signer_file(node).await?;
     }
     write_cas(node, step, new);
     certificates::trust_in_kubeconfigs(node).await?;
@@ -115,13 +115,14 @@ async fn take_step(
         };
         store_kubelet_certificate(node, &kubelet_cert);
     }
-    // Any controller manager may sign the next serving certificate, so all of them must use the new CA by then.
-    let renews_at = if is_control_plane {
+    // Removing the kubelet's serving certificate makes it request a new one. Any controller manager may sign that, so a
+    // control plane node waits for the `Forget` step, when all of them use the new CA.
+    let renewal_step = if is_control_plane {
         CaRotationStep::Forget
     } else {
         CaRotationStep::Use
     };
-    if step == renews_at && serving_certificate::current(node).await?.is_some() {
+    if step == renewal_step && serving_certificate::current(node).await?.is_some() {
         node.remove(paths::KUBELET_SERVING_CERTIFICATE);
     }
     if !kubelet::reports_after_restart(node).await? {
@@ -133,8 +134,8 @@ async fn take_step(
         return Ok(());
     }
     if is_control_plane {
-        // Each API server adds its CAs to this ConfigMap, and never removes any.
-        let map = api::system_map("extension-apiserver-authentication");
+        // API servers add their CAs to this ConfigMap and never remove any, so only deleting it removes the old CAs.
+        let map = api::system_config_map("extension-apiserver-authentication");
         let response = node
             .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::Delete(map)))
             .await?;
@@ -149,7 +150,7 @@ async fn take_step(
 }
 
 /// Stores the new CAs beside those in use. Returns false if the node already trusts only the new ones.
-async fn store_next(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult<bool> {
+async fn store_next_cas(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult<bool> {
     let mut paths: Vec<_> = new
         .iter()
         .map(|(name, _)| format!("{NEXT}/{name}"))
@@ -170,7 +171,8 @@ async fn store_next(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult
     if differs || !files.exists(STAGE) {
         node.write(STAGE, "known\n");
     }
-    // The node that generated the CAs may have the only copy, which must never be missing, even briefly.
+    // Rewrite the directory only if necessary. `write_dir` briefly removes it, and on the node that generated the CAs
+    // it may be the only copy.
     if differs || !is_complete {
         write_dir(node, NEXT, new);
     }
@@ -182,7 +184,7 @@ fn content_of<'a>(files: &CaFiles<'a>, name: &str) -> Option<&'a str> {
 }
 
 /// Makes the controller manager sign with a separate certificate file, here and on control planes that join later.
-async fn sign_with_own_file(node: &mut NodeSession<'_>) -> NodeResult {
+async fn use_signer_file(node: &mut NodeSession<'_>) -> NodeResult {
     const FLAG: &str = "cluster-signing-cert-file";
     if !node.files().exists(paths::SIGNER) {
         write_signer(node);
@@ -192,12 +194,13 @@ async fn sign_with_own_file(node: &mut NodeSession<'_>) -> NodeResult {
         pod.set_flag(FLAG, paths::SIGNER);
         node.write(&Component::ControllerManager.path(), pod.to_string());
     }
-    if !api::stored_config(node).await?.signs_with_own_file() {
+    if !api::stored_config(node).await?.uses_signer_file() {
         kubeadm::upload_config(node, None).await?;
     }
     Ok(())
 }
 
+/// Copies the signing CA's certificate, which is the first in `ca.crt`, to [`paths::SIGNER`].
 fn write_signer(node: &mut NodeSession<'_>) {
     let signer = pem::first(node.files().trimmed_text(paths::CA));
     node.write(paths::SIGNER, signer);
@@ -237,7 +240,7 @@ async fn update_control_plane(
     write_signer(node);
     let mut issued = None;
     // etcd reads its trusted CAs only at startup, but rereads its own certificates for each connection.
-    let mut batches = READERS.to_vec();
+    let mut batches = CERTIFICATE_READERS.to_vec();
     if step == CaRotationStep::Use {
         certificates::renew(node).await?;
         let client = ClientCertificate::of_kubelet(&node.name());
@@ -246,7 +249,7 @@ async fn update_control_plane(
         batches.insert(0, &[Component::Etcd]);
     }
     certificates::restart_pods(node, &batches, true).await?;
-    // Nodes that join trust what this control plane trusts.
+    // Publish this node's CAs in `cluster-info`, so that joining nodes trust the same ones.
     let trusted = node.files().text(paths::CA).unwrap_or_default().to_owned();
     api::change_cluster_info(node, |it| it.with_cas(&trusted)).await?;
     Ok(issued)

@@ -48,7 +48,7 @@ pub fn needs_procedures(call: &Call) -> bool {
     }
 }
 
-/// Handles a call. The caller may drop the future at any time; the next call continues the work.
+/// Runs the node procedures for a call. The caller may drop the future at any time; the next call continues the work.
 ///
 /// # Errors
 /// Any error of the procedures or the driver.
@@ -130,6 +130,7 @@ impl<'a> NodeCall<'a> {
         self.cluster.node(&self.machine, timeout)
     }
 
+    /// Returns the fingerprint of the call's spec.
     fn fingerprint(&self) -> u64 {
         let resource = self.call.resource.as_ref();
         resource.expect("the call has a spec").spec.fingerprint()
@@ -162,18 +163,18 @@ impl<'a> NodeCall<'a> {
         let config = KubeadmConfig::of(self.manifest)?;
         let registration = self.registration(address, metadata);
         let mut files = config.server_files();
-        files.extend(self.missing_keys(&config).await?);
+        files.extend(self.key_file_if_missing(&config).await?);
         let node = self.node(CHANGE_TIMEOUT)?;
         control_plane::update_control_plane(node, &registration, &files).await?;
-        // A new control plane node has already received the encryption keys during its join.
+        // Only an update changes the encryption keys. A new control plane node has received them during its join.
         if self.call.verb == Verb::Update {
-            self.offer_serving_certificate(address).await;
-            self.settle_keys(&config).await?;
+            self.try_issue_serving_certificate(address).await;
+            self.converge_keys(&config).await?;
         }
         self.cluster.step(ClusterStep::InstallAddons).await?;
-        // A new node needs the network plugin first, so its serving certificate comes second.
+        // A new node gets its serving certificate only now, because it needs the network plugin first.
         if self.call.verb == Verb::Create {
-            self.offer_serving_certificate(address).await;
+            self.try_issue_serving_certificate(address).await;
         }
         self.finish_node(NodeRole::ControlPlane, metadata).await
     }
@@ -181,14 +182,14 @@ impl<'a> NodeCall<'a> {
     /// Joins a worker, or updates it to its spec.
     async fn worker(&self, address: Ipv4Addr, metadata: &NodeMetadata) -> CallResult {
         let labelled = self.cluster.with_storage_labels(metadata).await?;
-        // A control plane node has already joined.
+        // A worker that is also a control plane node has joined in that role, so it skips this join.
         if !self.is_control_plane() {
             self.join_worker(&self.registration(address, &labelled))
                 .await?;
         }
         let node = self.node(CHANGE_TIMEOUT)?;
         worker::update_worker(node, worker::region_and_zone(&labelled)).await?;
-        self.offer_serving_certificate(address).await;
+        self.try_issue_serving_certificate(address).await;
         if self.call.verb == Verb::Create {
             self.cluster.step(ClusterStep::AwaitSchedulable).await?;
         }
@@ -208,11 +209,11 @@ impl<'a> NodeCall<'a> {
         let node = self.node(CHANGE_TIMEOUT)?;
         let done = certificates::renew_certificates(node, self.call.key).await?;
         self.cluster.step(ClusterStep::ForgetCredentials).await?;
-        self.replace_key(&config).await?;
+        self.rotate_key(&config).await?;
         Ok(Reply::Done.with_notes(done.notes))
     }
 
-    /// Sets labels and taints, and marks the node as finished.
+    /// Sets the node's labels and taints, and records on the machine that the role's spec is applied.
     async fn finish_node(&self, role: NodeRole, metadata: &NodeMetadata) -> CallResult {
         let label = ClusterStep::Label(metadata.clone());
         self.cluster.step(label).await?;

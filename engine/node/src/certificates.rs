@@ -9,14 +9,15 @@ use crate::{api, kubeadm, paths, pods, proxy};
 use quorate_model::call::IdempotencyKey;
 
 /// The pods that read their certificates only at startup. The pods in each inner list restart together.
-pub(crate) const READERS: [&[Component]; 2] = [
+pub(crate) const CERTIFICATE_READERS: [&[Component]; 2] = [
     &[Component::ApiServer],
     &[Component::ControllerManager, Component::Scheduler],
 ];
 
 /// Renews a control plane node's certificates and restarts its static pods, except etcd, which rereads the files for
-/// each connection. So no quorum is needed, and members with expired certificates reconnect. Works without the API,
-/// which expired certificates make unusable. A retry with the same idempotency key does nothing.
+/// each connection. Because etcd does not restart, the renewal needs no quorum, and members with expired certificates
+/// reconnect. It also works without the API, which expired certificates make unusable. A retry with the same
+/// idempotency key does nothing.
 ///
 /// # Errors
 /// kubeadm fails, or a pod does not become ready.
@@ -33,7 +34,8 @@ pub async fn renew_certificates(
 async fn renew_once(node: &mut NodeSession<'_>, key: &str) -> NodeResult {
     if node.files().trimmed_text(paths::RENEWED) != key {
         install_new_certificate(node);
-        // After an interrupted renewal the API server may still be restarting, and must not restart again unmonitored.
+        // After an interrupted renewal, the API server may still be restarting. Wait for it, because `restart_pods`
+        // checks each restart only if the API server was ready beforehand.
         let timeout = if node.files().exists(paths::RENEWING) {
             30
         } else {
@@ -43,7 +45,7 @@ async fn renew_once(node: &mut NodeSession<'_>, key: &str) -> NodeResult {
         // Until this file is removed, the machine reports that its certificates have to be renewed.
         node.write(paths::RENEWING, "");
         renew(node).await?;
-        restart_pods(node, &READERS, was_ready).await?;
+        restart_pods(node, &CERTIFICATE_READERS, was_ready).await?;
         node.write(paths::RENEWED, format!("{key}\n"));
     }
     node.remove(paths::RENEWING);
@@ -108,7 +110,7 @@ pub(crate) async fn restart_pods(
         }
     }
     if was_ready {
-        return pods::serve_again(node).await;
+        return pods::return_to_rotation(node).await;
     }
     proxy::enable_own_server(node).await?;
     if !api::is_ready_within(node, 30).await? {
@@ -127,7 +129,7 @@ pub(crate) async fn restart_pods(
 }
 
 /// Moves a pending API server certificate and its key into place. The API server does not start with a mismatched key,
-/// so procedures do this first.
+/// so procedures call this first, in case an earlier one was interrupted between the two files.
 pub(crate) fn install_new_certificate(node: &mut NodeSession<'_>) {
     for name in ["apiserver.key", "apiserver.crt"] {
         let new = format!("{}/{name}", paths::NEW_CERTIFICATE);
@@ -139,15 +141,16 @@ pub(crate) fn install_new_certificate(node: &mut NodeSession<'_>) {
 }
 
 /// Reissues the API server's certificate if its SANs differ from the manifest's.
-pub(crate) async fn update_names(
+pub(crate) async fn update_cert_sans(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
 ) -> NodeResult {
-    let names = kubeadm::lines(&node.config().names());
-    if node.files().text(paths::NAMES) == Some(&names) {
+    let cert_sans = kubeadm::lines(&node.config().names());
+    if node.files().text(paths::NAMES) == Some(&cert_sans) {
         return Ok(());
     }
-    // From here on the certificate's SANs are unknown, so the machine must not match any spec.
+    // Record the fingerprint 0, which matches no spec. If this change is interrupted, the certificate's SANs are
+    // unknown, and the next plan must update the node whatever the manifest says.
     if node.files().exists(paths::CONTROL_PLANE_MARKER) {
         node.write(paths::CONTROL_PLANE_MARKER, "0\n");
     }
@@ -174,7 +177,7 @@ pub(crate) async fn update_names(
     let publish = FileChange::Move(dir, paths::NEW_CERTIFICATE.to_owned());
     command.then([publish]).run(node).await?;
     install_new_certificate(node);
-    restart_pods(node, &READERS[..1], true).await?;
-    node.write(paths::NAMES, names);
+    restart_pods(node, &CERTIFICATE_READERS[..1], true).await?;
+    node.write(paths::NAMES, cert_sans);
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Generates kubeadm's configuration from the manifest: for `init`, for `join`, and for single phases.
 //!
-//! A pure function from manifest and node to text. The text is JSON, which is valid YAML.
-//! Differences between releases are in `release.rs`.
+//! This module is a pure function from manifest and node to text. The text is JSON, which is valid YAML. Differences
+//! between releases are in `release.rs`.
 
 mod components;
 mod document;
@@ -23,15 +23,15 @@ use std::fmt;
 /// Port of the API server on control planes.
 const API_PORT: u16 = 6443;
 
-/// How long an API server continues to serve after SIGTERM. Load balancers check twice a second, and act on the second
-/// consecutive equal result (see the crate `quorate-hosts`).
+/// How long an API server continues to serve after SIGTERM. Load balancers check its readiness twice a second, and stop
+/// using it after two failed checks in a row (see the crate `quorate-hosts`).
 const SHUTDOWN_DELAY: &str = "5s";
 
 /// The maximum time that the API server takes to close its watches after that delay. Without this argument, watches
 /// keep the server alive until the kubelet kills it, 30 s after SIGTERM.
 const WATCH_GRACE_PERIOD: &str = "15s";
 
-/// Values that may differ from the manifest, or that only the node knows.
+/// The inputs of kubeadm's configuration that come from the node. During a change, they may differ from the manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalValues {
     /// The address of the API server.
@@ -61,7 +61,7 @@ pub struct NodeRegistration<'a> {
     pub taints: &'a [Taint],
 }
 
-/// Credentials for a join. They exist only in memory, until the join has finished.
+/// The credentials with which a node joins the cluster. They exist only in memory, until the join has finished.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinCredentials {
     /// A bootstrap token.
@@ -89,10 +89,10 @@ pub struct KubeadmConfig<'a> {
     /// Whether the cluster has Quorate's defaults in addition to kubeadm's: the settings that the CIS benchmark
     /// requires.
     hardened: bool,
-    /// Whether the cluster has the second generation of those defaults, which denies `externalIPs`.
+    /// Whether the cluster has the second generation of Quorate's defaults, which denies Services with `externalIPs`.
     denies_external_ips: bool,
     certificates_dir: Option<String>,
-    absent_addons: Vec<&'static str>,
+    disabled_addons: Vec<&'static str>,
 }
 
 impl<'a> KubeadmConfig<'a> {
@@ -113,7 +113,7 @@ impl<'a> KubeadmConfig<'a> {
             hardened: true,
             denies_external_ips: true,
             certificates_dir: None,
-            absent_addons: Vec::new(),
+            disabled_addons: Vec::new(),
         })
     }
 
@@ -136,7 +136,7 @@ impl<'a> KubeadmConfig<'a> {
 
     /// Disables these add-ons: `dns`, `proxy`.
     pub(crate) fn without_addons(mut self, names: Vec<&'static str>) -> Self {
-        self.absent_addons = names;
+        self.disabled_addons = names;
         self
     }
 
@@ -244,7 +244,7 @@ impl<'a> KubeadmConfig<'a> {
         if let Some(dir) = &self.certificates_dir {
             put("certificatesDir", json!(dir));
         }
-        for addon in &self.absent_addons {
+        for addon in &self.disabled_addons {
             put(addon, json!({"disabled": true}));
         }
         let endpoint = format!("{}:{API_PORT}", api_name(self.manifest));

@@ -33,33 +33,33 @@ async fn update(
 ) -> NodeResult {
     kubeadm::check_programs(node).await?;
     certificates::install_new_certificate(node);
-    // Revert the kubelet first, because it runs the pods.
+    // Roll back interrupted changes: the kubelet's first, because the kubelet runs the static pods.
     kubelet::revert(node).await?;
     pods::revert_interrupted(node).await?;
-    api::await_response_under_guard(node, 120).await?;
+    api::await_api_server_before_restart(node, 120).await?;
     check_encryption(node)?;
     settings::write_server_files(node, files).await?;
     finish_interrupted(node, registration).await?;
 
     let mut stored = api::stored_config(node).await?;
-    // All control plane nodes need this file, because they share kubeadm's configuration.
-    if stored.signs_with_own_file() && !node.files().exists(paths::SIGNER) {
+    // If kubeadm's shared configuration refers to the signer file, every control plane node needs that file.
+    if stored.uses_signer_file() && !node.files().exists(paths::SIGNER) {
         let signer = pem::first(node.files().trimmed_text(paths::CA));
         node.write(paths::SIGNER, signer);
     }
     upgrade::upgrade(node, registration, &stored).await?;
-    proxy::use_own_server(node).await?;
+    proxy::await_own_server_in_use(node).await?;
     kubelet::upgrade(node).await?;
     proxy::route_kube_proxy(node).await?;
     settings::update_control_plane(node, registration).await?;
     settings::remove_unused_files(node);
-    certificates::update_names(node, registration).await?;
-    let names = node.config().names();
-    if stored.names() != names {
-        // An upload in the meantime may already have stored the new names.
+    certificates::update_cert_sans(node, registration).await?;
+    let cert_sans = node.config().names();
+    if stored.cert_sans() != cert_sans {
+        // Read the stored configuration again: the upgrade or the settings change above may have uploaded the new SANs.
         stored = api::stored_config(node).await?;
     }
-    if stored.names() != names {
+    if stored.cert_sans() != cert_sans {
         kubeadm::upload_config(node, Some(registration)).await?;
     }
     kubelet::await_ready(node).await
@@ -92,9 +92,9 @@ async fn finish_interrupted(
             init::run_kubeadm(node, registration, &values, true).await
         }
         join::STARTED => {
-            join::mark_in_cluster(node).await?;
+            join::finish_registration(node).await?;
             let stored = api::await_stored_config(node, ApiRoute::Local, 60).await?;
-            kubeadm::store_names(node, &stored);
+            kubeadm::record_cert_sans(node, &stored);
             node.write(paths::PROGRESS_MARKER, join::DONE);
             Ok(())
         }
@@ -145,7 +145,8 @@ async fn set_timing(
     let marker = timing_marker(timing);
     if new != old {
         kubelet::require_running(node).await?;
-        // From here on the machine must not match any spec.
+        // Record the fingerprint 0, which matches no spec, so that the next plan resumes this change if it is
+        // interrupted.
         node.write(paths::MEMBER_MARKER, "0\n");
         proxy::disable_own_server(node).await?;
         pods::write(node, Component::Etcd, new, &marker);
@@ -155,8 +156,8 @@ async fn set_timing(
         let deadline = node.deadline(180);
         pods::await_restart(node, Component::Etcd, &marker, deadline, "its new timing").await?;
     }
-    api::await_response(node, 60, "").await?;
-    proxy::use_own_server(node).await?;
+    api::await_api_server(node, 60, "").await?;
+    proxy::await_own_server_in_use(node).await?;
     let stored = api::stored_config(node).await?;
     if flags
         .iter()

@@ -23,8 +23,8 @@ pub struct IssuedCertificate {
 }
 
 /// Creates a node's join credentials, which are valid for half an hour. A control plane node also gets the files that
-/// API servers read, including the encryption keys. `ca_cert_hash` is passed in, because this machine must not choose
-/// the cluster that another one joins.
+/// API servers read, including the encryption keys. `ca_cert_hash` comes from the orchestrator, so that this machine
+/// cannot make the new node join a different cluster.
 ///
 /// # Errors
 /// The API server here is not ready, or kubeadm has failed.
@@ -56,7 +56,7 @@ pub async fn create_join_credentials(
         upload.at(&node, api::LOCAL_URL)?.run(&mut node).await?;
         certificate_key = Some(key);
         files = server_files(&mut node).await?;
-        if stored.signs_with_own_file() {
+        if stored.uses_signer_file() {
             let signer = pem::first(node.files().trimmed_text(paths::CA));
             files.push(ServerFile::new(join::SIGNER_FILE, signer));
         }
@@ -91,7 +91,8 @@ async fn create_token(node: &mut NodeSession<'_>, new_node: &str) -> NodeResult<
         let why = "kubeadm printed no valid credentials for a join";
         return node.fail(ErrorClass::Retryable, why);
     };
-    // A controller signs cluster-info for each token. If the signature is missing, kubeadm retries only after 5 s.
+    // A controller signs cluster-info for each token. Wait for the signature, because a joining kubeadm that misses it
+    // retries only after 5 s.
     let (signature, deadline) = (format!("jws-kubeconfig-{}", &token[..6]), node.deadline(10));
     loop {
         let info = api::get::<ConfigMap>(node, ApiRoute::Local, api::cluster_info()).await?;

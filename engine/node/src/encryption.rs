@@ -1,4 +1,4 @@
-//! The encryption-at-rest keys on one control plane node. Does not know the order in which nodes get them.
+//! The encryption-at-rest keys on one control plane node. This module does not know the order in which nodes get them.
 
 use crate::files::FileChange;
 use crate::node::{Finished, LockMode, NodeResult, NodeSession};
@@ -20,7 +20,7 @@ pub const NEW_KEY_SECRET: &str = "@SECRET@";
 /// Where an API server gets its encryption keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeySource {
-    /// The file that Quorate writes.
+    /// The key file that Quorate writes.
     Quorate,
     /// A file of the user's own, which Quorate does not touch.
     User,

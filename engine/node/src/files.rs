@@ -100,7 +100,7 @@ impl NodeFiles {
         patterns.clone().count() == names.clone().count() && patterns.zip(names).all(is_match)
     }
 
-    /// The content of a file; none if it is missing or empty.
+    /// The content of a file, or `None` if it is missing or empty.
     #[must_use]
     pub fn text(&self, path: &str) -> Option<&str> {
         let text = self.texts.get(path)?;

@@ -36,7 +36,7 @@ pub async fn init(
     node.start("initialize the cluster", LockMode::Exclusive)
         .await?;
     kubeadm::check_programs(&mut node).await?;
-    kubeadm::check_unused(&node)?;
+    kubeadm::refuse_other_installation(&node)?;
     let progress = node.files().trimmed_text(paths::PROGRESS_MARKER).to_owned();
     if progress.is_empty() || progress == STARTED {
         let has_started =
@@ -54,7 +54,7 @@ pub async fn init(
         run_kubeadm(&mut node, registration, values, is_resuming).await?;
     }
     node.remove(paths::OLD_CAS);
-    api::await_response(
+    api::await_api_server(
         &mut node,
         120,
         ", although the cluster was initialized here",
@@ -62,12 +62,13 @@ pub async fn init(
     .await?;
     kubelet::route_through_proxy(&mut node).await?;
     proxy::route_kube_proxy(&mut node).await?;
-    // Joining nodes then use their own proxy from the start, which saves a restart of the kubelet.
+    // With the proxy's URL in `cluster-info`, joining nodes use their own proxy from the start, which saves a restart
+    // of the kubelet.
     api::change_cluster_info(&mut node, |it| it.with_server(&api::proxy_url())).await?;
     if settings::are_configured(&node) {
         settings::record_in_cluster(&mut node).await?;
     }
-    settings::store(&mut node, NodeRole::ControlPlane);
+    settings::record_on_node(&mut node, NodeRole::ControlPlane);
     // Written last, because it records that all of the above is done.
     node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
     let [kubernetes, etcd] =
@@ -83,15 +84,15 @@ pub(crate) async fn run_kubeadm(
     is_resuming: bool,
 ) -> NodeResult {
     let config = node.config().init(registration, values);
-    let mut skipped = Vec::from_iter(is_resuming.then_some("preflight"));
+    let mut skipped_phases = Vec::from_iter(is_resuming.then_some("preflight"));
     if node.config().has_bundled_images() && lacks_coredns(node, &config).await? {
         node.note("the packages have no image of CoreDNS, so the cluster has no DNS service");
-        skipped.push("addon/coredns");
+        skipped_phases.push("addon/coredns");
     }
     use_old_cas(node).await?;
-    let write_names = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
-    let init = kubeadm::command(node, KubeadmCommand::Init(skipped)).with_config(config);
-    let init = init.then(Some(write_names).filter(|_| !node.files().exists(paths::NAMES)));
+    let write_cert_sans = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
+    let init = kubeadm::command(node, KubeadmCommand::Init(skipped_phases)).with_config(config);
+    let init = init.then(Some(write_cert_sans).filter(|_| !node.files().exists(paths::NAMES)));
     let mark_done = FileChange::write(paths::PROGRESS_MARKER, format!("{STARTED} done\n"));
     let remove_cas = FileChange::Remove(paths::OLD_CAS.to_owned());
     init.then([mark_done, remove_cas]).run(node).await.map(drop)
@@ -118,7 +119,7 @@ async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<b
             .iter()
             .any(|it| image.contains(&format!("{name}{it}")))
     };
-    // The pause image belongs to the container runtime.
+    // Ignore the pause image, which the container runtime chooses itself.
     let missing = missing.filter(|image| !is_image(image, "pause"));
     let (dns, others): (Vec<_>, Vec<_>) = missing.partition(|image| is_image(image, "coredns"));
     if !others.is_empty() {

@@ -1,4 +1,4 @@
-//! Joins a machine to the cluster. Does not know where its credentials come from.
+//! Joins a machine to the cluster. This module does not know where its credentials come from.
 
 use crate::config::ServerFile;
 use crate::config::{JoinCredentials, NodeRegistration};
@@ -52,9 +52,9 @@ pub async fn join_state(
     node.start("read the state of the node", LockMode::Exclusive)
         .await?;
     kubeadm::check_programs(&mut node).await?;
-    kubeadm::check_unused(&node)?;
+    kubeadm::refuse_other_installation(&node)?;
     let has_credentials = node.files().text(paths::KUBELET_CONF).is_some();
-    let (if_working, timeout) = match node.files().trimmed_text(paths::PROGRESS_MARKER) {
+    let (state_if_working, timeout) = match node.files().trimmed_text(paths::PROGRESS_MARKER) {
         "" => return node.finish(JoinState::NotStarted).await,
         progress if progress.ends_with(" done") => (JoinState::Joined, 20),
         _ => (JoinState::Running, if has_credentials { 30 } else { 0 }),
@@ -64,7 +64,8 @@ pub async fn join_state(
         if node.try_pause(deadline).await? {
             continue;
         }
-        // The node's pods may be serving, and joining again would stop them.
+        // Do not report a worker that merely cannot reach the API as interrupted: its pods may be serving, and joining
+        // again would stop them.
         if role == NodeRole::Worker
             && has_credentials
             && let Some(why) = kubelet::api_connection_error(&mut node).await?
@@ -77,10 +78,10 @@ pub async fn join_state(
         }
         return node.finish(JoinState::Interrupted).await;
     }
-    if if_working == JoinState::Joined {
-        note_two_cas(&mut node);
+    if state_if_working == JoinState::Joined {
+        record_ca_rotation(&mut node);
     }
-    node.finish(if_working).await
+    node.finish(state_if_working).await
 }
 
 async fn is_working(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bool> {
@@ -91,7 +92,7 @@ async fn is_working(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bo
 }
 
 /// Joins a machine, continuing from the state that [`join_state`] found. With credentials, it resets an interrupted
-/// join and runs kubeadm. `etcd_hash` is the fingerprint of the etcd member's spec; a worker has none.
+/// join and runs kubeadm. `etcd_fingerprint` is the fingerprint of the etcd member's spec; a worker has none.
 ///
 /// # Errors
 /// As [`join_state`]. `Invalid`: kubeadm refuses the machine or the settings.
@@ -99,20 +100,20 @@ pub async fn join(
     mut node: NodeSession<'_>,
     registration: &NodeRegistration<'_>,
     credentials: Option<&JoinCredentials>,
-    etcd_hash: Option<u64>,
+    etcd_fingerprint: Option<u64>,
 ) -> NodeResult<Finished> {
-    let role = etcd_hash.map_or(NodeRole::Worker, |_| NodeRole::ControlPlane);
+    let role = etcd_fingerprint.map_or(NodeRole::Worker, |_| NodeRole::ControlPlane);
     node.start("join the cluster", LockMode::Exclusive).await?;
     kubeadm::check_programs(&mut node).await?;
-    kubeadm::check_unused(&node)?;
+    kubeadm::refuse_other_installation(&node)?;
     if let Some(credentials) = credentials {
         run_kubeadm(&mut node, registration, credentials, role).await?;
     } else if node.files().trimmed_text(paths::PROGRESS_MARKER) == STARTED {
-        mark_in_cluster(&mut node).await?;
+        finish_registration(&mut node).await?;
         node.write(paths::PROGRESS_MARKER, DONE);
     }
     remove_drop_in(&mut node).await?;
-    note_two_cas(&mut node);
+    record_ca_rotation(&mut node);
     worker::create_pod_dir(&mut node);
     kubelet::route_through_proxy(&mut node).await?;
     let stored = match role {
@@ -131,10 +132,10 @@ pub async fn join(
             .as_ref()
             .is_some_and(|it| settings::cluster_is_current(&node, it))
     {
-        settings::store(&mut node, role);
+        settings::record_on_node(&mut node, role);
     }
-    if let Some((stored, fingerprint)) = stored.zip(etcd_hash) {
-        kubeadm::store_names(&mut node, &stored);
+    if let Some((stored, fingerprint)) = stored.zip(etcd_fingerprint) {
+        kubeadm::record_cert_sans(&mut node, &stored);
         // Written last, because it records that all of the above is done.
         node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
     } else {
@@ -150,7 +151,8 @@ async fn run_kubeadm(
     role: NodeRole,
 ) -> NodeResult {
     if node.files().exists(paths::PROGRESS_MARKER) {
-        // An interrupted reset must not be mistaken for a node that has joined.
+        // Mark the join as unfinished before the reset, so that an interrupted reset is not mistaken for a finished
+        // join.
         node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
         kubeadm::reset(node).await?;
     }
@@ -171,7 +173,7 @@ async fn run_kubeadm(
         }
         node.write(paths::JOIN_DROP_IN, drop_in());
     }
-    // Through the machine's own proxy, which knows the live API servers.
+    // Join through the machine's own proxy, which knows the healthy API servers.
     let endpoint = format!("127.0.0.1:{API_PROXY_PORT}");
     let config = node.config().join(registration, credentials, &endpoint);
     let mut join = kubeadm::command(node, KubeadmCommand::Join).with_config(config);
@@ -210,7 +212,7 @@ async fn remove_drop_in(node: &mut NodeSession<'_>) -> NodeResult {
 }
 
 /// Records the CA rotation stage if the node has joined during a rotation, and so trusts two CAs.
-fn note_two_cas(node: &mut NodeSession<'_>) {
+fn record_ca_rotation(node: &mut NodeSession<'_>) {
     let trusted = pem::certificates(node.files().trimmed_text(paths::CA));
     if trusted.len() > 1 && !node.files().exists(paths::CA_ROTATION_STAGE) {
         node.write(paths::CA_ROTATION_STAGE, "known\n");
@@ -218,7 +220,7 @@ fn note_two_cas(node: &mut NodeSession<'_>) {
 }
 
 /// Performs kubeadm's last step, which sets the node's annotation and labels. Taints are set later, from the spec.
-pub(crate) async fn mark_in_cluster(node: &mut NodeSession<'_>) -> NodeResult {
+pub(crate) async fn finish_registration(node: &mut NodeSession<'_>) -> NodeResult {
     let (object, config) = (ClusterObject::node(&node.name()), node.config());
     let socket = json!({"kubeadm.alpha.kubernetes.io/cri-socket": config.release().runtime()});
     let change = json!({"metadata": {"annotations": socket}});

@@ -167,6 +167,7 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
     };
     let needed_count = newest.iter().rposition(is_needed).map_or(0, |at| at + 1);
     newest.truncate(needed_count.max(KEYS_TO_KEEP));
+    // First, every node gets all keys for decryption.
     let incomplete = files.iter().enumerate().filter_map(|(at, file)| {
         let missing = newest.iter().filter(|key| !file.keys.contains(key));
         let missing: Vec<_> = missing.cloned().collect();
@@ -178,6 +179,7 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
     if !incomplete.is_empty() {
         return KeyStep::Write(incomplete);
     }
+    // Then every node writes with the newest key, or in plaintext.
     let desired = KeyFile {
         in_clear,
         keys: newest,
@@ -190,14 +192,16 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
     if !outdated.is_empty() {
         return KeyStep::Write(outdated);
     }
+    // Last, all Secrets are rewritten once, and every node records that.
     let active = desired.active_name();
-    let unmarked = states.iter().enumerate();
-    let unmarked = unmarked.filter(|(_, state)| state.encrypted_with.as_deref() != Some(active));
-    let unmarked: Vec<_> = unmarked.map(|(at, _)| at).collect();
-    match unmarked.len() {
+    let unmarked_nodes = states.iter().enumerate();
+    let unmarked_nodes =
+        unmarked_nodes.filter(|(_, state)| state.encrypted_with.as_deref() != Some(active));
+    let unmarked_nodes: Vec<_> = unmarked_nodes.map(|(at, _)| at).collect();
+    match unmarked_nodes.len() {
         0 => KeyStep::Done,
         all if all == states.len() => KeyStep::Rewrite(active.to_owned()),
-        _ => KeyStep::Mark(unmarked, active.to_owned()),
+        _ => KeyStep::Mark(unmarked_nodes, active.to_owned()),
     }
 }
 

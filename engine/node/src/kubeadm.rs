@@ -21,7 +21,7 @@ pub(crate) async fn check_programs(node: &mut NodeSession<'_>) -> NodeResult {
             return node.fail(ErrorClass::Busy, why);
         }
     }
-    // The version of Quorate's own kubeadm was checked when it was unpacked.
+    // A kubeadm that Quorate has installed needs no version check: it was checked when it was unpacked.
     if has(node, "kubeadm") {
         return Ok(());
     }
@@ -35,20 +35,22 @@ pub(crate) async fn check_programs(node: &mut NodeSession<'_>) -> NodeResult {
 }
 
 /// Refuses a machine with a Kubernetes that Quorate has not installed.
-pub(crate) fn check_unused(node: &NodeSession<'_>) -> NodeResult {
+pub(crate) fn refuse_other_installation(node: &NodeSession<'_>) -> NodeResult {
     let etcd = Component::Etcd.path();
-    let traces = [
+    let signs_of_installation = [
         paths::KUBELET_CONF,
         paths::ADMIN_CONF,
         &etcd,
         paths::ETCD_MEMBER,
     ];
-    let trace = traces.into_iter().find(|it| node.files().exists(it));
-    match trace.filter(|_| !node.files().exists(paths::PROGRESS_MARKER)) {
-        Some(trace) => node.fail(
+    let found_path = signs_of_installation
+        .into_iter()
+        .find(|it| node.files().exists(it));
+    match found_path.filter(|_| !node.files().exists(paths::PROGRESS_MARKER)) {
+        Some(found_path) => node.fail(
             ErrorClass::Exists,
             format!(
-                "this machine has another installation of Kubernetes ({trace}): if that is not needed \
+                "this machine has another installation of Kubernetes ({found_path}): if that is not needed \
                  any more, run `kubeadm reset` on the machine"
             ),
         ),
@@ -146,6 +148,7 @@ impl KubeadmRun {
         Ok(self)
     }
 
+    /// Adds file changes that the node makes if kubeadm succeeds.
     pub(crate) fn then(mut self, changes: impl IntoIterator<Item = FileChange>) -> Self {
         self.on_success.extend(changes);
         self
@@ -165,7 +168,7 @@ impl KubeadmRun {
     pub(crate) async fn run(self, node: &mut NodeSession<'_>) -> NodeResult<String> {
         let command = self.command.clone();
         let response = self.attempt(node).await?;
-        // The output of commands that do not change the node may be secret.
+        // A command that does not change the node may print secrets, so only its standard error is used in messages.
         let log = if command.changes_node() {
             &response.output
         } else {
@@ -207,16 +210,17 @@ pub(crate) async fn upload_config(
     node: &mut NodeSession<'_>,
     registration: Option<&NodeRegistration<'_>>,
 ) -> NodeResult {
-    // Init may have skipped CoreDNS, or a user may have removed an add-on. An upgrade must not install it again.
-    let mut absent = Vec::new();
+    // Init may have skipped CoreDNS, or a user may have removed an add-on. Disable such add-ons in the configuration,
+    // so that an upgrade does not install them again.
+    let mut absent_addons = Vec::new();
     if node.config().release().installs_missing_addons() {
         for (addon, map) in [("dns", "coredns"), ("proxy", "kube-proxy")] {
-            let found = api::config_map(node, api::system_map(map)).await?;
-            absent.extend(found.is_none().then_some(addon));
+            let found = api::config_map(node, api::system_config_map(map)).await?;
+            absent_addons.extend(found.is_none().then_some(addon));
         }
     }
     let values = current_values(node).await?;
-    let config = node.config().without_addons(absent);
+    let config = node.config().without_addons(absent_addons);
     let config = match registration {
         Some(registration) => config.init(registration, &values),
         None => config.phase(&values),
@@ -253,9 +257,9 @@ pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
 }
 
 /// Records the SANs of a new certificate, which kubeadm has taken from its configuration in the cluster.
-pub(crate) fn store_names(node: &mut NodeSession<'_>, stored: &StoredConfig) {
+pub(crate) fn record_cert_sans(node: &mut NodeSession<'_>, stored: &StoredConfig) {
     if !node.files().exists(paths::NAMES) {
-        node.write(paths::NAMES, lines(stored.names()));
+        node.write(paths::NAMES, lines(stored.cert_sans()));
     }
 }
 

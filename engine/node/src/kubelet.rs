@@ -14,7 +14,7 @@ use serde::Deserialize;
 const TIMEOUT_S: u64 = 60;
 
 /// After this time, the node restores the kubelet's old settings by itself.
-const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 90);
+const FAILSAFE_DELAY: Span = Span::from_secs(TIMEOUT_S + 90);
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -47,8 +47,8 @@ pub(crate) async fn is_registered(node: &mut NodeSession<'_>) -> NodeResult<bool
     Ok(has_credentials && status(node).await?.found().is_some())
 }
 
-/// Checks that the kubelet is running before etcd's static pod is changed. A hung kubelet would restart etcd on
-/// recovery, possibly when the quorum needs this member. Skipped if the kubelet has a custom health endpoint.
+/// Checks that the kubelet is running before etcd's static pod is changed. A hung kubelet would restart etcd whenever
+/// it recovers, possibly when the quorum needs this member. Skipped if the kubelet has a custom health endpoint.
 pub(crate) async fn require_running(node: &mut NodeSession<'_>) -> NodeResult {
     let config = node.config();
     let mut settings = config.settings().kubelet.keys();
@@ -65,7 +65,7 @@ pub(crate) async fn require_running(node: &mut NodeSession<'_>) -> NodeResult {
 
 /// Returns why the node reaches no API server, or `None` if one responds, even with a refusal.
 pub(crate) async fn api_connection_error(node: &mut NodeSession<'_>) -> NodeResult<Option<String>> {
-    const SIGNS: [&str; 7] = [
+    const CONNECTION_ERRORS: [&str; 7] = [
         "refused",
         "reset by peer",
         "eof",
@@ -75,7 +75,13 @@ pub(crate) async fn api_connection_error(node: &mut NodeSession<'_>) -> NodeResu
         "serviceunavailable",
     ];
     Ok(match status(node).await? {
-        Lookup::Unknown(why) if SIGNS.iter().any(|it| why.to_lowercase().contains(it)) => Some(why),
+        Lookup::Unknown(why)
+            if CONNECTION_ERRORS
+                .iter()
+                .any(|it| why.to_lowercase().contains(it)) =>
+        {
+            Some(why)
+        }
         Lookup::Unknown(_) | Lookup::Found(_) | Lookup::Missing => None,
     })
 }
@@ -144,7 +150,7 @@ async fn restart(node: &mut NodeSession<'_>, kill: bool) -> NodeResult<String> {
 
 /// Restarts the kubelet, and returns whether it then reports its status to the API.
 pub(crate) async fn reports_after_restart(node: &mut NodeSession<'_>) -> NodeResult<bool> {
-    // Timestamps have whole seconds, and the last report before the restart must not count.
+    // Wait a second: timestamps have whole seconds, and the last report before the restart must not count as a new one.
     node.step(NodeStep::Pause(Span::from_secs(1))).await?;
     let since = restart(node, false).await?;
     let deadline = node.deadline(TIMEOUT_S);
@@ -232,11 +238,12 @@ fn rollback_change() -> FileChange {
     FileChange::Copy(backup.to_owned(), config.to_owned())
 }
 
-/// Rolls back an unfinished settings change, after which the kubelet's settings and health are unknown.
+/// Rolls back an unfinished change of the kubelet's settings, because it is unknown whether the kubelet works with
+/// them.
 pub(crate) async fn revert(node: &mut NodeSession<'_>) -> NodeResult {
     if node.files().exists(paths::KUBELET_BACKUP) {
         node.change(rollback_change());
-        // Wait for the report, because a late one could be mistaken for a report with the next settings.
+        // Wait for the kubelet's status report. A late report could be mistaken for proof that the next settings work.
         reports_after_restart(node).await?;
         node.remove(paths::KUBELET_BACKUP);
     }
@@ -248,7 +255,7 @@ pub(crate) async fn update_settings(node: &mut NodeSession<'_>) -> NodeResult {
     let (backup, config) = (paths::KUBELET_BACKUP, paths::KUBELET_CONFIG);
     let failsafe = NodeStep::Failsafe {
         name: "kubelet",
-        after: FAILSAFE,
+        after: FAILSAFE_DELAY,
         condition: backup.to_owned(),
         steps: vec![
             NodeStep::Change(vec![rollback_change()]),

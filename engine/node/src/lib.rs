@@ -6,7 +6,7 @@
 //! runtime, and is `async` only so that it reads from top to bottom. It keeps no state after it returns. After an
 //! interruption at any step it starts again, and the node's files show what is left to do.
 //!
-//! Must not know how a step reaches a machine, nor in which order nodes are changed.
+//! This crate does not know how a step reaches a machine, or in which order nodes are changed.
 
 mod api;
 mod ca_rotation;

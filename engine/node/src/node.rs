@@ -1,6 +1,6 @@
 //! One procedure's session with a node: the *facts* (files read from the node), pending file changes, and the time.
 //!
-//! Must not know any procedure.
+//! This module does not depend on any procedure.
 
 use crate::config::KubeadmConfig;
 use crate::files::{FileChange, NodeFiles};
@@ -93,6 +93,7 @@ impl NodeRole {
 /// Whether a procedure needs exclusive access to the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LockMode {
+    /// The procedure waits for the node's lock, and holds it.
     Exclusive,
     /// The procedure takes no lock, because it changes nothing that other procedures work on.
     Shared,
@@ -111,14 +112,17 @@ pub struct NodeSession<'a> {
     config: KubeadmConfig<'a>,
     machine: ResourceId,
     name: String,
+    /// The procedure's description, for error messages.
     title: &'static str,
     /// The files that were read, with later changes applied.
     files: NodeFiles,
     /// Pending changes. They are sent as one batch before the next step, which saves round trips.
     changes: Vec<FileChange>,
+    /// The time of the node's last response.
     now: Time,
     notes: Vec<String>,
     has_lost_response: bool,
+    /// See [`Self::before_another_join`].
     pub(crate) another_join_follows: bool,
 }
 
@@ -147,8 +151,9 @@ impl<'a> NodeSession<'a> {
         })
     }
 
-    /// If another control plane node joins next, this join returns once its etcd member is a voter, while the other
-    /// components are still starting. The last join waits for all components, so that no old node is removed too early.
+    /// Sets whether another control plane node joins next. If so, this join returns once its etcd member is a voter,
+    /// while the other components are still starting. The last join waits for all components, so that no old node is
+    /// removed too early.
     #[must_use]
     pub fn before_another_join(mut self, follows: bool) -> Self {
         self.another_join_follows = follows;
@@ -187,7 +192,7 @@ impl<'a> NodeSession<'a> {
         self.title = title;
     }
 
-    /// Reads the common facts. Call it again after a program has changed them.
+    /// Reads the common facts. Call this again after a program has changed the node's files.
     pub(crate) async fn read_facts(&mut self, lock: Option<String>) -> NodeResult {
         let pods = Component::ALL.map(Component::path);
         let texts = FILES_TO_READ

@@ -1,4 +1,5 @@
-//! The paths of a node's files. Earlier releases have left their marker files at the same paths.
+//! The paths of a node's files. The paths of marker files must not change, because earlier releases of Quorate have
+//! written them.
 
 /// kubeadm's directory.
 pub const KUBERNETES: &str = "/etc/kubernetes";

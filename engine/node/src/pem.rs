@@ -1,4 +1,4 @@
-//! Lists of certificates in PEM. Must not know what is in a certificate.
+//! Lists of certificates in PEM. This module does not parse the certificates themselves.
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";

@@ -15,8 +15,9 @@ use serde::de::IgnoredAny;
 /// How long a pod with new settings may need to get ready, in seconds.
 const TIMEOUT_S: u64 = 100;
 
-/// After this time, the node restores the old pod by itself. The last check may take two request timeouts.
-const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 50);
+/// After this time, the node restores the old pod by itself. The margin allows for the last readiness check, which may
+/// take two request timeouts.
+const FAILSAFE_DELAY: Span = Span::from_secs(TIMEOUT_S + 50);
 
 /// The mirror pod in which the kubelet reports a static pod's status.
 #[derive(Default, Deserialize)]
@@ -51,7 +52,8 @@ pub(crate) fn marker_for(text: &str) -> String {
 }
 
 /// Whether a static pod is running with this marker, and is ready. The kubelet's first probe comes only after 10 to 20
-/// s, so the pod is also probed directly, but not before the new container runs: the old one would respond.
+/// s, so this function also probes the pod directly. It does so only once the new container runs, because the old
+/// container would respond before that.
 async fn is_ready(
     node: &mut NodeSession<'_>,
     component: Component,
@@ -119,9 +121,9 @@ pub(crate) async fn await_restart(
 }
 
 /// Waits for the API server after restarts, and lets clients use it again.
-pub(crate) async fn serve_again(node: &mut NodeSession<'_>) -> NodeResult {
-    api::await_response(node, 30, " after its restart").await?;
-    proxy::use_own_server(node).await
+pub(crate) async fn return_to_rotation(node: &mut NodeSession<'_>) -> NodeResult {
+    api::await_api_server(node, 30, " after its restart").await?;
+    proxy::await_own_server_in_use(node).await
 }
 
 /// Replaces a static pod if it differs. If the new pod does not become ready, the old one is restored.
@@ -140,7 +142,7 @@ pub(crate) async fn replace(
     let backup = component.path_in(paths::PODS_BACKUP);
     let failsafe = NodeStep::Failsafe {
         name: component.name(),
-        after: FAILSAFE,
+        after: FAILSAFE_DELAY,
         condition: backup.clone(),
         steps: vec![NodeStep::Change(rollback_changes(component).into())],
     };

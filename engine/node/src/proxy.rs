@@ -54,7 +54,8 @@ pub(crate) async fn disable_own_server(node: &mut NodeSession<'_>) -> NodeResult
         return Ok(());
     }
     node.step(NodeStep::Pause(HEALTH_CHECK_INTERVAL)).await?;
-    // The proxy also lists control plane nodes that have not joined yet.
+    // Check that another API server responds, because the proxy also lists control plane nodes that have not joined
+    // yet.
     let deadline = node.deadline(5);
     while !api::is_ready_via(node, ApiRoute::Proxy).await? {
         if !node.try_pause(deadline).await? {
@@ -79,7 +80,7 @@ pub(crate) async fn enable_own_server(node: &mut NodeSession<'_>) -> NodeResult<
 }
 
 /// Waits until the proxy uses the node's own API server, so that the kubelet is never newer than its API server.
-pub(crate) async fn use_own_server(node: &mut NodeSession<'_>) -> NodeResult {
+pub(crate) async fn await_own_server_in_use(node: &mut NodeSession<'_>) -> NodeResult {
     let deadline = node.deadline(20);
     while !enable_own_server(node).await? {
         let why = "this machine's proxy does not use the local API server";
@@ -88,11 +89,11 @@ pub(crate) async fn use_own_server(node: &mut NodeSession<'_>) -> NodeResult {
     Ok(())
 }
 
-/// Finishes a procedure that may have taken the API server out of rotation. After a step without a response, kubeadm
-/// may still be running, so the failsafe puts the server back.
+/// Finishes a procedure that may have taken the API server out of rotation. After an error, it puts the server back. If
+/// a step got no response, kubeadm may still be running, so that is left to the failsafe.
 pub(crate) async fn finish(mut node: NodeSession<'_>, result: NodeResult) -> NodeResult<Finished> {
     if result.is_err() && !node.has_lost_response() {
-        // The first error is more informative.
+        // Ignore an error here, because the procedure's own error is more informative.
         drop(enable_own_server(&mut node).await);
     }
     result?;
@@ -102,7 +103,7 @@ pub(crate) async fn finish(mut node: NodeSession<'_>, result: NodeResult) -> Nod
 /// Points kube-proxy at each node's proxy, and restarts its pods if needed. Some clusters have no kube-proxy.
 pub(crate) async fn route_kube_proxy(node: &mut NodeSession<'_>) -> NodeResult {
     const FILE: &str = "kubeconfig.conf";
-    let object = api::system_map("kube-proxy");
+    let object = api::system_config_map("kube-proxy");
     let Some(map) = api::config_map(node, object.clone()).await? else {
         return Ok(());
     };

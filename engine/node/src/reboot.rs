@@ -1,4 +1,5 @@
-//! Security updates and reboots. Does not know whether a reboot is safe now: the caller has drained the machine.
+//! Security updates and reboots. The caller must have drained the machine: this module does not check that a reboot is
+//! safe.
 //!
 //! The machine records the boot in which maintenance started, so that repeated calls reboot it only once.
 
@@ -8,7 +9,8 @@ use crate::paths::{self, REBOOTING};
 use crate::step::{NodeStep, SystemStep};
 use quorate_model::call::ErrorClass;
 
-/// The second word of the `REBOOTING` file, between the boot ID and a digest of the packages before the updates.
+/// The values of `PROGRESS` in the `REBOOTING` file, whose content is `BOOT PROGRESS PACKAGES`. `PACKAGES` is a digest
+/// of the packages before the updates.
 const INSTALLS: &str = "installs";
 const REBOOTS: &str = "reboots";
 
@@ -29,6 +31,7 @@ pub enum MaintenanceStage {
 struct SystemFacts {
     /// The kernel's boot ID, followed by a slash and a value that differs between two boots of a container.
     boot: String,
+    /// A digest of the installed packages.
     packages: String,
     requires_reboot: bool,
     has_pending_updates: bool,

@@ -21,7 +21,7 @@ enum KubeadmApiVersion {
 }
 
 /// The oldest minor release that reads [`KubeadmApiVersion::V1beta2`].
-const OLDEST: u32 = 15;
+const OLDEST_MINOR: u32 = 15;
 
 impl KubernetesRelease {
     /// Parses a version such as `1.35.2`, with or without a leading `v`.
@@ -41,7 +41,7 @@ impl KubernetesRelease {
         let &[1, minor, _] = numbers.as_slice() else {
             return Err(invalid("is not a Kubernetes version: write 1.MINOR.PATCH"));
         };
-        if minor < OLDEST {
+        if minor < OLDEST_MINOR {
             return Err(invalid(
                 "is too old: 1.15 is the oldest version that can be installed",
             ));

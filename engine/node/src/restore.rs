@@ -69,9 +69,11 @@ const SNAPSHOT: &str = "snapshot.db";
 const NEW_DATA: &str = "new";
 const NEW_MEMBER: &str = "new/member";
 const OLD_MEMBER: &str = "member-before";
-/// Markers: the snapshot was copied from disk; the old data was moved away; then one per finished action.
+/// The marker that the snapshot is a copy of the member's own database.
 const COPIED: &str = "taken";
+/// The marker that [`RestoreAction::Replace`] has moved the old data away.
 const CLEARED: &str = "cleared";
+/// The markers that `Prepare`, `MoveAside`, `Replace` and `Start` have finished.
 const PREPARED: &str = "prepared";
 const ASIDE: &str = "aside";
 const RESTORED: &str = "restored";
@@ -80,6 +82,7 @@ const STARTED: &str = "started";
 /// The pods to stop. The API server comes first, so that there are no further writes.
 const PODS: [Component; 2] = [Component::ApiServer, Component::Etcd];
 
+/// A session with one machine during a restore.
 struct Restoration<'a, 'b> {
     node: NodeSession<'a>,
     paths: &'b EtcdPaths,
@@ -174,6 +177,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(Self { node, paths })
     }
 
+    /// Whether the working directory contains this file or marker.
     fn has(&self, name: &str) -> bool {
         self.node.files().exists(&self.paths.work_file(name))
     }
@@ -200,6 +204,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(())
     }
 
+    /// Runs `etcdutl snapshot` with these arguments.
     async fn run_tool(&mut self, arguments: &[&str]) -> NodeResult<NodeResponse> {
         let pods =
             [&self.paths.manifests, &self.paths.work_dir].map(|it| Component::Etcd.path_in(it));
@@ -294,6 +299,8 @@ impl<'a, 'b> Restoration<'a, 'b> {
         self.require_stopped(60).await
     }
 
+    /// Moves the member's data into the working directory, without overwriting data that an earlier attempt moved
+    /// there.
     async fn keep_old_data(&mut self) -> NodeResult {
         self.require_stopped(0).await?;
         let mut destination = self.paths.work_file(OLD_MEMBER);
@@ -331,7 +338,8 @@ impl<'a, 'b> Restoration<'a, 'b> {
                     self.keep_old_data().await?;
                     self.write_marker(CLEARED);
                 }
-                // If the directory exists, the new data is already in place, and its source may be incomplete.
+                // If the member's directory exists, an interrupted attempt has already moved the new data there. Do not
+                // move it again, because the source may be partly deleted.
                 if !self.node.files().exists(&self.paths.member) {
                     let new = self.paths.work_file(NEW_MEMBER);
                     self.node
@@ -345,7 +353,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(())
     }
 
-    /// etcd starts first, because an API server without etcd would exit.
+    /// Restores the manifests of the static pods. etcd starts first, because an API server without etcd would exit.
     fn start(&mut self, peer_url: &str) -> NodeResult {
         if self.has(STARTED) {
             return Ok(());

@@ -35,6 +35,7 @@ fn desired_hash(node: &NodeSession<'_>) -> String {
     }
 }
 
+/// Whether the manifest has any Kubernetes settings.
 pub(crate) fn are_configured(node: &NodeSession<'_>) -> bool {
     !desired_hash(node).is_empty()
 }
@@ -51,14 +52,15 @@ pub(crate) async fn record_in_cluster(node: &mut NodeSession<'_>) -> NodeResult 
 }
 
 /// Records that the node has the manifest's settings.
-pub(crate) fn store(node: &mut NodeSession<'_>, role: NodeRole) {
+pub(crate) fn record_on_node(node: &mut NodeSession<'_>, role: NodeRole) {
     let settings = desired(node, role);
     node.write(paths::SETTINGS, format!("{}\n", settings.trim_end()));
     node.remove(paths::SETTINGS_CHANGING);
 }
 
 /// Starts a change if the node's settings differ or are unknown, and returns whether it did. Until the change finishes,
-/// the machine reports that it differs from every spec, including the old one.
+/// the machine reports the fingerprint 0, which matches no spec. So an interrupted change is resumed even if the
+/// manifest is reverted.
 fn start_change(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
     let is_same = node.files().trimmed_text(paths::SETTINGS) == desired(node, role).trim_end();
     if is_same && !node.files().exists(paths::SETTINGS_CHANGING) {
@@ -74,7 +76,7 @@ fn start_change(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
 pub(crate) async fn update_worker(node: &mut NodeSession<'_>) -> NodeResult {
     if start_change(node, NodeRole::Worker) {
         kubelet::update_settings(node).await?;
-        store(node, NodeRole::Worker);
+        record_on_node(node, NodeRole::Worker);
     }
     Ok(())
 }
@@ -110,7 +112,7 @@ pub(crate) async fn update_control_plane(
         .await?;
     }
     kubelet::update_settings(node).await?;
-    store(node, NodeRole::ControlPlane);
+    record_on_node(node, NodeRole::ControlPlane);
     Ok(())
 }
 
@@ -130,7 +132,7 @@ async fn replace_pods(node: &mut NodeSession<'_>, config: &str) -> NodeResult {
     for (component, pod) in rendered {
         pods::replace(node, component, pod).await?;
     }
-    pods::serve_again(node).await
+    pods::return_to_rotation(node).await
 }
 
 /// Stores the settings of all nodes in the cluster.
@@ -140,7 +142,8 @@ async fn upload(
     config: &str,
     changes_kube_proxy: bool,
 ) -> NodeResult {
-    // Otherwise the old hash could remain with the new settings, and reverting the manifest would change nothing.
+    // Invalidate the hash first. Otherwise an interruption could leave the new settings with the old hash, and
+    // reverting the manifest would then change nothing.
     api::annotate_cluster(node, HASH_ANNOTATION, CHANGING).await?;
     kubeadm::upload_config(node, Some(registration)).await?;
     let phase = |node: &NodeSession<'_>, command| {
@@ -149,11 +152,12 @@ async fn upload(
     };
     let upload_kubelet = phase(node, KubeadmCommand::UploadKubeletConfig)?;
     upload_kubelet.run(node).await?;
-    let kube_proxy = api::system_map("kube-proxy");
+    let kube_proxy = api::system_config_map("kube-proxy");
     if changes_kube_proxy && api::config_map(node, kube_proxy).await?.is_some() {
         let install = phase(node, KubeadmCommand::InstallKubeProxy)?;
         install.run(node).await?;
-        // kubeadm has written the API's host name into kube-proxy's kubeconfig, so this restarts the pods.
+        // kubeadm has reset kube-proxy's kubeconfig to the API's host name. Pointing it at the proxy again also
+        // restarts the pods, which then read their new settings.
         proxy::route_kube_proxy(node).await?;
     }
     record_in_cluster(node).await

@@ -39,8 +39,8 @@ pub struct NodeResponse {
 pub enum NodeStep {
     /// Reads the files that match shell patterns.
     Read {
-        /// A directory with a lock. This step and all later ones wait until no other procedure holds the lock, and no
-        /// leftover process of an interrupted procedure does.
+        /// The directory of a lock to take. This step and all later ones wait while another procedure, or a leftover
+        /// process of an interrupted procedure, holds the lock.
         lock: Option<String>,
         /// The files whose content is needed.
         texts: Vec<String>,
@@ -68,8 +68,8 @@ pub enum NodeStep {
     },
     /// Makes systemd reload its units.
     ReloadUnits,
-    /// Takes the named API server out of the node's proxy, and closes the proxy's connections to it. Load balancers and
-    /// other nodes detect this.
+    /// Takes the named API server out of the node's proxy, and closes the proxy's connections to it. The health checks
+    /// of load balancers and other nodes then fail for this server too.
     DisableServer(String),
     /// Puts the named API server back into the proxy, and prints the proxy's statistics.
     EnableServer(String),

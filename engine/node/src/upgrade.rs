@@ -14,7 +14,7 @@ use quorate_model::call::ErrorClass;
 /// does not start with more than one learner (etcd issues 19557 and 20793).
 const SAFE_ETCD_3_5: u32 = 24;
 
-/// Does nothing if the pods and the cluster already have the manifest's release.
+/// Upgrades the static pods with kubeadm. Does nothing if the pods and the cluster already have the manifest's release.
 pub(crate) async fn upgrade(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
@@ -25,7 +25,8 @@ pub(crate) async fn upgrade(
     for component in Component::KUBERNETES {
         has_old_pod |= node.pod(component)?.tag() != release;
     }
-    // `upgrade apply` updates the stored version before it finishes, and `upgrade node` would not complete its work.
+    // `kubeadm upgrade apply` updates the stored version before it finishes. So the marker `apply` makes an interrupted
+    // run repeat that command, whose work `kubeadm upgrade node` would not complete.
     let command = if stored.kubernetes_version != release
         || node.files().trimmed_text(paths::UPGRADING) == "apply"
     {
@@ -46,7 +47,7 @@ pub(crate) async fn upgrade(
     let upgrade = kubeadm::command(node, command).at(node, &api::proxy_url())?;
     let remove_marker = FileChange::Remove(paths::UPGRADING.to_owned());
     upgrade.then([remove_marker]).run(node).await?;
-    api::await_response(node, 120, " after the upgrade").await
+    api::await_api_server(node, 120, " after the upgrade").await
 }
 
 /// The minor and patch version of an etcd 3 image.

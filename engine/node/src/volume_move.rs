@@ -15,7 +15,8 @@ use serde::{Deserialize, Serialize};
 pub struct MoveState {
     /// The current phase.
     pub phase: MovePhase,
-    /// How often the pods were allowed to run on the source again. A copy from an earlier round misses their writes.
+    /// The number of rollbacks so far. Each lets the pods run on the source again, so a copy from an earlier round
+    /// lacks their writes.
     pub round: u32,
     /// Whether the move returns volumes to the node that they came from.
     pub is_return: bool,
@@ -24,7 +25,7 @@ pub struct MoveState {
 /// Where the PersistentVolumes let pods run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum VolumeBinding {
-    /// On the source node.
+    /// Only on the source node.
     Source,
     /// Nowhere. Pods that are running keep their mounts.
     Fenced,
@@ -50,15 +51,16 @@ pub struct MoveFacts {
     pub source: MoveNode,
     /// The node that the volumes move to.
     pub target: MoveNode,
-    /// The source node is in the manifest again.
+    /// Whether the source node is in the manifest again.
     pub source_stays: bool,
-    /// The target is in the manifest, the pods can run there, and no claim was deleted.
+    /// Whether the target is in the manifest, the pods can run there, and no claim was deleted.
     pub is_feasible: bool,
-    /// `spec.volumes.mayLose` names the target.
+    /// Whether `spec.volumes.mayLose` names the target.
     pub may_lose_target: bool,
-    /// `None` while the volumes have different bindings, or one of them is not bound to its claim.
+    /// Where the volumes let pods run. `None` while the volumes have different bindings, or one of them is not bound to
+    /// its claim.
     pub binding: Option<VolumeBinding>,
-    /// A pod that uses the volumes is on a node, and has not terminated.
+    /// Whether a pod that uses the volumes is on a node, and has not terminated.
     pub has_scheduled_pods: bool,
     /// Why the pods that use the volumes must not be evicted now.
     pub eviction_obstacle: Option<String>,
@@ -111,6 +113,7 @@ impl MoveState {
         self.is_return || self.phase >= MovePhase::Binding
     }
 
+    /// The action in the phase `Copying`, while the pods still run on the source.
     fn copy(self, facts: &MoveFacts) -> MoveAction {
         if facts.binding != Some(VolumeBinding::Source) {
             return MoveAction::Bind(VolumeBinding::Source);
@@ -125,6 +128,7 @@ impl MoveState {
         }
     }
 
+    /// The action in the phases `Stopping` and `Syncing`: fence the volumes, evict the pods, and make the final copy.
     fn cut_over(self, facts: &MoveFacts) -> MoveAction {
         let roll_back = |why: &str| MoveAction::RollBack(self.next_round(), why.to_owned());
         if !self.can_continue(facts) {
@@ -149,6 +153,7 @@ impl MoveState {
         }
     }
 
+    /// The action in the phases `Binding` and `Starting`: bind the volumes to the target, and wait for the pods.
     fn start(self, facts: &MoveFacts) -> MoveAction {
         if facts.target == MoveNode::Gone && facts.may_lose_target && facts.not_ready.is_some() {
             return self.use_previous_copy(facts);

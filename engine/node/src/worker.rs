@@ -32,7 +32,7 @@ pub async fn update_worker(
             upgrade.run(&mut node).await?;
         }
         if let Some((region, zone)) = topology {
-            // At each start, a kubelet resets these two labels to the values with which it joined.
+            // At each start, a kubelet resets these two labels to the values in its arguments, so update the arguments.
             kubelet::change_arguments(&mut node, |it| Some(with_topology(it, &region, &zone)));
         }
         kubelet::upgrade(&mut node).await?;
@@ -61,10 +61,10 @@ fn with_topology(argument: &str, region: &str, zone: &str) -> String {
     let Some(labels) = argument.strip_prefix("--node-labels=") else {
         return argument.to_owned();
     };
-    let relabel = |relabel: &str| match relabel.split_once('=') {
+    let relabel = |label: &str| match label.split_once('=') {
         Some((key @ REGION, _)) => format!("{key}={region}"),
         Some((key @ ZONE, _)) => format!("{key}={zone}"),
-        _ => relabel.to_owned(),
+        _ => label.to_owned(),
     };
     let labels: Vec<_> = labels.split(',').map(relabel).collect();
     format!("--node-labels={}", labels.join(","))

@@ -18,7 +18,8 @@ const PROGRESS_KEY: &str = "quorate.dev/pods";
 /// How long one call waits for pods, in seconds. The next call continues to wait.
 const TIMEOUT_S: u64 = 240;
 
-/// Workloads restart by their own update strategy. After this time, stop waiting for them and for operators' pods.
+/// How long Quorate waits in total for pods to restart. Workloads follow their own update strategy, and the user has to
+/// restart the pods of operators.
 const MAX_WAIT: Span = Span::from_secs(900);
 
 const POLL: Span = Span::from_secs(5);
@@ -40,15 +41,18 @@ pub async fn restart_workloads(
     let progress = progress
         .filter(|(recorded, _)| *recorded == marker)
         .map(|it| it.1);
-    // Earlier releases did not record a time.
+    // Earlier releases of Quorate recorded a finished restart as `MARKER-done`, without a time.
     if progress == Some("done") {
         return node.finish(()).await;
     }
-    let finished = progress.and_then(|it| it.strip_suffix("-done"));
-    let started_at = match finished.or(progress).and_then(|it| it.parse::<u32>().ok()) {
+    let finished_restart = progress.and_then(|it| it.strip_suffix("-done"));
+    let started_at = match finished_restart
+        .or(progress)
+        .and_then(|it| it.parse::<u32>().ok())
+    {
         Some(seconds) => u64::from(seconds),
         None => {
-            await_published(&mut node, ca).await?;
+            await_ca_published(&mut node, ca).await?;
             let seconds = node.now().since(Time::ZERO).as_secs();
             api::annotate_cluster(&mut node, PROGRESS_KEY, &format!("{marker}-{seconds}")).await?;
             seconds
@@ -56,7 +60,7 @@ pub async fn restart_workloads(
     };
     let give_up_at = Time::ZERO + Span::from_secs(started_at) + MAX_WAIT;
     let old_pods = loop {
-        if finished.is_none() {
+        if finished_restart.is_none() {
             restart_unmarked(&mut node, marker).await?;
         }
         let old_pods = OldPods::parse(
@@ -66,7 +70,7 @@ pub async fn restart_workloads(
         );
         let wait_reason = old_pods
             .wait_reason()
-            .filter(|_| finished.is_none() && node.now() <= give_up_at);
+            .filter(|_| finished_restart.is_none() && node.now() <= give_up_at);
         match wait_reason {
             None => break old_pods,
             Some(why) if node.now() >= deadline => return node.fail(ErrorClass::Busy, why),
@@ -77,7 +81,7 @@ pub async fn restart_workloads(
     for note in old_pods.notes() {
         node.note(note);
     }
-    if finished.is_none() {
+    if finished_restart.is_none() {
         api::annotate_cluster(
             &mut node,
             PROGRESS_KEY,
@@ -89,10 +93,14 @@ pub async fn restart_workloads(
 }
 
 /// Waits until the controller manager publishes the CA to pods.
-async fn await_published(node: &mut NodeSession<'_>, ca: &str) -> NodeResult {
+async fn await_ca_published(node: &mut NodeSession<'_>, ca: &str) -> NodeResult {
     let (expected, deadline) = (pem::certificates(ca), node.deadline(60));
     loop {
-        let map = api::get::<ConfigMap>(node, ApiRoute::Local, api::system_map("kube-root-ca.crt"));
+        let map = api::get::<ConfigMap>(
+            node,
+            ApiRoute::Local,
+            api::system_config_map("kube-root-ca.crt"),
+        );
         let published = map
             .await?
             .found()

@@ -40,7 +40,7 @@ impl NodeCall<'_> {
         let done = Box::pin(rotate_cas(node()?, step, &files, kubelet)).await?;
         self.cluster.step(ClusterStep::ForgetCredentials).await?;
         if let Ok(address) = self.mesh_address() {
-            self.offer_serving_certificate(address).await;
+            self.try_issue_serving_certificate(address).await;
         }
         notes.extend(done.notes);
         Ok(Reply::Done.with_notes(notes))

@@ -60,9 +60,9 @@ pub struct ServingControlPlane {
 pub enum ClusterStep {
     /// Waits for the given time.
     Pause(Span),
-    /// Accepts only these CAs from now on.
+    /// Pins the cluster's CAs: from now on, the orchestrator rejects a machine that reports different ones.
     PinCas(InitialCas),
-    /// Rereads the API credentials before their next use, because they may have come from this node.
+    /// Drops the cached API credentials, which may have come from this node before its certificates changed.
     ForgetCredentials,
     /// Removes the node's etcd member, if it has one that does not vote.
     RemoveNonVoter,
@@ -76,7 +76,8 @@ pub enum ClusterStep {
     AwaitSchedulable,
     /// Sets the node's labels, annotations and taints, and ends its drain.
     Label(NodeMetadata),
-    /// Adds the node's provider ID and instance type label if they are missing. An empty machine type means unknown.
+    /// Adds the Node's `providerID`, and this machine type as its instance type label, if they are missing. The machine
+    /// type is empty if it is unknown.
     Identify(String),
     /// Approves the kubelet's request for a serving certificate, if it names only the node and this address. Fails with
     /// `NotFound` if no request is pending, and with `Invalid` if the request does not match.

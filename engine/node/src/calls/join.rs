@@ -15,11 +15,11 @@ impl NodeCall<'_> {
     /// Runs `kubeadm join --control-plane`, which adds and starts a member of etcd and an API server.
     pub(super) async fn join_control_plane(&self, address: Ipv4Addr) -> CallResult {
         let role = NodeRole::ControlPlane;
-        let (mut credentials, mut more_joins) = (None, false);
+        let (mut credentials, mut another_join_follows) = (None, false);
         if self.join_state(role).await?.needs_credentials() {
             let members = self.cluster.members().await?;
             self.remove_old_member(&members).await?;
-            more_joins = members.len() as u64 + 1 < self.desired_members();
+            another_join_follows = members.len() as u64 + 1 < self.desired_members();
             self.cluster.step(ClusterStep::SnapshotBeforeJoin).await?;
             credentials = Some(self.join_credentials(role).await?);
         }
@@ -27,7 +27,7 @@ impl NodeCall<'_> {
         let (registration, fingerprint) =
             (self.registration(address, &metadata), self.fingerprint());
         let node = self.joining_node(JOIN_TIMEOUT)?;
-        let node = node.before_another_join(more_joins);
+        let node = node.before_another_join(another_join_follows);
         self.run_kubeadm_join(node, &registration, credentials, Some(fingerprint))
             .await?;
         Ok(Reply::Done)
@@ -63,7 +63,8 @@ impl NodeCall<'_> {
         Ok(Box::pin(state).await?.value)
     }
 
-    /// Runs the join, and deletes its token on success. After a failure, kubeadm may still be running on the machine.
+    /// Runs the join, and deletes its bootstrap token on success. After a failure the token is kept, because kubeadm
+    /// may still be running on the machine.
     async fn run_kubeadm_join(
         &self,
         node: NodeSession<'_>,

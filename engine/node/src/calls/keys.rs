@@ -13,10 +13,11 @@ use quorate_model::resource::ResourceId;
 
 /// The time allowed for API servers to load new keys and for all Secrets to be rewritten. An API server checks its file
 /// once a minute, and two changes may be needed.
-const SETTLE_TIMEOUT: Span = Span::from_secs(200);
+const CONVERGE_TIMEOUT: Span = Span::from_secs(200);
 /// The interval at which the API servers' keys are checked.
 const POLL: Span = Span::from_secs(5);
-/// A younger key is not rotated, so only the first control plane node in a round of renewals rotates the key.
+/// The minimum age at which a key is rotated. When the control plane nodes renew their certificates one after another,
+/// only the first finds a key this old, so the key is rotated once.
 const MIN_KEY_AGE: Span = Span::from_secs(30 * 24 * 3_600);
 
 /// Returns the files with which a new cluster encrypts from the start; empty without encryption.
@@ -49,8 +50,9 @@ pub fn key_file(machine: &ResourceId, found: &NodeKeys) -> NodeResult<Option<Key
 }
 
 impl NodeCall<'_> {
-    /// Returns a key file for a control plane node that has none. No node encrypts until all of them have the keys.
-    pub(super) async fn missing_keys(
+    /// Returns a key file for a control plane node that has none: a copy of another node's, or else one with a new key.
+    /// A new file writes plaintext, because no node may encrypt until all of them have the key.
+    pub(super) async fn key_file_if_missing(
         &self,
         config: &KubeadmConfig<'_>,
     ) -> NodeResult<Option<ServerFile>> {
@@ -68,12 +70,12 @@ impl NodeCall<'_> {
 
     /// Makes all control plane nodes encrypt with the newest key, or write plaintext, as the manifest says. Does
     /// nothing until each of them has a key file.
-    pub(super) async fn settle_keys(&self, config: &KubeadmConfig<'_>) -> NodeResult {
+    pub(super) async fn converge_keys(&self, config: &KubeadmConfig<'_>) -> NodeResult {
         let Some(provider) = config.encryption() else {
             return Ok(());
         };
         let in_clear = provider == EncryptionProvider::Identity;
-        let deadline = self.cluster.now() + SETTLE_TIMEOUT;
+        let deadline = self.cluster.now() + CONVERGE_TIMEOUT;
         while self.cluster.now() < deadline {
             let (machines, states): (Vec<_>, Vec<_>) = self.all_keys().await?.into_iter().unzip();
             let node = |at: usize| self.cluster.node(&machines[at], CHANGE_TIMEOUT);
@@ -97,9 +99,9 @@ impl NodeCall<'_> {
         Err(ApiError::new(ErrorClass::Busy, message))
     }
 
-    /// Rotates the key when the first control plane node's certificates are renewed. If the cluster does not respond
-    /// because its certificates had expired, the next renewal rotates the key.
-    pub(super) async fn replace_key(&self, config: &KubeadmConfig<'_>) -> NodeResult {
+    /// Rotates the encryption key when the first control plane node's certificates are renewed. If the cluster does not
+    /// respond because its certificates had expired, the next renewal rotates the key.
+    pub(super) async fn rotate_key(&self, config: &KubeadmConfig<'_>) -> NodeResult {
         if config.encryption() != Some(EncryptionProvider::Secretbox) {
             return Ok(());
         }
@@ -118,7 +120,7 @@ impl NodeCall<'_> {
             file.keys.push(EncryptionKey::new());
             write_keys(self.node(SHORT_TIMEOUT)?, &file.to_string()).await?;
         }
-        self.settle_keys(config).await
+        self.converge_keys(config).await
     }
 
     /// The keys of all control planes whose member of etcd has started.

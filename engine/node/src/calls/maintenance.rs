@@ -9,7 +9,7 @@ use quorate_manifest::manifest::SystemUpdates;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 
-/// Updates may take as long as the first installation of packages.
+/// The timeout for security updates, which may take as long as the first installation of packages.
 const UPDATE_TIMEOUT: Span = Span::from_secs(660);
 
 impl NodeCall<'_> {

@@ -14,9 +14,9 @@ const RUNNING_WAIT: Span = Span::from_secs(3);
 const STARTED_WAIT: Span = Span::from_secs(20);
 
 impl NodeCall<'_> {
-    /// Obtains a serving certificate if the kubelet needs one. A node works without it, so a failure does not fail the
-    /// call: the next observation shows the missing certificate, and the resulting step reports the cause.
-    pub(super) async fn offer_serving_certificate(&self, address: Ipv4Addr) {
+    /// Obtains a serving certificate if the kubelet needs one. A node works without that certificate, so a failure does
+    /// not fail the call: the next observation shows the missing certificate, and the resulting step reports the cause.
+    pub(super) async fn try_issue_serving_certificate(&self, address: Ipv4Addr) {
         let kubernetes = self.manifest.spec.kubernetes.as_ref();
         if kubernetes.is_some_and(requests_serving_certificates) {
             let _ = Box::pin(self.await_new_certificate(None, address, STARTED_WAIT)).await;
@@ -43,12 +43,13 @@ impl NodeCall<'_> {
                 restart_with(self.node(CHANGE_TIMEOUT)?, old).await?;
             }
         }
-        // Retrying within this plan would delay repairs. The next plan contains the step again.
+        // Report the error as `Invalid`, which is not retried, because retries would delay repairs. The next plan
+        // contains the step again.
         result.map_err(|error| ApiError::new(ErrorClass::Invalid, error.detail))?;
         Ok(Reply::Done)
     }
 
-    /// Returns the machine's mesh address from the state, because a node's claims about itself prove nothing.
+    /// Returns the machine's mesh address from the state, because the address that a node reports cannot be trusted.
     pub(super) fn mesh_address(&self) -> NodeResult<Ipv4Addr> {
         let peer = self.call.peers.get(&self.machine);
         peer.map(|peer| peer.address).ok_or_else(|| {

@@ -88,7 +88,7 @@ impl KubeadmConfig<'_> {
         server.into()
     }
 
-    /// The controller manager's section; none if everything has kubeadm's defaults.
+    /// The controller manager's section, or `None` if everything has kubeadm's defaults.
     pub(super) fn controller_manager(&self, has_signer: bool) -> Option<Value> {
         let settings = &self.settings.controller_manager;
         let signer = has_signer.then(|| ("cluster-signing-cert-file", SIGNER.to_owned()));
@@ -104,7 +104,7 @@ impl KubeadmConfig<'_> {
         (!section.is_empty()).then(|| section.into())
     }
 
-    /// The scheduler's section; none if everything has kubeadm's defaults.
+    /// The scheduler's section, or `None` if everything has kubeadm's defaults.
     pub(super) fn scheduler(&self) -> Option<Value> {
         let settings = &self.settings.scheduler;
         let args = self.hardened.then(|| ("profiling", "false".to_owned()));

@@ -35,7 +35,8 @@ impl ServerFile {
     }
 
     /// Returns the marker file with the generation of Quorate's defaults with which the cluster was initialised.
-    /// Joining control plane nodes copy it. If the defaults change, the generation must change too for new clusters.
+    /// Joining control plane nodes copy it. Increase the generation whenever the defaults change, so that existing
+    /// clusters keep their old defaults.
     pub fn defaults() -> Self {
         Self::new("defaults", "2\n")
     }
@@ -77,7 +78,7 @@ impl KubeadmConfig<'_> {
         rules.extend([
             json!({"level": "None", "nonResourceURLs": [
                 "/healthz*", "/livez*", "/readyz*", "/version*", "/openapi/*", "/metrics"]}),
-            // Constant internal traffic of the cluster.
+            // Do not log the constant internal traffic of the cluster.
             json!({"level": "None", "resources": [
                 {"group": "", "resources": ["events"]},
                 {"group": "events.k8s.io", "resources": ["events"]},
@@ -88,11 +89,11 @@ impl KubeadmConfig<'_> {
                    "userGroups": ["system:nodes", "system:serviceaccounts:kube-system"]}),
             json!({"level": "None", "verbs": reads, "users": [
                 "system:apiserver", "system:kube-controller-manager", "system:kube-scheduler"]}),
-            // The bodies of these requests contain plaintext secrets.
+            // Log only the metadata of these requests, because their bodies contain plaintext secrets.
             json!({"level": "Metadata", "resources": [
                 {"group": "", "resources": ["secrets", "serviceaccounts/token"]},
                 {"group": "authentication.k8s.io", "resources": ["tokenreviews"]}]}),
-            // Access to pods, which starts with a read request.
+            // Log access to pods and proxies. It can use the verb `get`, which the next rule would drop.
             json!({"level": "Metadata", "resources": core(&[
                 "pods/attach", "pods/exec", "pods/portforward", "pods/proxy", "services/proxy",
                 "nodes/proxy"])}),

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 /// Whether a failure can be ignored. kubeadm 1.34.0 and 1.34.1 fail in their last step if the node is not named after
 /// the host (kubeadm issue 3244). The kubelet has its settings by then, but a control plane's upgrade is unfinished.
 pub(super) fn is_harmless(command: &KubeadmCommand, is_worker: bool, log: &str) -> bool {
-    let is_last = match command {
+    let fails_in_last_step = match command {
         KubeadmCommand::FetchKubeletConfig => true,
         KubeadmCommand::UpgradeNode => is_worker,
         _ => false,
     };
-    is_last && log.contains("could not remove the CRI socket annotation")
+    fails_in_last_step && log.contains("could not remove the CRI socket annotation")
 }
 
 /// Returns the error's class and message. `is_offline` is true if the images are bundled with the packages.

@@ -10,9 +10,10 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
-/// Long enough for a machine to read and write 8 GB, etcd's largest recommended size, at 10 MB/s.
+/// The timeout of actions that copy data. It is long enough for a machine to read and write 8 GB, etcd's largest
+/// recommended size, at 10 MB/s.
 const DATA_TIMEOUT: Span = Span::from_secs(1_800);
-/// The kubelet stops a pod within 30 s.
+/// The timeout for stopping or starting the static pods. The kubelet stops a pod within 30 s.
 const TIMEOUT: Span = Span::from_secs(180);
 
 /// One step of a restore.

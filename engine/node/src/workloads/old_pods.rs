@@ -32,8 +32,8 @@ impl OldPods {
                 _ if WORKLOADS.contains(&owner) && pod_marker == marker => continue,
                 _ if WORKLOADS.contains(&owner) => &mut old.of_workloads,
                 _ if unix_time(created).is_some_and(|created| created >= since) => continue,
-                // Static pods restart with their node's step. Longhorn's instance managers do not use the API,
-                // and their restart would stop volumes.
+                // Static pods restart when their own node's CAs are rotated. Longhorn's instance managers do not use
+                // the API, and their restart would stop volumes.
                 "Node" | "InstanceManager" => continue,
                 "" | "Job" => &mut old.others,
                 _ => &mut old.of_operators,
