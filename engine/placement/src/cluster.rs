@@ -70,7 +70,8 @@ pub enum NodeState {
     Deleted,
 }
 
-/// The number of pods on one node that match a counter. A counter is the index of a set of pods, such as a selector's.
+/// The number of pods on one node that belong to one counter. A *counter* is the index of a set of pods, such as the
+/// pods that a selector matches; see [`pod_groups`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct PodCount {
     all: u32,
@@ -84,13 +85,13 @@ pub struct Cluster {
     states: Vec<NodeState>,
     /// The pods of each node, oldest first.
     pods: Vec<Vec<BoundPod>>,
-    /// Indexed by resource, then by node.
+    /// The sum of the pods' requests, indexed by resource, then by node.
     requested: Vec<Vec<u64>>,
     /// Each node's requested CPU and memory for scoring, with a default for pods that request none.
-    scored: Vec<[u64; 2]>,
-    /// Indexed by counter, then by node.
+    scoring_requests: Vec<[u64; 2]>,
+    /// The number of pods, indexed by counter, then by node.
     counts: Vec<BTreeMap<usize, PodCount>>,
-    /// Indexed by counter; see [`Self::expect_many_pods`].
+    /// Cached pod counts by topology domain, indexed by counter; see [`Self::expect_many_pods`].
     sums: BTreeMap<usize, Vec<RunningSums>>,
     /// The maximum number of nodes to score for a pod. `None` scores as many as kube-scheduler does.
     score_limit: Option<usize>,
@@ -105,7 +106,7 @@ impl Cluster {
         self.nodes_mut().set_node(id, Arc::new(node));
         self.states.push(NodeState::Deleted);
         self.pods.push(Vec::new());
-        self.scored.push([0, 0]);
+        self.scoring_requests.push([0, 0]);
         self.grow_sums();
         self.set_state(NodeId(id), NodeState::Present);
         NodeId(id)
@@ -226,20 +227,30 @@ impl Cluster {
         self.record(Undo::Removed(node, at, bound));
     }
 
-    /// Adds a pod to all sums and counts, or subtracts it.
-    fn update_sums(&mut self, node: usize, bound: BoundPod, apply: fn(u64, u64) -> u64, step: i32) {
+    /// Adds a pod to all sums and counts (`delta` is 1), or subtracts it (`delta` is -1). `apply` adds or subtracts
+    /// accordingly.
+    fn update_sums(
+        &mut self,
+        node: usize,
+        bound: BoundPod,
+        apply: fn(u64, u64) -> u64,
+        delta: i32,
+    ) {
         let template = &self.catalog.templates[bound.pod.template.0];
         for (resource, amount) in &template.requests {
             let sum = &mut self.requested[*resource][node];
             *sum = apply(*sum, *amount);
         }
-        for (sum, amount) in self.scored[node].iter_mut().zip(template.scored) {
+        for (sum, amount) in self.scoring_requests[node]
+            .iter_mut()
+            .zip(template.scoring_requests)
+        {
             *sum = apply(*sum, amount);
         }
         for counter in self.catalog.groups.counters_of(bound.pod.template.0) {
-            update_count(&mut self.counts[*counter], node, bound, step);
+            update_count(&mut self.counts[*counter], node, bound, delta);
             for sums in self.sums.get_mut(counter).into_iter().flatten() {
-                sums.add_pod(node, bound, step);
+                sums.add_pod(node, bound, delta);
             }
         }
     }
@@ -269,11 +280,11 @@ impl Cluster {
     }
 }
 
-fn update_count(by_node: &mut BTreeMap<usize, PodCount>, node: usize, bound: BoundPod, step: i32) {
+fn update_count(by_node: &mut BTreeMap<usize, PodCount>, node: usize, bound: BoundPod, delta: i32) {
     let count = by_node.entry(node).or_default();
-    count.all = count.all.strict_add_signed(step);
+    count.all = count.all.strict_add_signed(delta);
     if !bound.terminating {
-        count.not_terminating = count.not_terminating.strict_add_signed(step);
+        count.not_terminating = count.not_terminating.strict_add_signed(delta);
     }
     if count.all == 0 {
         by_node.remove(&node);

@@ -2,7 +2,7 @@
 //! default profile.
 //!
 //! [`Node`] and [`PodTemplate`] are plain values. A [`Cluster`] has the nodes and the pods that are bound to them. A
-//! seed breaks ties between equally good nodes. Must not know time, controllers, or what makes a node fail.
+//! seed breaks ties between equally good nodes. This crate does not know time, controllers, or what makes a node fail.
 
 mod cluster;
 pub mod label;

@@ -176,7 +176,7 @@ impl Default for SpreadConstraint {
 pub enum WhenUnsatisfiable {
     /// The pod stays pending.
     DoNotSchedule,
-    /// The pod is scheduled.
+    /// The pod is scheduled, preferably on a node that minimizes the skew.
     ScheduleAnyway,
 }
 

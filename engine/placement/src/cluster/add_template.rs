@@ -30,7 +30,7 @@ impl Catalog {
         let requests = requests.iter().filter(|(_, amount)| **amount > 0);
         let requests = requests.map(|(name, amount)| (self.resource(name), *amount));
         let requests = requests.collect();
-        let main_requests =
+        let cpu_and_memory =
             [ResourceList::CPU, ResourceList::MEMORY].map(|it| pod.requests.get(it));
         let unreachable = [TaintEffect::NoSchedule, TaintEffect::NoExecute];
         let unreachable = unreachable.map(|effect| Taint::new(label::UNREACHABLE, effect));
@@ -42,8 +42,8 @@ impl Catalog {
                 .iter()
                 .all(|it| it.is_tolerated(&pod.tolerations)),
             requests,
-            main_requests,
-            scored: [0, 1].map(|at| match main_requests[at] {
+            cpu_and_memory,
+            scoring_requests: [0, 1].map(|at| match cpu_and_memory[at] {
                 0 => ASSUMED_REQUESTS[at],
                 amount => amount,
             }),
@@ -60,6 +60,7 @@ impl Catalog {
         self.templates.len() - 1
     }
 
+    /// Compiles the spread constraints of one kind. A pod with an owner and no constraints gets the default ones.
     fn spreads(&mut self, pod: &PodTemplate, kind: WhenUnsatisfiable) -> Vec<Spread> {
         let owner = pod.owner_selector.iter().filter(|_| pod.spread.is_empty());
         let defaults = owner.flat_map(|selector| {
@@ -82,12 +83,12 @@ impl Catalog {
         let selector = selector.map(|it| it.with_own_values(keys, &pod.labels, Operator::In));
         let selects_itself = selector.as_ref().is_some_and(|it| it.matches(&pod.labels));
         // kube-scheduler counts no pod for an empty selector.
-        let counted = PodSelector::in_namespace(pod, selector.filter(|it| !it.is_empty()));
+        let counted_pods = PodSelector::in_namespace(pod, selector.filter(|it| !it.is_empty()));
         Spread {
             template: self.templates.len(),
             is_strict: constraint.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule,
             term: Term {
-                counter: self.groups.counter(vec![counted]),
+                counter: self.groups.counter(vec![counted_pods]),
                 key: self.key(&constraint.topology_key),
             },
             max_skew: constraint.max_skew,
@@ -98,18 +99,20 @@ impl Catalog {
         }
     }
 
+    /// Compiles the terms of required pod affinity.
     fn affinity(&mut self, pod: &PodTemplate) -> Vec<Term> {
         let terms = &pod.pod_affinity.required;
         let selectors = terms.iter().map(|term| PodSelector::of_term(pod, term));
         let selectors: Vec<_> = selectors.collect();
-        let attracts = TermEffect::Scores(REQUIRED_AFFINITY_WEIGHT);
+        let effect = TermEffect::Scores(REQUIRED_AFFINITY_WEIGHT);
         let compiled = terms.iter().map(|term| Term {
-            key: self.register_term(pod, term, attracts).key,
+            key: self.register_term(pod, term, effect).key,
             counter: self.groups.counter(selectors.clone()),
         });
         compiled.collect()
     }
 
+    /// Compiles the preferred terms of pod affinity and anti-affinity. Anti-affinity has negative weights.
     fn preferences(&mut self, pod: &PodTemplate) -> Vec<(Term, i64)> {
         let affinity = pod.pod_affinity.preferred.iter().map(|it| (it, 1));
         let anti_affinity = pod.pod_anti_affinity.preferred.iter().map(|it| (it, -1));

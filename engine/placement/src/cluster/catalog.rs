@@ -20,17 +20,19 @@ pub(super) struct Catalog {
     pub(super) nodes: Vec<Arc<Node>>,
     /// The hash of each node's name.
     pub(super) hashes: Vec<u64>,
-    /// The index step from one node to the next in a search of all nodes.
+    /// The index step from one node to the next when the scheduler searches the nodes; see [`stride`].
     pub(super) stride: usize,
-    /// The allocatable CPU and memory of each node, as divisors for scoring.
+    /// The allocatable CPU and memory of each node, prepared for fast division when scoring. `None` stands for zero.
     pub(super) sizes: Vec<[Option<Divisor>; 2]>,
     pub(super) resources: Vec<Resource>,
     pub(super) keys: Vec<TopologyKey>,
     pub(super) templates: Vec<Arc<Template>>,
-    /// Whether a node satisfies a set of [`NodeRules`]. Indexed by the set's value in `rules`, then by node.
+    /// Whether a node satisfies a set of [`NodeRules`]. Indexed by rule set, then by node.
     pub(super) fits: Vec<Vec<NodeFit>>,
+    /// The index of each distinct rule set.
     rules: BTreeMap<Arc<NodeRules>, usize>,
     pub(super) groups: PodGroups,
+    /// The lowest priority of any template. A pod with this priority has nothing to preempt.
     pub(super) lowest_priority: i32,
 }
 
@@ -47,6 +49,7 @@ pub(super) struct TopologyKey {
     pub(super) name: String,
     /// The domain of each node, or `None` if the node does not have the label.
     pub(super) domain_of: Vec<Option<u32>>,
+    /// The index of the domain for each value of the label.
     domains: BTreeMap<String, u32>,
 }
 

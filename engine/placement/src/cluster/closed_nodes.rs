@@ -3,9 +3,10 @@
 use super::filter::{Filter, Refusal, Victims};
 use super::template::Template;
 
-/// A pod's requirements on the node itself. Pods with equal demands are refused by the same (*closed*) nodes.
+/// A pod's requirements on the node itself. Pods with equal demands are refused by the same nodes.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Demand<'a> {
+    /// The index of the pod's node selector, node affinity and tolerations in the catalog.
     rules: usize,
     tolerates_unreachable: bool,
     requests: &'a [(usize, u64)],
@@ -21,15 +22,17 @@ impl<'a> Demand<'a> {
     }
 }
 
-/// The nodes that are known to refuse one demand. Valid until a node changes or loses a pod.
+/// The nodes that are known to refuse one [`Demand`], and so are *closed* to it. The set is valid until a node changes
+/// or loses a pod.
 #[derive(Default)]
-pub(super) struct ClosedNodes {
-    /// Indexed by node, up to the last closed node.
+pub(super) struct RefusingNodes {
+    /// Whether each node is closed, up to the last closed node.
     is_closed: Vec<bool>,
+    /// The number of closed nodes.
     pub(super) count: usize,
 }
 
-impl ClosedNodes {
+impl RefusingNodes {
     /// Returns the first nodes in `order` that pass the filter, at most `limit`.
     pub(super) fn feasible(
         &mut self,
@@ -52,7 +55,7 @@ impl ClosedNodes {
                     | Refusal::Resources
                     | Refusal::VolumeAffinity,
                 ) => self.close(node),
-                // The other filters depend on more than the demand.
+                // The other filters depend on more than the demand, so a similar pod may still fit on this node.
                 Some(_) => {}
             }
             if nodes.len() == limit {

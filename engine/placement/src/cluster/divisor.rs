@@ -1,10 +1,10 @@
 //! Exact division by multiplication. On some processors, divisions take most of the scoring time.
 
-/// A non-zero number with its reciprocal.
+/// A non-zero number with its precomputed reciprocal, for dividing many values by that number.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Divisor {
     pub(super) value: u64,
-    /// A fixed-point value with 64 fractional bits, at most one unit too small.
+    /// `1 / value` in fixed point with 64 fractional bits, at most one unit too small.
     reciprocal: u64,
 }
 

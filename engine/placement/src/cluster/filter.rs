@@ -9,7 +9,8 @@ use crate::label;
 use crate::reason::{Reason, Unschedulable};
 use std::collections::BTreeMap;
 
-/// The first filter that fails.
+/// The first filter that fails: [`Reason`] in a form that needs no allocation. A `usize` is the index of a topology
+/// key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Refusal {
     Deleted,
@@ -29,7 +30,7 @@ pub(super) enum Refusal {
 /// The totals of the pods that preemption would remove from one node.
 #[derive(Debug, Default)]
 pub(super) struct Victims {
-    /// Indexed by resource.
+    /// The sum of their requests, indexed by resource.
     requests: Vec<u64>,
     /// The number of victims that use a host port that the pod needs.
     on_ports: u32,
@@ -38,7 +39,8 @@ pub(super) struct Victims {
 }
 
 impl Victims {
-    fn counted(&self, counts: &DomainCounts<'_>) -> (u32, u32) {
+    /// Returns the number of victims among the pods of `counts`, and how many of those are not terminating.
+    fn count_among(&self, counts: &DomainCounts<'_>) -> (u32, u32) {
         let known = self.counts.iter().find(|it| it.0 == counts.counter);
         known.map_or((0, 0), |it| (it.1, it.2))
     }
@@ -48,13 +50,17 @@ impl Victims {
 pub(super) struct Filter<'a> {
     cluster: &'a Cluster,
     pod: &'a Template,
+    /// The result of the pod's node rules on each node.
     fits: &'a [NodeFit],
     /// Each constraint with its counts and its global minimum, the lowest pod count of any domain.
     spread: Vec<(&'a Spread, DomainCounts<'a>, u32)>,
+    /// For each required affinity term of the pod, the counts of the pods that satisfy it.
     affinity: Vec<DomainCounts<'a>>,
+    /// Whether the pod's affinity terms select the pod itself.
     matches_own_affinity: bool,
     anti_affinity: Vec<DomainCounts<'a>>,
-    avoided_by: Vec<DomainCounts<'a>>,
+    /// For each anti-affinity term of other pods that selects this pod, the counts of the pods that have the term.
+    anti_affinity_of_others: Vec<DomainCounts<'a>>,
 }
 
 impl<'a> Filter<'a> {
@@ -67,9 +73,10 @@ impl<'a> Filter<'a> {
             (spread, counts, minimum)
         });
         let counts = |term: &Term| cluster.affinity_counts(*term);
-        let avoided_by = groups.terms_selecting(template.0);
-        let avoided_by = avoided_by.filter(|term| term.effect == TermEffect::Forbids);
-        let avoided_by = avoided_by.map(|term| Term {
+        let anti_affinity_of_others = groups.terms_selecting(template.0);
+        let anti_affinity_of_others =
+            anti_affinity_of_others.filter(|term| term.effect == TermEffect::Forbids);
+        let anti_affinity_of_others = anti_affinity_of_others.map(|term| Term {
             counter: term.owners,
             key: term.key,
         });
@@ -82,7 +89,7 @@ impl<'a> Filter<'a> {
             affinity: pod.affinity.iter().map(counts).collect(),
             matches_own_affinity: pod.affinity.iter().all(counts_itself),
             anti_affinity: pod.anti_affinity.iter().map(counts).collect(),
-            avoided_by: avoided_by.map(|term| counts(&term)).collect(),
+            anti_affinity_of_others: anti_affinity_of_others.map(|term| counts(&term)).collect(),
         }
     }
 
@@ -94,7 +101,7 @@ impl<'a> Filter<'a> {
             Refusal::Deleted
         } else if fit.is_cordoned {
             Refusal::Cordoned
-        } else if fit.is_tainted || self.cluster.is_out_of_reach(self.pod, node) {
+        } else if fit.is_tainted || self.cluster.is_barred_as_unreachable(self.pod, node) {
             Refusal::Taint
         } else if !fit.is_selected {
             Refusal::NodeAffinity
@@ -157,30 +164,34 @@ impl<'a> Filter<'a> {
         Unschedulable { reasons }
     }
 
-    /// Adds a pod to the victims (`step` is 1), or removes it from them (`step` is -1).
-    pub(super) fn count_victim(&self, victims: &mut Victims, bound: BoundPod, step: i32) {
+    /// Adds a pod to the victims (`delta` is 1), or removes it from them (`delta` is -1).
+    pub(super) fn count_victim(&self, victims: &mut Victims, bound: BoundPod, delta: i32) {
         let (catalog, template) = (&self.cluster.catalog, bound.pod.template.0);
         victims.requests.resize(catalog.resources.len(), 0);
         for (resource, amount) in &catalog.templates[template].requests {
             let sum = &mut victims.requests[*resource];
-            *sum = sum.wrapping_add(amount.wrapping_mul(i64::from(step) as u64));
+            *sum = sum.wrapping_add(amount.wrapping_mul(i64::from(delta) as u64));
         }
         if self.shares_port(bound) {
-            victims.on_ports = victims.on_ports.strict_add_signed(step);
+            victims.on_ports = victims.on_ports.strict_add_signed(delta);
         }
         for counter in catalog.groups.counters_of(template) {
             if let Some(counts) = victims.counts.iter_mut().find(|it| it.0 == *counter) {
-                counts.1 = counts.1.strict_add_signed(step);
+                counts.1 = counts.1.strict_add_signed(delta);
                 counts.2 = counts
                     .2
-                    .strict_add_signed(step * i32::from(!bound.terminating));
+                    .strict_add_signed(delta * i32::from(!bound.terminating));
             }
         }
     }
 
     /// Returns an empty set of victims with an entry for each of the filter's counters.
     pub(super) fn no_victims(&self) -> Victims {
-        let terms = [&self.affinity, &self.anti_affinity, &self.avoided_by];
+        let terms = [
+            &self.affinity,
+            &self.anti_affinity,
+            &self.anti_affinity_of_others,
+        ];
         let all = self
             .spread
             .iter()
@@ -224,7 +235,7 @@ impl<'a> Filter<'a> {
             let Some(pods) = counts.at(node) else {
                 return Some(Refusal::MissingKey(spread.term.key));
             };
-            let pods = pods.saturating_sub(victims.counted(counts).1);
+            let pods = pods.saturating_sub(victims.count_among(counts).1);
             let skew = pods.saturating_sub(*minimum) + u32::from(spread.selects_itself);
             (skew > spread.max_skew).then_some(Refusal::Spread(spread.term.key))
         })
@@ -235,19 +246,19 @@ impl<'a> Filter<'a> {
         let has_match = |counts: &DomainCounts<'_>| {
             counts
                 .at(node)
-                .is_some_and(|pods| pods > victims.counted(counts).0)
+                .is_some_and(|pods| pods > victims.count_among(counts).0)
         };
         // The first of a group of pods with affinity to each other may go anywhere.
         let is_first = |counts: &DomainCounts<'_>| {
             self.matches_own_affinity
                 && counts.at(node).is_some()
-                && counts.total == victims.counted(counts).0
+                && counts.total == victims.count_among(counts).0
         };
         if !self.affinity.iter().all(has_match) && !self.affinity.iter().all(is_first) {
             Some(Refusal::PodAffinity)
         } else if self.anti_affinity.iter().any(has_match) {
             Some(Refusal::PodAntiAffinity)
-        } else if self.avoided_by.iter().any(has_match) {
+        } else if self.anti_affinity_of_others.iter().any(has_match) {
             Some(Refusal::AntiAffinityOfOthers)
         } else {
             None

@@ -20,12 +20,15 @@ pub(super) struct NodeRules {
 pub(super) struct NodeFit {
     /// The node is cordoned, and the pod does not tolerate that.
     pub(super) is_cordoned: bool,
+    /// The node has a NoSchedule or NoExecute taint that the pod does not tolerate.
     pub(super) is_tainted: bool,
+    /// The node matches the pod's node selector and required node affinity.
     pub(super) is_selected: bool,
+    /// The node matches the node affinity of all the pod's volumes.
     pub(super) reaches_volumes: bool,
     /// The number of the node's PreferNoSchedule taints that the pod does not tolerate.
-    pub(super) avoided: u16,
-    /// The sum of the weights of preferred node affinity.
+    pub(super) soft_taints: u16,
+    /// The sum of the weights of the preferred node affinity terms that the node matches.
     pub(super) preferred: u16,
 }
 
@@ -43,7 +46,7 @@ impl NodeRules {
     pub(super) fn fit(&self, node: &Node) -> NodeFit {
         let selects = |selector: &NodeSelector| selector.matches(&node.name, &node.labels);
         let cordon = || Taint::new(label::UNSCHEDULABLE, TaintEffect::NoSchedule);
-        let avoided = node.taints.iter().filter(|taint| {
+        let soft_taints = node.taints.iter().filter(|taint| {
             taint.effect == TaintEffect::PreferNoSchedule && !taint.is_tolerated(&self.tolerations)
         });
         let preferred = self.preferred.iter();
@@ -54,7 +57,7 @@ impl NodeRules {
             is_tainted: blocking_taint(node, &self.tolerations).is_some(),
             is_selected: has_all(&node.labels, &self.selector) && self.affinity.iter().all(selects),
             reaches_volumes: self.volumes.iter().all(selects),
-            avoided: u16::try_from(avoided.count()).unwrap_or(u16::MAX),
+            soft_taints: u16::try_from(soft_taints.count()).unwrap_or(u16::MAX),
             preferred: u16::try_from(preferred).unwrap_or(u16::MAX),
         }
     }

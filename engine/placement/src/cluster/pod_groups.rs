@@ -47,10 +47,10 @@ impl PodSelector {
     fn required_labels(&self) -> impl Iterator<Item = Label> {
         self.labels.iter().flat_map(|selector| {
             let conditions = selector.match_expressions.iter();
-            let single =
+            let single_valued =
                 conditions.filter(|it| it.operator == Operator::In && it.values.len() == 1);
-            let single = single.map(|it| (&it.key, &it.values[0]));
-            let all = selector.match_labels.iter().chain(single);
+            let single_valued = single_valued.map(|it| (&it.key, &it.values[0]));
+            let all = selector.match_labels.iter().chain(single_valued);
             all.map(|(key, value)| (key.clone(), value.clone()))
         })
     }
@@ -59,11 +59,14 @@ impl PodSelector {
 /// The effect of a bound pod's term on the new pods that it selects, within the domain of its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TermEffect {
+    /// Required anti-affinity: the selected pods cannot be scheduled in the domain.
     Forbids,
+    /// This weight is added to the score of the domain's nodes.
     Scores(i64),
 }
 
-/// An affinity term that selects a group. `owners` is the counter of the pods that have the term.
+/// An affinity term, as seen from the pods that it selects. `key` is the index of its topology key, and `owners` is the
+/// counter of the pods that have the term.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct OwnedTerm {
     pub(super) key: usize,
@@ -117,11 +120,12 @@ impl PodGroups {
             return *counter;
         }
         let counter = self.counters.len();
-        let having = |label: &Label| self.templates_by_label.get(label).map_or(&[][..], |it| it);
+        let templates_with =
+            |label: &Label| self.templates_by_label.get(label).map_or(&[][..], |it| it);
         let required = group.iter().flat_map(PodSelector::required_labels);
-        let rarest = required.min_by_key(|label| having(label).len());
-        let mut members = match &rarest {
-            Some(label) => having(label).to_vec(),
+        let rarest_label = required.min_by_key(|label| templates_with(label).len());
+        let mut members = match &rarest_label {
+            Some(label) => templates_with(label).to_vec(),
             None => (0..self.templates.len()).collect(),
         };
         members.retain(|id| group_matches(&group, &self.templates[*id].0));
@@ -133,7 +137,7 @@ impl PodGroups {
             counts_older_templates: members.iter().any(|id| id + 1 < self.templates.len()),
         });
         self.counter_of.insert(Arc::clone(&group), counter);
-        let indexed = self.groups_by_label.entry(rarest).or_default();
+        let indexed = self.groups_by_label.entry(rarest_label).or_default();
         indexed.push((group, counter));
         counter
     }

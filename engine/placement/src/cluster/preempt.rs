@@ -52,17 +52,19 @@ impl Cluster {
             let node = NodeId(node);
             Some((Preemption { node, victims }, violations))
         });
+        // As in kube-scheduler, only a sample of the candidates is compared. The best has the fewest budget violations,
+        // then the lowest and fewest victims by priority, then the youngest victim.
         let best = candidates
             .take((node_count / 10).max(100))
             .min_by_key(|(it, violations)| {
                 let priorities = || it.victims.iter().map(|pod| i64::from(self.priority(*pod)));
-                let sum: i64 = priorities().map(|it| it - i64::from(i32::MIN)).sum();
+                let priority_sum: i64 = priorities().map(|it| it - i64::from(i32::MIN)).sum();
                 let tie_rank = Reverse(tie_break.rank(self, it.node.0));
                 let age = Reverse(it.victims.first().map(|pod| protection(*pod).started));
                 (
                     *violations,
                     priorities().max(),
-                    sum,
+                    priority_sum,
                     it.victims.len(),
                     age,
                     tie_rank,
@@ -88,21 +90,22 @@ impl Cluster {
                 | Refusal::PodAntiAffinity
                 | Refusal::AntiAffinityOfOthers
         );
-        let lower = self.pods[node].iter().filter(|_| may_help).copied();
-        let lower = lower.filter(|bound| self.priority(bound.pod) < priority);
-        let mut lower: Vec<BoundPod> = lower.collect();
-        if lower.is_empty() {
+        let lower_priority_pods = self.pods[node].iter().filter(|_| may_help).copied();
+        let lower_priority_pods =
+            lower_priority_pods.filter(|bound| self.priority(bound.pod) < priority);
+        let mut lower_priority_pods: Vec<BoundPod> = lower_priority_pods.collect();
+        if lower_priority_pods.is_empty() {
             return None;
         }
         let mut removed = filter.no_victims();
-        for bound in &lower {
+        for bound in &lower_priority_pods {
             filter.count_victim(&mut removed, *bound, 1);
         }
         if filter.refusal(node, &removed).is_some() {
             return None;
         }
         let importance = |pod: Pod| (Reverse(self.priority(pod)), protection(pod).started);
-        lower.sort_by_cached_key(|bound| importance(bound.pod));
+        lower_priority_pods.sort_by_cached_key(|bound| importance(bound.pod));
         let mut disruptions = BTreeMap::new();
         let mut violates = |pod: Pod| {
             protection(pod).budget.is_some_and(|(budget, allowed)| {
@@ -111,9 +114,12 @@ impl Cluster {
                 *count > allowed
             })
         };
-        let mut lower: Vec<_> = lower.into_iter().map(|it| (it, violates(it.pod))).collect();
-        lower.sort_by_key(|(_, violates)| !violates);
-        lower.retain(|(bound, _)| {
+        let mut lower_priority_pods: Vec<_> = lower_priority_pods
+            .into_iter()
+            .map(|it| (it, violates(it.pod)))
+            .collect();
+        lower_priority_pods.sort_by_key(|(_, violates)| !violates);
+        lower_priority_pods.retain(|(bound, _)| {
             filter.count_victim(&mut removed, *bound, -1);
             let is_victim = filter.refusal(node, &removed).is_some();
             if is_victim {
@@ -121,9 +127,12 @@ impl Cluster {
             }
             is_victim
         });
-        let mut victims: Vec<Pod> = lower.iter().map(|it| it.0.pod).collect();
+        let mut victims: Vec<Pod> = lower_priority_pods.iter().map(|it| it.0.pod).collect();
         victims.sort_by_key(|pod| importance(*pod));
-        Some((victims, lower.iter().filter(|it| it.1).count()))
+        Some((
+            victims,
+            lower_priority_pods.iter().filter(|it| it.1).count(),
+        ))
     }
 
     pub(super) fn priority(&self, pod: Pod) -> i32 {

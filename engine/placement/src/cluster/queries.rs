@@ -31,7 +31,7 @@ impl Cluster {
         let pod = &self.catalog.templates[template.0];
         let fit = self.catalog.fits[pod.rules][node.0];
         self.states[node.0] != NodeState::Deleted
-            && !(fit.is_cordoned || fit.is_tainted || self.is_out_of_reach(pod, node.0))
+            && !(fit.is_cordoned || fit.is_tainted || self.is_barred_as_unreachable(pod, node.0))
             && fit.is_selected
             && fit.reaches_volumes
     }

@@ -1,6 +1,6 @@
 //! Schedules many pods by priority, with preemption and retries, until nothing changes.
 
-use super::closed_nodes::{ClosedNodes, Demand};
+use super::closed_nodes::{Demand, RefusingNodes};
 use super::preempt::{Protection, ProtectionFn};
 use super::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use std::cmp::Reverse;
@@ -61,26 +61,27 @@ impl Cluster {
             .map(|(order, pod)| ((Reverse(self.priority(pod)), order), pod))
             .collect();
         let mut next_order = queue.len();
-        let mut refused = BTreeSet::<TemplateId>::new();
+        let mut refused_templates = BTreeSet::<TemplateId>::new();
         let catalog = Arc::clone(&self.catalog);
-        let mut closed = BTreeMap::<Demand<'_>, ClosedNodes>::new();
+        let mut closed = BTreeMap::<Demand<'_>, RefusingNodes>::new();
         while let Some((_, pod)) = queue.pop_first() {
-            let is_hopeless = refused.contains(&pod.template)
+            let is_hopeless = refused_templates.contains(&pod.template)
                 || !(tries_all || self.may_be_helped_by_others(pod.template));
             let found = (!is_hopeless).then(|| {
                 let demand = Demand::of(&catalog.templates[pod.template.0]);
                 self.node_with_victims(pod, seed, protection, closed.entry(demand).or_default())
             });
             let Some((node, victims)) = found.flatten() else {
-                refused.insert(pod.template);
+                refused_templates.insert(pod.template);
                 result.pending.push(pod);
                 continue;
             };
             for victim in victims {
-                let is_replaced = self.pods[node.0][self.position(victim, node)].terminating;
+                let is_terminating = self.pods[node.0][self.position(victim, node)].terminating;
                 self.unbind(victim, node);
                 closed.clear();
-                if is_replaced {
+                // A terminating pod already has a replacement, so it is not scheduled again.
+                if is_terminating {
                     continue;
                 }
                 result.bound.retain(|(pod, _)| *pod != victim);
@@ -100,12 +101,12 @@ impl Cluster {
         pod: Pod,
         seed: u64,
         protection: ProtectionFn<'_>,
-        closed: &mut ClosedNodes,
+        closed: &mut RefusingNodes,
     ) -> Option<(NodeId, Vec<Pod>)> {
-        if let Some(node) = self.best_open_node(pod, seed, closed) {
+        if let Some(node) = self.best_node_except(pod, seed, closed) {
             return Some((node, Vec::new()));
         }
-        // On an unreachable node, no kubelet terminates the victims.
+        // Preemption on an unreachable node frees nothing, because no kubelet terminates the victims.
         let preemption = self.preemption_by(pod, seed, protection);
         let preemption = preemption.filter(|it| self.state(it.node) == NodeState::Present);
         preemption.map(|it| (it.node, it.victims))

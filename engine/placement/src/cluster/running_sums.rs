@@ -24,8 +24,8 @@ impl RunningSums {
         domains.filter(|it| *it.0 > 0).map(|it| *it.1)
     }
 
-    /// Adds a pod (`step` is 1), or subtracts it (`step` is -1).
-    pub(super) fn add_pod(&mut self, node: usize, bound: BoundPod, step: i32) {
+    /// Adds a pod (`delta` is 1), or subtracts it (`delta` is -1).
+    pub(super) fn add_pod(&mut self, node: usize, bound: BoundPod, delta: i32) {
         let not_terminating = u32::from(!bound.terminating);
         self.add_pods(
             node,
@@ -33,18 +33,18 @@ impl RunningSums {
                 all: 1,
                 not_terminating,
             },
-            step,
+            delta,
         );
     }
 
-    fn add_pods(&mut self, node: usize, count: PodCount, step: i32) {
+    fn add_pods(&mut self, node: usize, count: PodCount, delta: i32) {
         if let Some(domain) = self.counted_for[node] {
             let (sum, pods) = (
                 &mut self.pods[domain as usize],
                 self.rule.pods(count) as i32,
             );
-            *sum = sum.strict_add_signed(step * pods);
-            self.total = self.total.strict_add_signed(step * pods);
+            *sum = sum.strict_add_signed(delta * pods);
+            self.total = self.total.strict_add_signed(delta * pods);
         }
     }
 
@@ -55,12 +55,12 @@ impl RunningSums {
             return;
         }
         let count = cluster.counts[self.rule.term().counter].get(&node);
-        for (domain, step) in [(self.counted_for[node], -1), (current, 1)] {
+        for (domain, delta) in [(self.counted_for[node], -1), (current, 1)] {
             self.counted_for[node] = domain;
-            self.add_pods(node, count.copied().unwrap_or_default(), step);
+            self.add_pods(node, count.copied().unwrap_or_default(), delta);
             if let Some(domain) = domain {
                 let nodes = &mut self.nodes[domain as usize];
-                *nodes = nodes.strict_add_signed(step);
+                *nodes = nodes.strict_add_signed(delta);
             }
         }
     }

@@ -3,7 +3,7 @@
 //! Each score is from 0 to 100. The images on nodes are unknown, so image locality is not scored.
 
 use super::catalog::{CPU, MEMORY};
-use super::closed_nodes::ClosedNodes;
+use super::closed_nodes::RefusingNodes;
 use super::divisor::Divisor;
 use super::filter::{Filter, Victims};
 use super::pod_groups::TermEffect;
@@ -24,15 +24,15 @@ impl Cluster {
     /// The node that the scheduler chooses for a pod, without preemption, or `None` if no node can take it.
     #[must_use]
     pub fn best_node(&self, pod: Pod, seed: u64) -> Option<NodeId> {
-        self.best_open_node(pod, seed, &mut ClosedNodes::default())
+        self.best_node_except(pod, seed, &mut RefusingNodes::default())
     }
 
     /// Like [`Self::best_node`], but skips the nodes that are known to refuse the pod.
-    pub(super) fn best_open_node(
+    pub(super) fn best_node_except(
         &self,
         pod: Pod,
         seed: u64,
-        closed: &mut ClosedNodes,
+        closed: &mut RefusingNodes,
     ) -> Option<NodeId> {
         let total = self.states.len();
         let limit = self
@@ -65,13 +65,14 @@ impl Cluster {
         self.score_limit = Some(nodes.get());
     }
 
-    /// The nodes that suit a bound pod equally well, including its own: they have capacity, and the pods' rules score
-    /// them at least as high. Only their load decides between them, and load depends on the history of a cluster.
+    /// Returns a bound pod's `own` node, and the other feasible nodes that score at least as high for taints, affinity
+    /// and spread. Only their load decides between them, and load depends on the history of a cluster.
     pub fn equally_good_nodes(&mut self, pod: Pod, own: NodeId) -> Vec<NodeId> {
         self.trial(|cluster| {
             cluster.unbind(pod, own);
-            let (filter, none) = (Filter::new(cluster, pod.template), Victims::default());
-            let fits = |node: &usize| *node == own.0 || filter.refusal(*node, &none).is_none();
+            let (filter, no_victims) = (Filter::new(cluster, pod.template), Victims::default());
+            let fits =
+                |node: &usize| *node == own.0 || filter.refusal(*node, &no_victims).is_none();
             let nodes: Vec<usize> = (0..cluster.states.len()).filter(fits).collect();
             let scores = cluster.rule_scores(pod, &nodes);
             let own_score = scores[nodes.partition_point(|node| *node < own.0)];
@@ -84,14 +85,14 @@ impl Cluster {
     fn rule_scores(&self, pod: Pod, nodes: &[usize]) -> Vec<i64> {
         let template = &*self.catalog.templates[pod.template.0];
         let fits = &self.catalog.fits[template.rules];
-        let most_avoided = nodes.iter().map(|node| fits[*node].avoided).max();
+        let most_soft_taints = nodes.iter().map(|node| fits[*node].soft_taints).max();
         let most_preferred = nodes.iter().map(|node| fits[*node].preferred).max();
         let share = |part: u16, most: Option<u16>| match most {
             Some(most @ 1..) => MAX_SCORE * i64::from(part) / i64::from(most),
             _ => 0,
         };
         let of_node = nodes.iter().map(|node| {
-            TAINT_WEIGHT * (MAX_SCORE - share(fits[*node].avoided, most_avoided))
+            TAINT_WEIGHT * (MAX_SCORE - share(fits[*node].soft_taints, most_soft_taints))
                 + NODE_AFFINITY_WEIGHT * share(fits[*node].preferred, most_preferred)
         });
         let mut scores: Vec<i64> = of_node.collect();
@@ -102,60 +103,72 @@ impl Cluster {
 
     /// The sum of the scores for free capacity (`LeastAllocated`) and for balanced use of CPU and memory.
     fn resource_scores(&self, pod: &Template, node: usize) -> i64 {
-        let (mut free, mut used, mut measured) = (0, [0; 2], 0);
+        let (mut free_score, mut used_share, mut resource_count) = (0, [0; 2], 0);
         for resource in [CPU, MEMORY] {
             let Some(size) = self.catalog.sizes[node][resource] else {
                 continue;
             };
-            let all = size.value;
-            let scored = self.scored[node][resource].saturating_add(pod.scored[resource]);
-            free += size.divide(all.saturating_sub(scored).saturating_mul(MAX_SCORE as u64)) as i64;
+            let allocatable = size.value;
+            let scoring_requests = self.scoring_requests[node][resource]
+                .saturating_add(pod.scoring_requests[resource]);
+            free_score += size.divide(
+                allocatable
+                    .saturating_sub(scoring_requests)
+                    .saturating_mul(MAX_SCORE as u64),
+            ) as i64;
             let requested = self.requested[resource][node];
-            let requested = requested.saturating_add(pod.main_requests[resource]);
-            used[resource] = size.divide(requested.min(all).saturating_mul(1 << FRAC_BITS)) as i64;
-            measured += 1;
+            let requested = requested.saturating_add(pod.cpu_and_memory[resource]);
+            used_share[resource] =
+                size.divide(requested.min(allocatable).saturating_mul(1 << FRAC_BITS)) as i64;
+            resource_count += 1;
         }
-        let deviation = if measured == 2 && pod.main_requests != [0, 0] {
-            (used[CPU] - used[MEMORY]).abs() / 2
+        let deviation = if resource_count == 2 && pod.cpu_and_memory != [0, 0] {
+            (used_share[CPU] - used_share[MEMORY]).abs() / 2
         } else {
             0
         };
-        let free = if measured == 2 { free / 2 } else { free };
-        free + ((MAX_SCORE * ((1 << FRAC_BITS) - deviation)) >> FRAC_BITS)
+        let free_score = if resource_count == 2 {
+            free_score / 2
+        } else {
+            free_score
+        };
+        free_score + ((MAX_SCORE * ((1 << FRAC_BITS) - deviation)) >> FRAC_BITS)
     }
 
-    /// Nodes whose domains have few pods score high. A key with many domains has more weight.
+    /// Adds the scores for `ScheduleAnyway` spread constraints. Nodes whose domains have few matching pods score high,
+    /// and a topology key with many domains has more weight.
     fn add_spread_scores(&self, pod: &Template, nodes: &[usize], scores: &mut [i64]) {
         let spreads = &pod.preferred_spread;
         if spreads.is_empty() {
             return;
         }
+        // The positions in `nodes` of the nodes that have all topology keys. The other nodes score 0.
         let mut positions = Vec::with_capacity(nodes.len());
         for (at, node) in nodes.iter().enumerate() {
             if self.has_keys(pod, &spreads[0], *node) {
                 positions.push(at);
             }
         }
-        let mut crowding = vec![0i64; positions.len()];
+        let mut crowding_scores = vec![0i64; positions.len()];
         for spread in spreads {
             let counts = self.spread_counts(spread);
             let domains = counts.among(positions.iter().map(|at| nodes[*at])).count();
             let weight = logarithm(domains as u32 + 2);
             let tolerance = (i64::from(spread.max_skew) - 1).max(0) << FRAC_BITS;
-            for (sum, at) in crowding.iter_mut().zip(&positions) {
+            for (sum, at) in crowding_scores.iter_mut().zip(&positions) {
                 let pods = counts.at(nodes[*at]);
                 *sum += pods.map_or(0, |pods| i64::from(pods) * weight + tolerance);
             }
         }
-        for sum in &mut crowding {
+        for sum in &mut crowding_scores {
             *sum = (*sum + (1 << (FRAC_BITS - 1))) >> FRAC_BITS;
         }
-        let least = crowding.iter().copied().min().unwrap_or(0);
-        let most = crowding.iter().copied().max().unwrap_or(0);
-        let divisor = Divisor::new(most as u64);
-        for (sum, at) in crowding.iter().zip(positions) {
-            let score =
-                divisor.map(|it| it.divide((MAX_SCORE * (most + least - sum)) as u64) as i64);
+        let least = crowding_scores.iter().copied().min().unwrap_or(0);
+        let most = crowding_scores.iter().copied().max().unwrap_or(0);
+        let highest_crowding = Divisor::new(most as u64);
+        for (sum, at) in crowding_scores.iter().zip(positions) {
+            let score = highest_crowding
+                .map(|it| it.divide((MAX_SCORE * (most + least - sum)) as u64) as i64);
             scores[at] += SPREAD_WEIGHT * score.unwrap_or(MAX_SCORE);
         }
     }

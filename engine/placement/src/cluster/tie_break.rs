@@ -14,7 +14,7 @@ impl TieBreak {
         Self(mix(mix(mix(seed) ^ template) ^ pod.id as u64))
     }
 
-    /// Among nodes with equal scores, the highest rank wins.
+    /// Returns a node's pseudo-random rank. Among nodes with equal scores, the highest rank wins.
     pub(super) fn rank(self, cluster: &Cluster, node: usize) -> u64 {
         mix(self.0 ^ cluster.catalog.hashes[node])
     }
@@ -40,7 +40,7 @@ pub(super) fn stride(nodes: usize) -> usize {
     stride.expect("one more than the number has no common divisor with it")
 }
 
-/// FNV-1a.
+/// Returns the FNV-1a hash of a text.
 pub(super) fn hash_of(text: &str) -> u64 {
     let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
     text.bytes().fold(0xcbf2_9ce4_8422_2325, step)

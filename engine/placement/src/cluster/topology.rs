@@ -20,7 +20,7 @@ impl CountingRule {
         }
     }
 
-    /// Terminating pods count only for affinity.
+    /// Returns the number of pods that this rule counts. Terminating pods count only for affinity.
     pub(super) fn pods(self, count: PodCount) -> u32 {
         match self {
             Self::Affinity(_) => count.all,
@@ -90,18 +90,19 @@ impl Cluster {
         is_counted.then_some(domain as usize)
     }
 
-    /// Whether a constraint's inclusion policies include a node. A cordoned node also has a taint.
+    /// Whether a constraint's inclusion policies include a node. A cordoned node counts as tainted.
     #[inline]
     fn is_included(&self, pod: &Template, spread: &Spread, node: usize) -> bool {
         let fit: NodeFit = self.catalog.fits[pod.rules][node];
-        let is_tainted = fit.is_tainted || fit.is_cordoned || self.is_out_of_reach(pod, node);
+        let is_tainted =
+            fit.is_tainted || fit.is_cordoned || self.is_barred_as_unreachable(pod, node);
         self.states[node] != NodeState::Deleted
             && (fit.is_selected || !spread.honors_affinity)
             && !(is_tainted && spread.honors_taints)
     }
 
     /// Whether a node is unreachable, and the pod does not tolerate that.
-    pub(super) fn is_out_of_reach(&self, pod: &Template, node: usize) -> bool {
+    pub(super) fn is_barred_as_unreachable(&self, pod: &Template, node: usize) -> bool {
         self.states[node] == NodeState::Unreachable && !pod.tolerates_unreachable
     }
 

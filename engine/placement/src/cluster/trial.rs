@@ -4,7 +4,7 @@ use super::{BoundPod, Cluster, NodeId, NodeState};
 use crate::node::Node;
 use std::sync::Arc;
 
-/// A change, with the previous value.
+/// An entry of the undo log: a change, with the previous value. A `usize` is the pod's position on its node.
 #[derive(Debug, Clone)]
 pub(super) enum Undo {
     Inserted(NodeId, usize),
@@ -40,7 +40,7 @@ impl Cluster {
             self.nodes_mut().truncate_nodes(old_count);
             self.states.truncate(old_count);
             self.pods.truncate(old_count);
-            self.scored.truncate(old_count);
+            self.scoring_requests.truncate(old_count);
             self.grow_sums();
         }
         result
