@@ -6,9 +6,9 @@ use quorate_node::{ApiRoute, Component};
 
 /// The rest of the world, as one node sees it.
 pub trait NodeEnv {
-    /// The time on the clock.
+    /// The simulated time.
     fn now(&self) -> Time;
-    /// The time on the calendar.
+    /// The simulated date, which is ahead of [`Self::now`] after idle time was skipped.
     fn date(&self) -> Time;
     /// A random duration for work that normally takes `typical`.
     fn duration(&mut self, typical: Span) -> Span;
@@ -52,16 +52,16 @@ pub enum NodeMembership {
 /// An event on a node that affects the rest of the world.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodeEffect {
-    /// Its etcd is about to start without data, as a new cluster.
+    /// The node's etcd is about to start without data, as a new cluster.
     FoundsCluster {
         /// The heartbeat interval.
         heartbeat_ms: u32,
         /// The election timeout.
         election_ms: u32,
     },
-    /// Its etcd is about to start with restored data for the first time.
+    /// The node's etcd is about to start with restored data for the first time.
     OpensRestoredData,
-    /// The manifest of its running etcd has changed. From now on, the restart cannot be prevented.
+    /// The manifest of the node's running etcd has changed. From now on, the restart cannot be prevented.
     OrdersEtcdRestart,
     /// A static pod starts.
     PodStarts(Component),
@@ -76,9 +76,9 @@ pub enum NodeEffect {
     },
     /// The kubelet registers the node.
     Registers,
-    /// Its API server is taken out of rotation at proxies and load balancers (`true`), or put back.
+    /// The node's API server is taken out of rotation at proxies and load balancers (`true`), or put back.
     Aside(bool),
-    /// kubeadm has issued the certificates of its control plane.
+    /// kubeadm has issued the certificates of the node's control plane.
     IssuesCertificates,
     /// kubeadm requests that etcd add this node as a learner, and retries until it succeeds.
     AddsLearner,
@@ -97,6 +97,6 @@ pub enum PodEnd {
     Replaced,
     /// Gracefully, because its manifest was removed.
     Removed,
-    /// Immediately.
+    /// Immediately, because the pod is killed.
     Killed,
 }

@@ -1,8 +1,8 @@
 //! A simulated node: its files, kubeadm, the kubelet with its static pods, and the proxy to the API servers. It
 //! executes the steps of `quorate-node`, as SSH does on a real machine.
 //!
-//! Processes read their files when they start, so a missing restart is detected. Must not know any procedure, or how
-//! etcd and the API server behave: it queries its [`NodeEnv`].
+//! Simulated processes read their files only when they start, so tests detect a procedure that omits a restart. This
+//! crate does not know the steps of any procedure, or how etcd and the API server behave: it queries its [`NodeEnv`].
 
 mod config_maps;
 mod env;

@@ -39,8 +39,8 @@ pub struct SimNode {
     /// The failsafes that have not started yet, by name.
     failsafes: BTreeMap<&'static str, Failsafe>,
     /// Whether proxies and load balancers send no requests to this node's API server.
-    is_aside: bool,
-    boots: u32,
+    is_out_of_rotation: bool,
+    boot_count: u32,
     /// The last serial number of a certificate or key.
     serial: u32,
 }
@@ -71,8 +71,8 @@ impl SimNode {
             processes: NodeProcesses::default(),
             jobs: Vec::new(),
             failsafes: BTreeMap::new(),
-            is_aside: false,
-            boots: 1,
+            is_out_of_rotation: false,
+            boot_count: 1,
             serial: 0,
         };
         node.put(paths::OWNER, "cluster\n");
@@ -222,16 +222,17 @@ impl SimNode {
         if self.files.exists(paths::PROXY_CONFIG) {
             self.put(paths::PROXY_SOCKET, "");
         }
-        self.boots += 1;
+        self.boot_count += 1;
         self.failsafes.clear();
-        self.set_aside(env, false);
+        self.set_out_of_rotation(env, false);
         self.stop_processes(env.now());
         self.jobs.drain(..).filter_map(|job| job.id).collect()
     }
 
-    fn set_aside(&mut self, env: &mut dyn NodeEnv, is_aside: bool) {
-        if std::mem::replace(&mut self.is_aside, is_aside) != is_aside {
-            env.emit(NodeEffect::Aside(is_aside));
+    fn set_out_of_rotation(&mut self, env: &mut dyn NodeEnv, is_out_of_rotation: bool) {
+        if std::mem::replace(&mut self.is_out_of_rotation, is_out_of_rotation) != is_out_of_rotation
+        {
+            env.emit(NodeEffect::Aside(is_out_of_rotation));
         }
     }
 

@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-/// How often a human operator tries a step of a restore, and how long they wait between attempts.
+/// How many times a user tries a step of a restore, and how long they wait between attempts.
 const ATTEMPTS: u32 = 4;
 const ATTEMPT_PAUSE: Span = Span::from_secs(30);
 
@@ -74,9 +74,9 @@ pub enum Response {
 /// The next action of a procedure after a response.
 #[derive(Debug)]
 pub enum ProcedureProgress {
-    /// It makes another request.
+    /// The procedure makes another request.
     Requests(Request),
-    /// It finishes with this result.
+    /// The procedure finishes with this result.
     Finishes(CallResult),
 }
 
@@ -131,18 +131,19 @@ impl SimProcedure {
     }
 
     /// Passes in the response to the last request.
-    pub fn respond(&mut self, date: Time, respond: NodeResult<Response>) -> ProcedureProgress {
+    pub fn respond(&mut self, date: Time, response: NodeResult<Response>) -> ProcedureProgress {
         let running = self
             .running
             .get_mut()
             .unwrap_or_else(PoisonError::into_inner);
         let mut running = running.take().unwrap_or_else(|| self.replay().0);
-        self.responses.push((date, respond.clone()));
-        let progress = running.respond(date, respond);
+        self.responses.push((date, response.clone()));
+        let progress = running.respond(date, response);
         self.running = Mutex::new(Some(running));
         progress
     }
 
+    /// Starts the procedure from its beginning, and passes it all recorded responses.
     fn replay(&self) -> (Running, ProcedureProgress) {
         let channel = Channel::default();
         channel.lock().date = self.started_at;
@@ -162,9 +163,9 @@ impl SimProcedure {
 }
 
 impl Running {
-    fn respond(&mut self, date: Time, respond: NodeResult<Response>) -> ProcedureProgress {
+    fn respond(&mut self, date: Time, response: NodeResult<Response>) -> ProcedureProgress {
         let mut exchange = self.channel.lock();
-        (exchange.date, exchange.response) = (date, Some(respond));
+        (exchange.date, exchange.response) = (date, Some(response));
         drop(exchange);
         self.poll()
     }
@@ -230,7 +231,7 @@ impl SimCluster {
             Work::Call(call) => return quorate_node::handle_call(self, &self.manifest, call).await,
             Work::StopApiServer(machine) => {
                 let stop = quorate_node::stop_api_server(self.node(machine, SHORT_TIMEOUT)?);
-                // The machine is often dead.
+                // Ignore an error, because the machine of a removed member is often down.
                 drop(Box::pin(stop).await);
             }
             Work::Restore(id, steps) => {
@@ -242,7 +243,8 @@ impl SimCluster {
         Ok(Reply::Done)
     }
 
-    /// After an interruption, an operator reruns the command, which continues with the same step.
+    /// Runs one step of a restore. After an interruption, the user reruns the command, which continues with the same
+    /// step.
     async fn restore(&self, id: &str, step: &RestoreStep, address: Ipv4Addr) -> NodeResult {
         let mut attempts = 1;
         loop {

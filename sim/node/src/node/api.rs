@@ -73,7 +73,8 @@ impl SimNode {
                 let marker = pod
                     .restart_marker()
                     .map(|it| json!({"quorate.dev/certificate": it}));
-                // The kubelet's own readiness probe lags behind.
+                // The mirror pod is never reported as Ready, which models the delay of the kubelet's readiness probe
+                // and makes procedures probe the pod directly.
                 let status = json!({
                     "conditions": [{"type": "Ready", "status": status_text(false)}],
                     "containerStatuses": [{"state": {"running": {}}}],

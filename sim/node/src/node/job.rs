@@ -19,13 +19,14 @@ const LOCK_TIMEOUT: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Job {
-    /// `None` if no caller waits for the job.
+    /// The id with which the result is returned. `None` if no caller waits for the job.
     pub(crate) id: Option<u64>,
     pub(crate) phases: VecDeque<Phase>,
-    /// `due` is the time of the next attempt at the first phase, and `since` the time of its first attempt.
+    /// The time of the next attempt at the first phase.
     pub(crate) due: Time,
+    /// The time of the first attempt at that phase, from which its timeout is measured.
     pub(crate) since: Time,
-    /// The job holds the node's lock, and continues without Quorate.
+    /// Whether the job holds the node's lock, and continues even if Quorate disconnects.
     pub(crate) is_detached: bool,
     pub(crate) response: NodeResponse,
 }
@@ -64,6 +65,7 @@ pub(crate) enum Phase {
     Kubeadm(Arc<KubeadmJob>, KubeadmPhase),
 }
 
+/// A condition that a phase waits for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Awaited {
     Api(ApiRoute),
@@ -71,8 +73,9 @@ pub(crate) enum Awaited {
     Pod(Component),
     NodeReady,
     HealthyMembers,
-    /// kubeadm repeats its requests for `Learner` and `Voter` until they succeed.
+    /// The node is a member of etcd. Until then, kubeadm repeats its request to add a learner.
     Learner,
+    /// The node's etcd member votes. Until then, kubeadm repeats its request to promote the learner.
     Voter,
 }
 
@@ -92,6 +95,7 @@ impl PhaseOutcome {
 }
 
 impl Phase {
+    /// Whether the phase changes the node or the cluster, so that a fault can be injected just before it.
     pub(crate) fn is_change(&self) -> bool {
         match self {
             Self::Detach | Self::File(_) | Self::Effect(_) => true,

@@ -39,6 +39,7 @@ pub(crate) fn plan(mut run: KubeadmRun, output: &mut Vec<Phase>) {
     output.extend(on_success.into_iter().map(Phase::File));
 }
 
+/// Returns the phases of a command other than init, join and upgrade.
 fn short_phases(command: &KubeadmCommand) -> Vec<KubeadmPhase> {
     use {KubeadmCommand as Command, KubeadmPhase as Phase};
     match command {
@@ -54,6 +55,7 @@ fn short_phases(command: &KubeadmCommand) -> Vec<KubeadmPhase> {
     }
 }
 
+/// Appends the phases of one kubeadm run to `output`.
 struct Plan<'a> {
     job: &'a Arc<KubeadmJob>,
     output: &'a mut Vec<Phase>,
@@ -134,7 +136,8 @@ impl Plan<'_> {
 
     fn upgrade(&mut self) {
         use KubeadmPhase::*;
-        // Only a control plane node is given the administrator's kubeconfig.
+        // Only a control plane node is given the administrator's kubeconfig, so this condition selects the nodes with
+        // static pods.
         if self.job.run.kubeconfig.is_some() {
             self.work(8_000);
             self.wait(Awaited::HealthyMembers, 0);

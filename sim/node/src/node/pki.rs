@@ -93,7 +93,7 @@ impl SimNode {
         self.read(KUBELET_CERTIFICATE)
     }
 
-    /// The cluster signs with the first CA that its nodes trust.
+    /// Issues the kubelet's client certificate. The cluster signs it with the first CA that its nodes trust.
     pub(crate) fn issue_kubelet_certificate(&mut self) {
         let ca = ca_names(self.read(paths::CA)).next();
         let certificate = format!("kubelet by {} #0", ca.unwrap_or_default());

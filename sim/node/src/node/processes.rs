@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// The files of an etcd member's data, relative to its directory.
 pub(crate) const DATABASE: &str = "snap/db";
 
-pub(crate) const LOG: &str = "wal/0";
+pub(crate) const WAL: &str = "wal/0";
 
 /// The first word of data that `etcdutl` has restored.
 pub(crate) const RESTORED: &str = "restored";
@@ -26,16 +26,16 @@ const CREATION_TIME: Span = Span::from_secs(3);
 /// s, and that of an API server with new settings about 30 s.
 const REPLACEMENT_TIME: Span = Span::from_secs(12);
 /// The delay between two attempts to start a failing pod, while no job is running.
-const BACK_OFF: Span = Span::from_secs(5);
+const START_BACK_OFF: Span = Span::from_secs(5);
 /// The delay until an API server uses new encryption keys. A real one rereads their file once a minute.
 const KEY_RELOAD_DELAY: Span = Span::from_secs(30);
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NodeProcesses {
     kubelet: Option<Kubelet>,
-    /// The kubelet has failed to start because of its settings, or kubeadm has stopped it.
+    /// Whether the kubelet has failed to start because of its settings, or kubeadm has stopped it.
     pub(crate) is_kubelet_down: bool,
-    /// The kubelet waits for the approval of its serving certificate.
+    /// Whether the kubelet is waiting for the approval of its serving certificate.
     pub(crate) requests_serving_certificate: bool,
     /// The release of the last kubelet that has started.
     pub(crate) release: String,
@@ -44,6 +44,7 @@ pub(crate) struct NodeProcesses {
     pods: BTreeMap<Component, RunningPod>,
     /// The time of the next start attempt for each pod that is not running.
     next_starts: BTreeMap<Component, Time>,
+    /// The time at which the kubelet next reconciles the static pods with their manifests.
     sync_at: Option<Time>,
     pub(crate) has_new_manifests: bool,
     pub(crate) has_new_keys: bool,
@@ -68,8 +69,10 @@ impl NodeProcesses {
 
 #[derive(Debug, Clone)]
 struct Kubelet {
+    /// The time of the kubelet's first status report.
     reports_at: Time,
     report: KubeletReport,
+    /// The concatenated content of the files that the kubelet read at startup.
     loaded_files: String,
 }
 
@@ -84,6 +87,7 @@ pub(crate) struct KubeletReport {
 struct RunningPod {
     manifest: String,
     pod: StaticPod,
+    /// The concatenated content of the files that the pod read at startup.
     loaded_files: String,
     state: PodState,
 }
@@ -137,7 +141,8 @@ impl SimNode {
         self.processes.is_kubelet_down = true;
     }
 
-    /// The kubelet fails to start with bad settings, or with a flag that its release has removed.
+    /// Starts or restarts the kubelet. It fails to start with bad settings, or with a flag that its release has
+    /// removed.
     pub(crate) fn start_kubelet(&mut self, env: &mut dyn NodeEnv) {
         self.stop_kubelet(env.now());
         let link = self.files().names.get(paths::KUBELET_LINK);
@@ -280,7 +285,7 @@ impl SimNode {
             }
             at = now
                 + if self.jobs.is_empty() {
-                    BACK_OFF
+                    START_BACK_OFF
                 } else {
                     KUBELET_DELAY
                 };
@@ -294,7 +299,7 @@ impl SimNode {
         let files = ["audit-policy-file", "encryption-provider-config", SIGNER];
         let mut files = files.iter().filter_map(|it| pod.flag(it));
         let signer = pod.flag(SIGNER).map(|it| self.read(it));
-        // An etcd learner cannot serve an API server.
+        // An API server needs a matching key, and a local etcd member that votes, because a learner cannot serve it.
         let serves = || self.has_key_of_certificate() && env.membership() == NodeMembership::Voter;
         files.all(|it| self.files().exists(it))
             && signer.is_none_or(|it| it.matches("BEGIN").count() == 1)
@@ -323,8 +328,9 @@ impl SimNode {
         env.emit(NodeEffect::PodStarts(component));
     }
 
+    /// Opens or creates the data of a starting etcd, and reports a new cluster or newly restored data.
     fn open_data(&mut self, env: &mut dyn NodeEnv, pod: &StaticPod) {
-        let [database, log] = [DATABASE, LOG].map(|it| format!("{}/{it}", paths::ETCD_MEMBER));
+        let [database, log] = [DATABASE, WAL].map(|it| format!("{}/{it}", paths::ETCD_MEMBER));
         let data = self.read(&log).to_owned();
         if data.is_empty() {
             self.put(&database, "data");
@@ -375,6 +381,7 @@ impl SimNode {
         files.map(|path| self.read(path)).concat() + self.kubelet_certificate()
     }
 
+    /// Returns the concatenated content of the certificates and kubeconfigs that a static pod reads only at startup.
     fn pod_files(&self, component: Component) -> String {
         let files: &[&str] = match component {
             Component::Etcd => &["pki/etcd/ca.crt"],

@@ -96,7 +96,7 @@ impl SimNode {
     /// Whether the node's current boot has this ID.
     #[must_use]
     pub fn has_boot(&self, boot_id: &str) -> bool {
-        boot_id.parse() == Ok(self.boots)
+        boot_id.parse() == Ok(self.boot_count)
     }
 
     /// The node's CAs, or `None` if the machine is not a Kubernetes node.

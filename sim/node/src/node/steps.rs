@@ -1,7 +1,7 @@
 //! The effects of each step on a node, except for kubeadm and API requests.
 
 use super::job::{Awaited, Job, Phase, PhaseOutcome};
-use super::processes::{DATABASE, LOG, RESTORED, time_text};
+use super::processes::{DATABASE, RESTORED, WAL, time_text};
 use super::{Failsafe, REBOOT_REQUIRED, SimNode, kubeadm};
 use crate::env::{NodeEffect, NodeEnv};
 use base64::Engine as _;
@@ -12,7 +12,7 @@ use quorate_node::{ClusterRequest, Component, EtcdStep, FileChange, NodeStep, Sy
 
 /// The duration of a snapshot upload, and of an `etcdutl` run. With this value the API responds about a minute after a
 /// restore starts, which is the upper bound of measurements on real machines.
-const DATA_WORK: Span = Span::from_secs(20);
+const DATA_TRANSFER_TIME: Span = Span::from_secs(20);
 /// The time to install updates.
 const UPDATE_TIME: Span = Span::from_secs(20);
 
@@ -28,7 +28,7 @@ impl SimNode {
                 Phase::Await(Awaited::NodeReady, 3),
             ]),
             NodeStep::Etcd(EtcdStep::Upload(_, to)) => phases.extend([
-                Phase::Work(DATA_WORK),
+                Phase::Work(DATA_TRANSFER_TIME),
                 Phase::File(FileChange::write(to, "snapshot")),
             ]),
             NodeStep::System(SystemStep::InstallUpdates) => phases.push(Phase::Work(UPDATE_TIME)),
@@ -80,9 +80,9 @@ impl SimNode {
                 self.start_kubelet(env);
                 return time_text(env.date());
             }
-            NodeStep::DisableServer(_) => self.set_aside(env, true),
+            NodeStep::DisableServer(_) => self.set_out_of_rotation(env, true),
             NodeStep::EnableServer(name) => {
-                self.set_aside(env, false);
+                self.set_out_of_rotation(env, false);
                 let is_up = self.runs(Component::ApiServer) && env.is_ready(Component::ApiServer);
                 let status = if is_up { "UP" } else { "DOWN" };
                 return format!("api,{name},0,0,,,,,,,,,,,,,0,{status},\n");
@@ -104,7 +104,7 @@ impl SimNode {
             NodeStep::System(SystemStep::ReadFacts) => {
                 let needs_reboot = self.files().exists(REBOOT_REQUIRED);
                 let needs_reboot = if needs_reboot { "yes" } else { "no" };
-                return format!("{}/1 packages {needs_reboot} 0\n", self.boots);
+                return format!("{}/1 packages {needs_reboot} 0\n", self.boot_count);
             }
             NodeStep::System(SystemStep::Reboot) => {
                 let soon = Phase::Pause(Span::from_secs(1));
@@ -128,11 +128,11 @@ impl SimNode {
         }
         let cluster = value("--initial-cluster-token=").unwrap_or_default();
         let data = format!("{RESTORED} {} as {cluster}", self.read(&arguments[1]));
-        for file in [LOG, DATABASE] {
+        for file in [WAL, DATABASE] {
             let change = FileChange::write(format!("{dir}/member/{file}"), &data);
             job.phases.push_front(Phase::File(change));
         }
-        job.phases.push_front(Phase::Work(DATA_WORK));
+        job.phases.push_front(Phase::Work(DATA_TRANSFER_TIME));
         Ok(String::new())
     }
 
@@ -143,7 +143,7 @@ impl SimNode {
         format!("v{}", dir.unwrap_or_default())
     }
 
-    /// Packages include all images of their release.
+    /// Lists the images of all installed releases. In this model, a release's packages include all its images.
     fn images(&self) -> String {
         let all = self.files().texts_in(paths::RELEASES);
         let releases = all.filter_map(|(path, _)| path.strip_suffix("/bin/kubeadm"));

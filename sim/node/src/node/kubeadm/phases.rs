@@ -72,7 +72,7 @@ impl KubeadmJob {
                 objects.addons_release.clone_from(release);
             }
             KubeadmPhase::Addons => {
-                // Older releases upgrade only the add-ons that the cluster already has.
+                // Since 1.32, an upgrade installs a missing CoreDNS unless it is disabled. Older releases do not.
                 if objects.config()["dns"]["disabled"] != true && release.as_str() >= "v1.32" {
                     objects.set("coredns", "Corefile", ".");
                 }
@@ -225,7 +225,7 @@ impl SimNode {
         pod(component, &config, &params)
     }
 
-    /// kubeadm does not rewrite a pod whose manifest would not change.
+    /// Upgrades a static pod and renews its certificates. Like kubeadm, does nothing if the manifest would not change.
     fn upgrade_pod(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob, component: Component) {
         let manifest = self.render(env, kubeadm, component);
         if StaticPod::parse(&manifest) == StaticPod::parse(self.read(&component.path())) {

@@ -5,7 +5,7 @@ use quorate_node::{Component, paths};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Each release has a different image, so each upgrade restarts etcd.
+/// Returns the etcd image of a Kubernetes release. Each release has a different image, so each upgrade restarts etcd.
 fn etcd_image(release: &str) -> String {
     let version = if release < "v1.34" { "3.5.24" } else { "3.6.5" };
     format!("r/etcd:{version}-{}", release.replace(['v', '.'], ""))
@@ -21,7 +21,7 @@ pub(crate) fn images(release: &str) -> String {
 pub(super) struct PodParams<'a> {
     pub(super) address: &'a str,
     pub(super) release: &'a str,
-    /// The node's etcd member joins an existing cluster.
+    /// Whether the node's etcd member joins an existing cluster.
     pub(super) joins: bool,
 }
 
