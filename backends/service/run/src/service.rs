@@ -222,11 +222,9 @@ impl ActiveService<'_> {
                             let _ended = stop_sender.send(signal);
                         }
                         Some(ServiceRequest::Reload) => {
-                            let has_changed = reload(self.settings, &self.metrics, &mut self.manifest);
-                            // A second stop request would abort the running steps.
-                            if has_changed && !is_restarting {
+                            if reload(self.settings, &self.metrics, &mut self.manifest) {
                                 is_restarting = true;
-                                let _ended = stop_sender.send(StopRequest::Terminate);
+                                let _ended = stop_sender.send(StopRequest::Restart);
                             }
                         }
                         None => {}
@@ -234,12 +232,12 @@ impl ActiveService<'_> {
                     provider = &mut keys_changed, if !is_restarting && !is_stopping => {
                         messages.line(&format!("provider {provider} has new credentials"));
                         is_restarting = true;
-                        let _ended = stop_sender.send(StopRequest::Terminate);
+                        let _ended = stop_sender.send(StopRequest::Restart);
                     }
                     () = &mut restart_timer, if !is_restarting => {
                         if self.metrics.is_converged() {
                             is_restarting = true;
-                            let _ended = stop_sender.send(StopRequest::Terminate);
+                            let _ended = stop_sender.send(StopRequest::Restart);
                         } else {
                             restart_timer.as_mut().reset(Instant::now() + IDLE_CHECK_INTERVAL);
                         }

@@ -116,8 +116,8 @@ impl<'a> EventLoop<'a> {
     fn stop_requested(&mut self, signal: StopRequest) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
         let is_first = !std::mem::replace(&mut self.cancelled, true);
-        let is_repeated =
-            signal != StopRequest::Hangup && std::mem::replace(&mut self.interrupted, true);
+        let is_from_user = matches!(signal, StopRequest::Interrupt | StopRequest::Terminate);
+        let is_repeated = is_from_user && std::mem::replace(&mut self.interrupted, true);
         if !is_first && !is_repeated {
             return Ok(None);
         }

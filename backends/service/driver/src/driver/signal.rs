@@ -16,6 +16,9 @@ pub enum StopRequest {
     /// The terminal or the output has closed. A hangup never counts as the second request, which would abort running
     /// calls, because it often accompanies another request: Ctrl-C also terminates the reader of a pipe.
     Hangup,
+    /// The service ends the run in order to start another. This never counts as the second request either, because no
+    /// user has sent it.
+    Restart,
 }
 
 impl fmt::Display for StopRequest {
@@ -24,6 +27,7 @@ impl fmt::Display for StopRequest {
             Self::Interrupt => "interrupt",
             Self::Terminate => "termination",
             Self::Hangup => "hangup",
+            Self::Restart => "restart",
         })
     }
 }

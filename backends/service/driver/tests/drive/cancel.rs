@@ -90,9 +90,15 @@ fn second_signal_stops_at_once_and_the_next_run_adopts() {
 }
 
 #[test]
-fn hangup_never_counts_as_a_second_signal() {
-    use StopRequest::{Hangup, Interrupt, Terminate};
-    for requests in [[Interrupt, Hangup], [Hangup, Terminate]] {
+fn hangup_and_restart_never_count_as_a_second_signal() {
+    use StopRequest::{Hangup, Interrupt, Restart, Terminate};
+    for requests in [
+        [Interrupt, Hangup],
+        [Hangup, Terminate],
+        [Terminate, Restart],
+        [Restart, Terminate],
+        [Restart, Restart],
+    ] {
         let (dir, world) = (tempdir(), healthy_world());
         let ending = apply_and_stop(dir.path(), &world, &requests).unwrap();
         assert_eq!(ending, EngineExit::Cancelled);
