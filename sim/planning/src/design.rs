@@ -111,6 +111,13 @@ impl Design {
             .map(|(at, _)| at)
     }
 
+    /// Indices of the nodes that can store replicas of volumes.
+    pub(crate) fn storage_nodes(&self) -> impl Iterator<Item = usize> + '_ {
+        let spec = &self.manifest.spec;
+        (0..self.nodes().len())
+            .filter(|at| spec.stores_volumes(&spec.node_pools[self.nodes()[*at].pool]))
+    }
+
     /// The index in `domains` of the failure domain with this kind and name.
     #[must_use]
     pub fn domain(&self, kind: DomainKind, name: &str) -> Option<usize> {

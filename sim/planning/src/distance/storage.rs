@@ -8,7 +8,7 @@ use super::Latency;
 use super::regions::{ProviderRegion, round_trip};
 use crate::data::PlanningData;
 use crate::design::Design;
-use quorate_manifest::manifest::{Domain, Role, StorageEngine};
+use quorate_manifest::manifest::{Domain, StorageEngine};
 use quorate_model::topology::Node;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -41,7 +41,7 @@ struct ReplicaDistances<'a> {
 impl<'a> ReplicaDistances<'a> {
     fn new(design: &'a Design, spread: Domain, replicas: u32) -> Self {
         let mut domains: BTreeMap<String, Vec<&Node>> = BTreeMap::new();
-        for at in design.nodes_with_role(Role::Worker) {
+        for at in design.storage_nodes() {
             let node = &design.nodes()[at];
             let in_domain = domains.entry(node.domain(spread)).or_default();
             if !in_domain.iter().any(|one| same_zone(one, node)) {
@@ -142,7 +142,12 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
     }
     let sync = data.assumption("storage.sync").value;
     let mut pod_nodes: BTreeMap<ProviderRegion, &Node> = BTreeMap::new();
-    for node in distances.domains.values().flatten() {
+    // With Ceph, pods can also run on workers that have no disk for replicas.
+    let workers = design
+        .nodes()
+        .iter()
+        .filter(|node| spec.node_pools[node.pool].takes_pods());
+    for node in distances.domains.values().flatten().copied().chain(workers) {
         pod_nodes.entry(ProviderRegion::of(node)).or_insert(node);
     }
     let mut writes = Vec::new();

@@ -3,23 +3,28 @@
 use super::flows::{PodMachine, TrafficModel};
 use super::traffic::{TrafficPurpose, TrafficVolumes};
 use super::zone::ProviderZone;
-use quorate_manifest::manifest::{DataSet, Domain, Role, StorageEngine, Workload};
+use quorate_manifest::manifest::{DataSet, Domain, StorageEngine, Workload};
 use quorate_model::resource::ResourceId;
+use quorate_model::topology::Node;
 use std::collections::BTreeMap;
 
 /// Each zone's share of a set of workers.
 type ZoneShares = BTreeMap<ProviderZone, f64>;
 
 impl TrafficModel<'_> {
-    /// The domains that can store a replica, each with the share of its workers in each zone.
+    /// The remaining nodes that can store a replica.
+    fn storage_nodes(&self) -> Vec<&Node> {
+        let remaining = self
+            .design
+            .storage_nodes()
+            .filter(|at| self.lost.spares(*at));
+        remaining.map(|at| &self.design.nodes()[at]).collect()
+    }
+
+    /// The domains that can store a replica, each with the share of its storage nodes in each zone.
     fn storage_domains(&self, spread: Domain) -> BTreeMap<String, ZoneShares> {
         let mut domains: BTreeMap<String, ZoneShares> = BTreeMap::new();
-        for at in self
-            .design
-            .nodes_with_role(Role::Worker)
-            .filter(|at| self.lost.spares(*at))
-        {
-            let node = &self.design.nodes()[at];
+        for node in self.storage_nodes() {
             let zones = domains.entry(node.domain(spread)).or_default();
             *zones.entry(ProviderZone::of(node)).or_default() += 1.0;
         }
@@ -56,10 +61,11 @@ impl TrafficModel<'_> {
             let own_domain = self.domain_of(id, storage.spread);
             let other_shares = subtract_shares(&all_shares, domains.get(&own_domain));
             match storage.engine {
-                // One replica is beside the pod, and the pod's node sends to all others.
+                // One replica is beside the pod if its domain stores any, and the pod's node sends to all others.
                 StorageEngine::Longhorn => {
+                    let local = f64::from(domains.contains_key(&own_domain));
                     for (to_zone, share) in &other_shares {
-                        let gb = gb * other_replicas * share / (count - 1.0);
+                        let gb = gb * (replicas as f64 - local) * share / (count - local);
                         flows.add(
                             (*id, from_zone),
                             Some(to_zone),
@@ -102,18 +108,23 @@ impl TrafficModel<'_> {
         flows: &mut TrafficVolumes,
         spread: Domain,
     ) {
-        let workers = self.remaining_machines(Role::Worker);
+        let primaries = self.storage_nodes();
         let count = domains.len() as f64;
         let mut sizes: BTreeMap<String, f64> = BTreeMap::new();
-        for (id, _) in &workers {
-            *sizes.entry(self.domain_of(id, spread)).or_default() += 1.0;
+        for node in &primaries {
+            *sizes.entry(node.domain(spread)).or_default() += 1.0;
         }
-        for (id, zone) in &workers {
-            let own_domain = self.domain_of(id, spread);
+        for node in primaries {
+            let (own_domain, zone) = (node.domain(spread), ProviderZone::of(node));
             let sent = gb / count / sizes[&own_domain];
             for (to_zone, share) in subtract_shares(all_shares, domains.get(&own_domain)) {
                 let gb = sent * share / (count - 1.0);
-                flows.add((*id, zone), Some(&to_zone), TrafficPurpose::Replication, gb);
+                flows.add(
+                    (node.id.as_str(), &zone),
+                    Some(&to_zone),
+                    TrafficPurpose::Replication,
+                    gb,
+                );
             }
         }
     }
@@ -166,7 +177,7 @@ impl TrafficModel<'_> {
             weighted_sum(lost_domains.map(|(_, zones)| (zones, 1.0 / lost_count as f64)))
         };
         let overhead = self.data.assumption("mesh.overhead").value;
-        let senders = self.remaining_machines(Role::Worker);
+        let senders = self.storage_nodes();
         for workload in &spec.workloads {
             let Some(data) = workload.data.filter(|it| !it.local) else {
                 continue;
@@ -174,10 +185,10 @@ impl TrafficModel<'_> {
             let bytes = data.size.0 as f64 * times_stored(data, workload.replicas);
             let share = replicas as f64 * lost_count as f64 / before.len() as f64;
             let gb = bytes * overhead * share / 1e9 / senders.len() as f64;
-            for (id, zone) in &senders {
+            for node in &senders {
                 for (to_zone, share) in &target {
                     flows.add(
-                        (*id, zone),
+                        (node.id.as_str(), &ProviderZone::of(node)),
                         Some(to_zone),
                         TrafficPurpose::Rebuild,
                         gb * share,

@@ -107,6 +107,17 @@ fn volume_write_waits_for_the_farthest_replica() {
     );
 }
 
+/// Without a disk at htz, `orders` still runs there, but Ceph has only aws and the rack for its replicas.
+#[test]
+fn volume_write_ignores_workers_that_store_no_replicas() {
+    let ceph = THREE_CLOUDS.replace("engine: longhorn", "engine: rook-ceph");
+    let ceph = ceph.replacen("      disks: [{ size: 200Gi }]\n", "", 1);
+    let orders = &distance_costs(&ceph, &PlanningData::built_in()).storage[0];
+    assert_eq!((orders.region.as_str(), orders.replicas), ("htz/fsn1", 2));
+    // The nearest primary is at aws, 6 ms away, and sends to the rack in 25 ms. The sync takes 1 ms.
+    assert_eq!(orders.nearest.ms, 32.0);
+}
+
 #[test]
 fn mesh_flow_is_limited_by_agent_or_window() {
     let row = "key,value,low,high,unit,meaning,date,source,evidence\n\

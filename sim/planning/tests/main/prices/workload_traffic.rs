@@ -79,6 +79,32 @@ fn storage_replicates_the_volume_of_each_database_pod() {
 }
 
 #[test]
+fn workers_that_cannot_store_volumes_send_and_receive_no_replicas() {
+    for engine in ["longhorn", "rook-ceph"] {
+        let replication = |has_tainted_pool: bool| {
+            let price = bank(&flat_tariffs(), |spec| {
+                spec["storage"] = json!({"engine": engine, "replicas": 2, "spread": "region"});
+                let pools = spec["nodePools"].as_array_mut().expect("a list");
+                for pool in pools
+                    .iter_mut()
+                    .filter(|it| it["roles"] == json!(["worker"]))
+                {
+                    pool["disks"] = json!([{"size": "100Gi"}]);
+                }
+                if has_tainted_pool {
+                    pools.push(json!({"name": "batch", "provider": "htz", "region": "hel1", "machineType": "cx33",
+                                      "image": "debian-12", "count": 2, "roles": ["worker"],
+                                      "taints": [{"key": "batch", "effect": "NoSchedule"}]}));
+                }
+            });
+            traffic(&price.normal, Replication)
+        };
+        assert_ne!(replication(false), "0.0 GB, 0.00 USD");
+        assert_eq!(replication(true), replication(false), "{engine}");
+    }
+}
+
+#[test]
 fn calls_are_priced_in_both_directions_along_the_chain() {
     // In MB/s, AWS sends 0.1 + 0.6 / 3, Google Cloud 1 + 0.3 * 2 / 3, and Hetzner 0.6 / 3. That is
     // 1.7 in total, and it costs 2,811.96 * (0.3 * 0.10 + 1.2 * 0.20 + 0.2 * 0.01).
