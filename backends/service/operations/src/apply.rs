@@ -145,13 +145,17 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let started = Instant::now();
         let mut progress = frontend.start_progress();
         let task = world.task(self.mode, fingerprint, options.force);
-        let run_result = if let Some(cas) = &options.recovered_cas {
+        let (run_result, is_interrupted) = if let Some(cas) = &options.recovered_cas {
             recover::drive_until_initialized(task, cas, world, store, &mut progress, signals).await
         } else {
-            drive(task, store, &world.driver_adapters, &mut progress, signals).await
+            let adapters = &world.driver_adapters;
+            (
+                drive(task, store, adapters, &mut progress, signals).await,
+                false,
+            )
         };
         frontend.stop_progress(&mut progress);
-        if options.recovered_cas.is_some() && recover::is_initialized(store) {
+        if options.recovered_cas.is_some() && !is_interrupted && recover::is_initialized(store) {
             return Ok(());
         }
         let took = started.elapsed();

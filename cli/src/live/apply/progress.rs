@@ -131,7 +131,9 @@ impl ProgressBoard {
         self.progress.notify(now, event);
         match event {
             RunEvent::Notice(notice) => self.print_notice(now, notice),
-            RunEvent::Signal { signal, first } => {
+            RunEvent::Signal { signal, first }
+                if signal != quorate_driver::StopRequest::Restart =>
+            {
                 let effect = if signal == quorate_driver::StopRequest::Hangup {
                     "no new steps start, and running steps finish"
                 } else if first {
@@ -147,7 +149,8 @@ impl ProgressBoard {
                     self.print_line(now, &format!("warning: {warning}"));
                 }
             }
-            RunEvent::Recorded(_)
+            RunEvent::Signal { .. }
+            | RunEvent::Recorded(_)
             | RunEvent::Called(_)
             | RunEvent::Responded(..)
             | RunEvent::InFlight(_) => {}

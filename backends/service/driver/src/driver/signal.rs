@@ -16,8 +16,8 @@ pub enum StopRequest {
     /// The terminal or the output has closed. A hangup never counts as the second request, which would abort running
     /// calls, because it often accompanies another request: Ctrl-C also terminates the reader of a pipe.
     Hangup,
-    /// The service ends the run in order to start another. This never counts as the second request either, because no
-    /// user has sent it.
+    /// The service or `quorate recover` ends the run in order to start another. This never counts as the second request
+    /// either, because no user has sent it.
     Restart,
 }
 

@@ -13,7 +13,7 @@ use quorate_state::StateStore;
 use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-/// Runs the task until `kubeadm init` has succeeded.
+/// Runs the task until `kubeadm init` has succeeded. Also returns whether the user has asked to stop.
 pub(crate) async fn drive_until_initialized(
     task: Task,
     cas: &Arc<ClusterCas>,
@@ -21,20 +21,23 @@ pub(crate) async fn drive_until_initialized(
     store: &mut StateStore,
     observer: &mut dyn RunObserver,
     signals: &mut StopRequests,
-) -> Result<RunResult, DriveError> {
+) -> (Result<RunResult, DriveError>, bool) {
     let (stop, mut stops) = unbounded_channel();
     let adapters = adapters_stopping_after_init(world, cas, &stop);
+    let mut is_interrupted = false;
     let forward = async {
         while let Some(signal) = signals.recv().await {
+            is_interrupted = true;
             let _ended = stop.send(signal);
         }
         std::future::pending::<()>().await;
     };
-    tokio::select! {
+    let result = tokio::select! {
         biased;
         result = drive(task, store, &adapters, observer, &mut stops) => result,
         () = forward => unreachable!("it waits for ever"),
-    }
+    };
+    (result, is_interrupted)
 }
 
 /// Whether the state records that the cluster was initialized.
@@ -66,7 +69,7 @@ fn adapters_stopping_after_init(
             cluster.put_cas(&call, &cas).await?;
             let response = inner(call).await;
             if response.is_ok() {
-                let _ended = stop.send(StopRequest::Terminate);
+                let _ended = stop.send(StopRequest::Restart);
             }
             response
         })
