@@ -11,8 +11,8 @@ type OpenResult = Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
 pub(crate) struct VendorAccess {
     /// Opens the adapter. The second argument is an endpoint from outside the manifest.
     pub(crate) open: fn(ProviderInstance, Option<String>) -> OpenResult,
-    /// Returns the adapter's credentials. The first argument is the secret that the manifest refers to; without it,
-    /// they come from where the vendor's own tools read them.
+    /// Returns the adapter's credentials. The first argument is the secret that the manifest refers to. Without that
+    /// secret, the credentials are looked up as the vendor's own tools would look them up.
     pub(crate) credentials:
         fn(Option<String>, &UserEnvironment) -> Result<Option<String>, PreflightProblem>,
     /// Environment variables that can hold the API's address. The first one that is set is used.
@@ -22,7 +22,7 @@ pub(crate) struct VendorAccess {
 }
 
 impl VendorAccess {
-    /// For provider types that do not create machines.
+    /// The placeholder for provider types that do not create machines.
     pub(crate) const NONE: Self = Self {
         open: |instance, _| Err(creates_no_machines(&instance)),
         credentials: |secret, _| Ok(secret),

@@ -183,7 +183,7 @@ impl VendorApi for AwsApi {
     ) -> Result<Value, ApiError> {
         let api = cloud.vendor();
         api.cache
-            .use_region(body["region"].as_str().unwrap_or_default());
+            .record_region_use(body["region"].as_str().unwrap_or_default());
         match *collection {
             Self::MACHINES => api.run_instance(body).await,
             Self::NETWORKS => api.create_network(body).await,

@@ -67,7 +67,8 @@ pub struct AzureApi {
     /// SSH keys as `authorized_keys` lines. The API requires a key for each machine.
     ssh_keys: Vec<String>,
     types: offers::KnownTypes,
-    /// A region's network and firewall are created at the same time, and both write the subnet's security group.
+    /// Serializes writes to the subnet's security group by a region's network and firewall, which are created
+    /// concurrently.
     subnet_group_lock: tokio::sync::Mutex<()>,
 }
 

@@ -115,12 +115,12 @@ impl VendorApi for CloudRiftApi {
         _: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        // The API also reports success for an ID that it does not find.
+        // Wait until the machine is listed, because the API also reports success for an ID that it does not find.
         if object.body["status"] == rentals::UNLISTED {
             let detail = format!("CloudRift does not list {} yet", object.name);
             return Err(ApiError::new(ErrorClass::Busy, detail));
         }
-        let change = protocol::on_one_machine("instances/terminate", &object.id)?;
+        let change = protocol::single_machine_request("instances/terminate", &object.id)?;
         Self::send_change(cloud, &change).await
     }
 
@@ -206,7 +206,8 @@ impl VendorApi for CloudRiftApi {
     }
 }
 
-/// The vendor inserts the command into a YAML document, so it is one line without quotes or colons.
+/// Converts a script to a boot command. The vendor inserts the command into a YAML document, so the command is one line
+/// without quotes or colons.
 fn boot_command(script: &str) -> String {
     let (encoded, file) = (STANDARD.encode(script), "/root/quorate-first-boot");
     format!("echo {encoded} | base64 -d > {file} && sh {file}; rm -f {file}")

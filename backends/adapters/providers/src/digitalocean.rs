@@ -162,7 +162,7 @@ impl VendorApi for DigitalOceanApi {
         }
     }
 
-    /// Omits the image, because the vendor reassigns an image's name to its successor.
+    /// Reads a droplet. Omits the image, because the vendor reassigns an image's name to its successor.
     fn machine(droplet: &CloudObject) -> Result<MachineView, FieldError> {
         responses::view(droplet)
     }
@@ -355,7 +355,7 @@ impl VendorApi for DigitalOceanApi {
         Ok(changes)
     }
 
-    /// Tagging a droplet applies the firewall. The tag exists, because the firewall has it.
+    /// Tagging a droplet applies the role's firewall to it. The tag already exists, because the firewall uses it.
     fn role_change(
         owner: &Owner,
         droplet: &CloudObject,

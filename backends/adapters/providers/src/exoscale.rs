@@ -90,7 +90,8 @@ impl VendorApi for ExoscaleApi {
         }
     }
 
-    /// The query is not sent to the API. It only makes a list of all our machines include their firewalls.
+    /// The query is not sent to the API. For a list of all our machines, it tells the adapter to include their
+    /// firewalls.
     fn queries(_: &ApiCollection, _: &Owner, filter: ObjectFilter<'_>) -> Vec<QueryPairs> {
         match filter {
             ObjectFilter::Ours => vec![vec![("with".to_owned(), "firewalls".to_owned())]],

@@ -402,7 +402,7 @@ impl VendorApi for GoogleApi {
         let region = labels::region_of(&ownership.expect("it was found by its labels").id);
         let mut has_machines = false;
         for machine in cloud.search(&Self::MACHINES, ObjectFilter::Ours).await? {
-            has_machines |= machines::is_in(&machine, network, region)?;
+            has_machines |= machines::is_in_regional_network(&machine, network, region)?;
         }
         if has_machines || *collection == Self::FIREWALLS {
             return Ok(has_machines);

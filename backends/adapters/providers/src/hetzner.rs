@@ -281,7 +281,7 @@ impl VendorApi for HetznerApi {
         // If somebody has deleted the network, `object` is one of its `REGION_EXTRAS`.
         let is_extra = |it: &&OwnershipLabels| *collection == Self::NETWORKS && it.fingerprint == 0;
         if let Some(extra) = object.ownership.as_ref().filter(is_extra) {
-            return servers::any_in(cloud, &extra.id).await;
+            return servers::exist_in_region_of(cloud, &extra.id).await;
         }
         let has_servers =
             |to: &Application| to.server.is_some() || !to.applied_to_resources.is_empty();

@@ -75,7 +75,7 @@ pub struct LibvirtAdapter {
     /// The ssh program for remote hosts.
     ssh: String,
     session: Mutex<Option<Arc<HypervisorSession>>>,
-    /// One lock per resource: a repeated call waits for the first one.
+    /// One lock per resource, so that a retry waits until the earlier call has finished.
     locks: std::sync::Mutex<BTreeMap<ResourceId, Arc<Mutex<()>>>>,
     /// Held from the choice of an address until it is stored in a definition.
     address_lock: Mutex<()>,
@@ -117,8 +117,9 @@ impl LibvirtAdapter {
     }
 
     fn target(&self) -> Result<&LibvirtUri, ApiError> {
-        let bad = |bad: &uri::LibvirtUriError| ApiError::new(ErrorClass::Invalid, bad.to_string());
-        self.target.as_ref().map_err(bad)
+        let invalid_uri =
+            |error: &uri::LibvirtUriError| ApiError::new(ErrorClass::Invalid, error.to_string());
+        self.target.as_ref().map_err(invalid_uri)
     }
 
     /// Returns the current connection, or a new one if it has closed or one of its calls was cancelled. Calls in
@@ -144,7 +145,7 @@ impl LibvirtAdapter {
     /// Waits until no other call changes the resource.
     async fn lock(&self, id: &ResourceId) -> OwnedMutexGuard<()> {
         let lock = {
-            // The map is valid after any panic.
+            // Ignore lock poisoning, because a panic cannot leave the map inconsistent.
             let mut locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(locks.entry(id.clone()).or_default())
         };

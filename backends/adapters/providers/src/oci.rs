@@ -238,8 +238,8 @@ impl VendorApi for OciApi {
             {
                 let field = ProviderResource::KEPT_DISKS.to_owned();
                 let volume_ids = network.fields.entry(field).or_default();
-                let comma = if volume_ids.is_empty() { "" } else { ", " };
-                volume_ids.extend([comma, volume.id.as_str()]);
+                let separator = if volume_ids.is_empty() { "" } else { ", " };
+                volume_ids.extend([separator, volume.id.as_str()]);
             }
         }
         Ok(())

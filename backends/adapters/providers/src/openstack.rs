@@ -70,7 +70,8 @@ pub(crate) const ACCESS: VendorAccess = VendorAccess {
     offline_problems: |_, desired| crate::cloud::offline_problems::<OpenStackApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(OpenStackAdapter::new(instance, endpoint)?)),
     credentials: account::credentials,
-    // OS_AUTH_URL belongs to the account. As an override, it could be sent the password from a clouds.yaml file.
+    // OS_AUTH_URL is part of the account settings. As an endpoint override, that URL could receive the password from a
+    // clouds.yaml file.
     endpoint_variables: &[],
 };
 
@@ -385,7 +386,8 @@ impl VendorApi for OpenStackApi {
         Ok(Some(ApiChange::post(path, body)))
     }
 
-    /// Neutron refuses to delete an object that has ports, but by then the region's other objects would be deleted.
+    /// An object is in use while the cluster has a machine in its region. Neutron itself refuses to delete an object
+    /// that has ports, but by then the region's other objects would already be deleted.
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         _: &ApiCollection,

@@ -36,7 +36,7 @@ pub(super) fn role_change(
     };
     let label = labels::role_label(role);
     let has_label = instance.all_labels.contains_key(label);
-    if instance.read::<Member>()?.is_behind(firewall) == is_member && has_label == is_member {
+    if instance.read::<Member>()?.is_in_group_of(firewall) == is_member && has_label == is_member {
         return Ok(None);
     }
     let body = json!({

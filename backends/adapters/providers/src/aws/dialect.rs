@@ -55,15 +55,15 @@ fn meaning_of(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     if is_policy_denial(refusal) {
         return Some(RefusalMeaning::Fix(ErrorClass::Policy, policy_fix(refusal)));
     }
-    // Match the message, because its code, `InvalidParameterCombination`, has many other causes.
+    // Match the message, because the error code, `InvalidParameterCombination`, has many other causes.
     if refusal.message.contains("not eligible for Free Tier") {
         return Some(RefusalMeaning::Fix(ErrorClass::Invalid, FREE_PLAN_FIX));
     }
     meaning(&refusal.code)
 }
 
-/// A denial names the action and the resource, but not the condition. So the fix names the manifest fields that
-/// policies usually restrict for that action and resource.
+/// Returns the fix for a policy denial. A denial names the action and the resource, but not the condition, so the fix
+/// names the manifest fields that policies usually restrict for that action and resource.
 fn policy_fix(refusal: &ApiRefusal) -> &'static str {
     let mentions = |words: &[&str]| words.iter().any(|it| refusal.message.contains(it));
     let launches = |resources: &[&str]| mentions(&["ec2:RunInstances"]) && mentions(resources);

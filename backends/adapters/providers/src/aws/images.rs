@@ -87,7 +87,8 @@ impl AwsApi {
         Ok(images.into_iter().find(Image::is_ready))
     }
 
-    /// EC2 has no parameter for Secure Boot: the keys are in the image's UEFI data, which only its owner can read.
+    /// Checks an image for Secure Boot. EC2 has no launch parameter for Secure Boot: the keys are in the image's UEFI
+    /// data, which only the image's owner can read.
     pub(super) async fn check_secure_boot(
         &self,
         order: &MachineOrder<'_>,

@@ -23,10 +23,10 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 /// A creation fails after this many of its instances have terminated immediately.
-const ATTEMPTS: u32 = 8;
+const LAUNCH_ATTEMPTS_MAX: u32 = 8;
 
 /// AWS runs at most seven instances of a spread group in one zone.
-const GROUP_SIZE: u32 = 7;
+const PLACEMENT_GROUP_SIZE: u32 = 7;
 
 /// Returns the prefix of a creation's client tokens. Requests with the same token create only one instance.
 fn client_token_prefix(label_map: &LabelMap) -> String {
@@ -46,7 +46,7 @@ fn client_token_prefix(label_map: &LabelMap) -> String {
 /// the region, like the names of all regional objects.
 pub(super) fn group_name(machine: &ResourceId, region: &str) -> String {
     let (pool, number) = pool_and_number(machine);
-    let group = number.saturating_sub(1) / GROUP_SIZE + 1;
+    let group = number.saturating_sub(1) / PLACEMENT_GROUP_SIZE + 1;
     let pool = labels::object_name(&ResourceId::new(pool));
     format!("{pool}-spread{group}-{region}")
 }
@@ -181,13 +181,14 @@ impl AwsApi {
         Ok(ids)
     }
 
-    /// Each request has a different host key, so AWS rejects a repeated request with the same token. In that case the
-    /// original instance is looked up. If it has already terminated, the next token creates a new instance.
+    /// Launches an instance idempotently. Each request has a different host key, so AWS rejects a retry with the same
+    /// client token. In that case the original instance is looked up. If that instance has already terminated, the next
+    /// token creates a new one.
     pub(super) async fn run_instance(&self, body: &Value) -> Result<Value, ApiError> {
         let text = |name: &str| body[name].as_str().unwrap_or_default();
         let region = text("region");
         let mut last_error = None;
-        for attempt in 0..ATTEMPTS {
+        for attempt in 0..LAUNCH_ATTEMPTS_MAX {
             let token = format!("{}{attempt:x}", text("token"));
             let parameters = Parameters::from_json(&body["parameters"]).with("ClientToken", &token);
             let sent = self.clients.change(region, "RunInstances", &parameters);
@@ -243,7 +244,7 @@ impl AwsApi {
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let region = &object.read::<CommonFields>()?.region;
-        let filter = [user_filter(collection, object)];
+        let filter = [instances_using_filter(collection, object)];
         let machines = self.list_in(region, &Self::MACHINES, &filter).await?;
         if !machines.is_empty() {
             return Ok(true);
@@ -283,7 +284,7 @@ fn instance_of(region: &str, reservation: Reservation) -> Result<Value, FieldErr
 }
 
 /// Returns the filter for the instances that use an object.
-fn user_filter(collection: &ApiCollection, object: &CloudObject) -> (String, String) {
+fn instances_using_filter(collection: &ApiCollection, object: &CloudObject) -> (String, String) {
     let name = match *collection {
         AwsApi::FIREWALLS => "instance.group-id",
         PLACEMENT_GROUPS => "placement-group-name",

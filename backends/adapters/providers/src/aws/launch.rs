@@ -134,7 +134,7 @@ fn launch_failure(id: &str, instance: &Value) -> Option<ApiError> {
         _ if code.contains("KMS") => {
             ApiError::new(ErrorClass::Policy, format!("{detail}; {KEY_FIX}"))
         }
-        // EC2 has also reported an unusable key with this code, but it has other causes.
+        // EC2 has also reported an unusable encryption key with this code, but the code has other causes too.
         "Client.InternalError" => {
             ApiError::new(ErrorClass::Invalid, format!("{detail}; {KEY_FIX}"))
         }

@@ -22,7 +22,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
 /// The timeout for a region that no manifest uses. It is short, because an observation lists several collections.
 const OTHER_REGION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The states of instances that exist. Terminated instances remain listed for about an hour.
+/// The states of instances that are not terminated. Terminated instances remain listed for about an hour.
 const LIVE_STATES: [&str; 5] = ["pending", "running", "shutting-down", "stopping", "stopped"];
 
 /// Returns all tags of an object; AWS omits an empty list. An incomplete object gets fingerprint 0, which no spec has.

@@ -45,7 +45,7 @@ impl AccountCache {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps an object that lists may not show yet.
+    /// Caches a new object, which lists may not show yet because EC2 is eventually consistent.
     pub(super) fn record_created(&self, collection: &ApiCollection, object: &Value) {
         let mut cache = self.lock();
         let is_other = |other: &Value| other["id"] != object["id"];
@@ -79,7 +79,7 @@ impl AccountCache {
     }
 
     /// Records that an object is about to be created in a region.
-    pub(super) fn use_region(&self, region: &str) {
+    pub(super) fn record_region_use(&self, region: &str) {
         let mut cache = self.lock();
         cache.unused.retain(|(other, _), _| other != region);
         cache.last_used.insert(region.to_owned(), Instant::now());
@@ -116,8 +116,8 @@ impl AccountCache {
         }
     }
 
-    /// Returns whether the instance of a client token should have been listed long ago. If so, it has terminated or was
-    /// never created.
+    /// Returns whether the instance of a client token has been missing from lists for much longer than the propagation
+    /// delay. If so, the instance has terminated or was never created.
     pub(super) fn is_overdue(&self, token: &str) -> bool {
         let mut cache = self.lock();
         let since = cache.unlisted.entry(token.to_owned());

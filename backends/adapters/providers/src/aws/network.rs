@@ -101,7 +101,7 @@ pub(super) struct RouteTable {
     route_set: Vec<Route>,
 }
 
-/// The fields are optional, because routes can have other kinds of destinations and targets.
+/// An entry of a route table. The fields are optional, because routes can have other kinds of destinations and targets.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Route {
@@ -165,7 +165,7 @@ impl AwsApi {
         order: &NetworkOrder,
     ) -> Result<Value, ApiError> {
         let own = OwnVpc::verify(&self.owner, vpc)?;
-        self.cache.use_region(&order.region);
+        self.cache.record_region_use(&order.region);
         // Run both to completion: a cancelled request could leave an untracked part behind.
         let (subnets, gateway) = tokio::join!(
             self.ensure_subnets(&own, order),

@@ -122,7 +122,8 @@ impl<'a> RegionCheck<'a> {
         existing.or_else(|| self.network.body["vpcId"].as_str())
     }
 
-    /// Dry-runs an action. A denial that names one of `substitutes`, the ARN parts of default objects, is inconclusive.
+    /// Dry-runs an action. `substitutes` are the ARN parts of the default objects that EC2 uses in place of objects
+    /// that do not exist yet. A denial that names one of them is inconclusive.
     async fn dry_run(
         &self,
         action: &str,

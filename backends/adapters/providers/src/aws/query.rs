@@ -186,7 +186,7 @@ impl AwsClients {
         self.send(region, action, parameters, false).await
     }
 
-    /// Asks whether an action would be allowed.
+    /// Sends an action as a dry run, to check whether the action is allowed.
     pub(super) async fn dry_run(
         &self,
         region: &str,

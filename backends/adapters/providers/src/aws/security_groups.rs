@@ -45,7 +45,7 @@ struct Membership {
 
 impl Member {
     /// Returns whether the instance is in the security group of this firewall.
-    pub(super) fn is_behind(&self, firewall: &ResourceId) -> bool {
+    pub(super) fn is_in_group_of(&self, firewall: &ResourceId) -> bool {
         let name = group_name(&labels::object_name(firewall));
         self.group_set.iter().any(|group| group.group_name == name)
     }

@@ -21,7 +21,7 @@ impl AwsApi {
         match *collection {
             Self::MACHINES => parts = parts_of_instance(object)?,
             Self::NETWORKS => parts = self.parts_of_vpc(object).await?,
-            // All other requests refer to a placement group by its name.
+            // Tag requests need a placement group's ID, whereas all other requests use its name.
             PLACEMENT_GROUPS => id = object.field("groupId")?,
             _ => {}
         }

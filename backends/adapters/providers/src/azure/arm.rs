@@ -47,7 +47,8 @@ pub(super) fn limit(method: &Method) -> ApiRequestLimit<'static> {
     }
 }
 
-/// IDs are case-insensitive, and lists use different capitalization than responses for a single object.
+/// Converts an object's ID to lowercase. IDs are case-insensitive, and lists use different capitalization than
+/// responses for a single object.
 fn with_lowercase_id(mut object: Value) -> Value {
     let id = object["id"].as_str().map(str::to_ascii_lowercase);
     if let Some(id) = id {
@@ -133,7 +134,7 @@ pub(super) fn same_id(one: &str, other: &str) -> bool {
     one.eq_ignore_ascii_case(other)
 }
 
-/// Whether an object is about to disappear.
+/// Whether an object is being deleted.
 pub(super) fn is_deleting(object: &Value) -> bool {
     object["properties"]["provisioningState"] == "Deleting"
 }

@@ -14,7 +14,8 @@ use std::net::Ipv4Addr;
 /// The placeholder for a machine that is known to have no power state, because it never got a host.
 const NO_POWER: &str = "none";
 
-/// `power` is `None` if unknown, for example because the list of power states is older than the list of machines.
+/// Converts a provisioning state and a power state to a machine state. `power` is `None` if unknown, for example
+/// because the list of power states is older than the list of machines.
 fn state(provisioning: &str, power: Option<&str>) -> MachineState {
     match (provisioning, power) {
         ("Creating", _) => MachineState::Building,
@@ -153,7 +154,7 @@ pub(super) struct IpConfiguration {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct PublicAddress {
-    /// Missing until it is assigned.
+    /// Missing until Azure has assigned the address.
     ip_address: Option<String>,
 }
 
@@ -194,8 +195,8 @@ struct Capabilities {
 }
 
 impl Capabilities {
-    /// Azure has been seen to send this boolean as a string. An unknown value counts as true, so that fencing does not
-    /// assume that the machine is powered off.
+    /// Returns whether hibernation may be enabled. Azure has been seen to send this boolean as a string. An unknown
+    /// value counts as true, so that fencing does not assume that the machine is powered off.
     fn may_hibernate(&self) -> bool {
         match &self.hibernation_enabled {
             Value::Null | Value::Bool(false) => false,

@@ -28,7 +28,7 @@ struct Subnet {
     properties: Prefixes,
 }
 
-/// One range, or a list of them.
+/// The address ranges of a network or subnet, which Azure writes either as one range or as a list.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Prefixes {

@@ -257,7 +257,7 @@ async fn image_in(
     };
     let image: Option<ArmObject<PublishedImage>> =
         arm::read(cloud.api(), &format!("{versions_path}/{version}"), &[]).await?;
-    // An image with a purchase plan must be bought first.
+    // Omit an image with a purchase plan, because it must be bought before use.
     let image = image
         .map(|it| it.properties)
         .filter(|image| image.plan.is_none());

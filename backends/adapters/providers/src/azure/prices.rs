@@ -23,7 +23,7 @@ struct Meter {
     product_name: String,
     sku_name: String,
     meter_name: String,
-    /// In dollars, unless a request asks for another currency.
+    /// The price in US dollars, unless the request asks for another currency.
     retail_price: f64,
     effective_start_date: String,
 }

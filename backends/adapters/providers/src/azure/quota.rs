@@ -96,8 +96,8 @@ fn cores_by_quota(
     totals
 }
 
-/// Reports a machine that needs a zone, if all zones are restricted for each of its types. Creating it without a zone
-/// is no option, because plans and reports rely on its zone.
+/// Reports a machine that needs a zone, if all zones are restricted for each of its types. The machine cannot be
+/// created without a zone instead, because plans and reports rely on its zone.
 fn restricted_zones_problem(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightProblem> {
     let ResourceSpec::Machine {
         region,

@@ -26,7 +26,7 @@ pub(super) async fn change(
     };
     for id in &parts {
         let part: Option<Value> = arm::read(cloud.api(), id, &[]).await?;
-        // Other programs attach disks, too.
+        // Check the owner, because other programs also attach disks.
         if let Some(labels) = part.as_ref().map(tags::read)
             && groups::is_ours(cloud, &labels)
         {

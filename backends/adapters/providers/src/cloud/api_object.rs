@@ -69,7 +69,8 @@ pub struct ExistingSubnet {
 /// A change to an object's labels, with keys spelled as in [`CloudObject::all_labels`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TagChange {
-    /// The keys to remove. With two requests, remove first: `set` overwrites the labels that record our tag keys.
+    /// The keys to remove. If the change takes two requests, send the removal first, because `set` overwrites the
+    /// labels that record which tags Quorate manages.
     pub remove: Vec<String>,
     /// The labels to add or overwrite.
     pub set: LabelMap,

@@ -280,7 +280,8 @@ pub fn is_final_creation_error(error: &ApiError) -> bool {
     matches!(error.class, Capacity | Invalid | Policy | Quota)
 }
 
-/// An SSH key may be deleted, with its region's network, between lookup and use. The next attempt recreates the key.
+/// Returns whether a creation was rejected because of an SSH key. A key may be deleted, with its region's network,
+/// between lookup and use. The next attempt recreates the key.
 fn is_missing_key_error(error: &ApiError) -> bool {
     let refused = matches!(error.class, ErrorClass::Invalid | ErrorClass::NotFound);
     refused

@@ -40,7 +40,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(Reply::Done)
     }
 
-    /// The disks are deleted last, so a machine that the vendor refuses to delete keeps its data.
+    /// Deletes a machine. Its disks are deleted last, so a machine that the vendor refuses to delete keeps its data.
     async fn delete_machine(&self, call: &Call) -> CallResult {
         if let Some(object) = self.find(Kind::Machine, &call.target).await?
             && !V::machine(&object).is_ok_and(|machine| machine.deleting)

@@ -10,7 +10,7 @@ pub struct MachineView {
     /// The lifecycle state. `Error` leads to a deletion, so it is only for a machine that has never run or is being
     /// deleted. An unknown state counts as `Building`.
     pub state: MachineState,
-    /// Whether its processes have exited permanently: it is neither still stopping nor suspended.
+    /// Whether the machine is powered off: its processes have exited, and it is neither still stopping nor suspended.
     pub powered_off: bool,
     /// Whether a deletion is already in progress.
     pub deleting: bool,
@@ -70,7 +70,7 @@ pub enum PowerOptions {
     Starting,
     /// The machine is stopping, being moved or repaired, or in an unknown state. Holds the vendor's name for the state.
     Changing(String),
-    /// Only a person can start the machine, for this reason.
+    /// The machine can only be started manually. Holds the reason.
     Blocked(&'static str),
 }
 

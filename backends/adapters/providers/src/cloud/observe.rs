@@ -70,9 +70,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(found.into_iter().next())
     }
 
-    /// A network or firewall with fingerprint 0 is incomplete and counts as absent, because the engine uses this read
-    /// to decide whether to repeat a creation with an unknown outcome. Lists do show it, so that an update completes it
-    /// or a deletion removes it.
+    /// Reads one resource. A network or firewall with fingerprint 0 is incomplete and counts as absent, because the
+    /// engine uses this read to decide whether to retry a creation with an unknown outcome. Lists do show an incomplete
+    /// resource, so that an update completes it or a deletion removes it.
     pub(super) async fn read(&self, kind: Kind, id: &ResourceId) -> CallResult {
         let found = match kind {
             Kind::Firewall => {

@@ -127,7 +127,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(problems)
     }
 
-    /// Returns `None` if the account may not list machine types, and creating a machine does not require that.
+    /// Reads the offered machine types. Returns `None` if the account lacks the permission to list them, and creating a
+    /// machine does not require that permission.
     async fn read_types(
         &self,
         desired: &[Arc<Resource>],
@@ -213,7 +214,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(problems)
     }
 
-    /// `image` is a name or an id.
+    /// Checks that an image exists and is available for the architecture. `image` is a name or an ID.
     async fn image_problem(
         &self,
         image: &str,

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 impl<V: VendorApi> CloudAdapter<V> {
-    /// `GET /servers?...`, with all pages.
+    /// Lists a collection with all its pages, as in `GET /servers?...`.
     pub(crate) async fn list_by_get<T: DeserializeOwned>(
         &self,
         collection: &ApiCollection,
@@ -21,7 +21,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             .await
     }
 
-    /// `POST /servers`.
+    /// Creates an object, as in `POST /servers`.
     pub(super) async fn create_by_post(
         &self,
         collection: &ApiCollection,
@@ -32,7 +32,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             .await
     }
 
-    /// `DELETE /servers/1`.
+    /// Deletes an object, as in `DELETE /servers/1`.
     pub(crate) async fn delete_by_id(
         &self,
         collection: &ApiCollection,

@@ -284,8 +284,8 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The labels of an object, wherever the vendor stores them.
     fn labels_of(body: &Value) -> LabelMap;
 
-    /// Checks that a listed object has the fields whose absence would be mistaken for "none": its labels, rules and
-    /// machines. Vendors that omit empty fields have nothing to check.
+    /// Checks that a listed object has the fields for its labels, rules and machines, because a missing field would be
+    /// mistaken for an empty one. Vendors that omit empty fields have nothing to check.
     fn check_listed(_collection: &ApiCollection, _object: &CloudObject) -> Result<(), FieldError> {
         Ok(())
     }
@@ -335,7 +335,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         None
     }
 
-    /// Whether an image may be usable, based only on its name. [`Self::images`] never finds an image that fails this.
+    /// Whether an image may be usable, based only on its name. [`Self::images`] never finds an unsupported image.
     #[must_use]
     fn supports_image(_image: &str) -> bool {
         true

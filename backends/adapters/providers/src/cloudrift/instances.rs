@@ -1,6 +1,6 @@
 //! Reads the state of a machine from the states of its rental, its host and its virtual machine.
 
-use super::protocol::on_one_machine;
+use super::protocol::single_machine_request;
 use crate::cloud::{LabelMap, MachineView, PowerOptions, PowerRequest};
 use quorate_adapter_contract::labels;
 use quorate_model::call::MachineState;
@@ -87,7 +87,7 @@ impl Instance {
 
     pub(super) fn power(&self, id: &str) -> Result<PowerOptions, FieldError> {
         let request = |permission: &'static str| {
-            on_one_machine(permission, id).map(|change| PowerRequest { change, permission })
+            single_machine_request(permission, id).map(|change| PowerRequest { change, permission })
         };
         Ok(match self.state() {
             "Running" | "Blocked" => PowerOptions::On(request("instances/reset")?),

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;
 
-/// Unknown fields are errors, because a misspelled `teamid` would select the personal account.
+/// The credentials in JSON. Unknown fields are errors, because a misspelled `teamid` would select the personal account.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Credentials {
@@ -44,7 +44,7 @@ pub(super) fn connect(
     let text = instance.secret.as_ref().map_or("", Secret::reveal);
     let text = text.trim_start_matches('\u{feff}').trim();
     let credentials: Credentials = if text.starts_with('{') {
-        // The parser's message can quote the key.
+        // Discard the parser's error message, because it can quote the API key.
         serde_json::from_str(text).map_err(|_| malformed())?
     } else {
         Credentials {

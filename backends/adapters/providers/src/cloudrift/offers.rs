@@ -24,7 +24,7 @@ struct InstanceType {
 #[derive(Deserialize)]
 struct Variant {
     name: String,
-    /// In US cents.
+    /// The hourly price in US cents.
     cost_per_hour: f64,
     nodes_per_dc: BTreeMap<String, u32>,
     available_nodes_per_dc: BTreeMap<String, u32>,

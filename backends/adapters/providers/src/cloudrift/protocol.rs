@@ -15,7 +15,8 @@ use std::sync::LazyLock;
 
 pub(super) const ENDPOINT: &str = "https://api.cloudrift.ai";
 
-/// A dated version makes an incompatible server reject requests. The alias `~upcoming` could change their meaning.
+/// The default protocol version. With a dated version, an incompatible server rejects requests. With the alias
+/// `~upcoming`, the meaning of requests could change.
 const DEFAULT_VERSION: &str = "2026-10-12";
 
 /// The protocol version of this process.
@@ -104,7 +105,7 @@ pub(super) async fn read_data(
 
 /// Returns a request that acts on exactly one machine. The API accepts other selectors here, and
 /// one of them can terminate every machine of the account.
-pub(super) fn on_one_machine(action: &str, id: &str) -> Result<ApiChange, FieldError> {
+pub(super) fn single_machine_request(action: &str, id: &str) -> Result<ApiChange, FieldError> {
     if id.trim().is_empty() {
         return Err(FieldError::missing("id"));
     }

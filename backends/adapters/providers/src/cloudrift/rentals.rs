@@ -104,13 +104,14 @@ impl Rentals {
     }
 }
 
-/// Only the HTTP status indicates that a machine type is sold out. An HTML page comes from a gateway instead.
+/// Returns whether a machine type is sold out, which only the HTTP status 503 indicates. A 503 with an HTML page comes
+/// from a gateway instead.
 fn is_sold_out(error: &ApiError) -> bool {
     error.origin == ErrorOrigin::HttpStatus(503) && !error.detail.contains("<html")
 }
 
-/// Returns whether a machine is terminated. It can stay `Deactivating` indefinitely, so that counts too, unless its
-/// host does not respond: then it may still be running.
+/// Returns whether a machine is terminated. A machine can stay `Deactivating` indefinitely, so that status also counts
+/// as terminated, unless the host does not respond: then the machine may still be running.
 fn is_gone(machine: &Value) -> bool {
     let status = machine["status"].as_str().unwrap_or_default();
     status == "Inactive" || (status == "Deactivating" && machine["node_status"] != "NotResponding")

@@ -94,7 +94,7 @@ fn the_environment_may_select_another_protocol_version_by_its_date() {
 #[test]
 fn an_empty_id_is_never_sent() {
     for id in ["", " "] {
-        assert!(protocol::on_one_machine("instances/terminate", id).is_err());
+        assert!(protocol::single_machine_request("instances/terminate", id).is_err());
     }
 }
 

@@ -82,7 +82,7 @@ pub(super) fn body(desired: DesiredObject<'_>, rules: &BTreeSet<FirewallRule>) -
 }
 
 /// Returns the rules of `group` that are missing from `other`.
-fn only_in<'a>(group: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldError> {
+fn rules_only_in<'a>(group: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldError> {
     let key = |rule: &Value| parse_rule(rule).map(|it| (it, fingerprint(rule).map(str::to_owned)));
     let other_keys: Result<BTreeSet<_>, _> = rules_of(other).iter().map(key).collect();
     let (other_keys, mut found) = (other_keys?, Vec::new());
@@ -98,11 +98,11 @@ fn only_in<'a>(group: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldE
 pub(super) fn changes(group: &CloudObject, desired: &Value) -> Result<Vec<ApiChange>, FieldError> {
     let path = format!("{}/{}/rules", GROUPS.path, group.id);
     let mut phases: [Vec<ApiChange>; 4] = Default::default();
-    for rule in only_in(&group.body, desired)? {
+    for rule in rules_only_in(&group.body, desired)? {
         let id: &str = typed_field(rule, "id")?;
         phases[fingerprint(rule).map_or(2, |_| 0)].push(zones::delete(format!("{path}/{id}")));
     }
-    for rule in only_in(desired, &group.body)? {
+    for rule in rules_only_in(desired, &group.body)? {
         let (method, path, body) = (Method::POST, path.clone(), rule.clone());
         phases[fingerprint(rule).map_or(1, |_| 3)].push(ApiChange { method, path, body });
     }

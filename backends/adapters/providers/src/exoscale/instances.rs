@@ -68,7 +68,8 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
     })
 }
 
-/// A restart is `:reboot`. Never use `:reset`, which reinstalls the instance and erases its disk.
+/// Returns the possible power action. A restart is `:reboot`. Never use `:reset`, which reinstalls the instance and
+/// erases its disk.
 pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let request = |verb: &str, body, permission| PowerRequest {
         change: put(format!("{}:{verb}", path_of(&INSTANCES, machine)), body),

@@ -107,7 +107,7 @@ impl Rule {
             .iter()
             .cloned()
             .chain(ipv6_sources.map(str::to_owned));
-        // The spec does not list the cluster's own machines as a source.
+        // Omit the firewall's own tag, because the spec does not list the cluster's own machines as a source.
         let tagged = self
             .source_tags
             .iter()

@@ -130,7 +130,7 @@ pub(super) async fn create_firewall(
     }
     let mut operations = Vec::new();
     for new in parts {
-        operations.extend(put_part(cloud, find_old(new), new).await?);
+        operations.extend(put_rule(cloud, find_old(new), new).await?);
     }
     // Wait for each rule, because one that fails later would look as if somebody had closed its port.
     for operation in &operations {
@@ -146,7 +146,7 @@ pub(super) async fn create_firewall(
 
 /// Starts to create or update one rule, and returns the operation. If the response is lost, the rule is read back,
 /// because the firewall is complete only if all its rules exist.
-async fn put_part(
+async fn put_rule(
     cloud: &GoogleAdapter,
     old: Option<&Rule>,
     new: &Rule,

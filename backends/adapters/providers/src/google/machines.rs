@@ -55,7 +55,11 @@ impl Instance {
 }
 
 /// Returns whether an instance is in this region of a VPC network. An existing network can span several regions.
-pub(super) fn is_in(machine: &CloudObject, vpc: &str, region: &str) -> Result<bool, FieldError> {
+pub(super) fn is_in_regional_network(
+    machine: &CloudObject,
+    vpc: &str,
+    region: &str,
+) -> Result<bool, FieldError> {
     #[derive(Deserialize)]
     struct Attachment {
         network: String,
@@ -127,7 +131,8 @@ pub(super) fn has_gpus(machine_type: &str) -> bool {
     series.is_some_and(|series| GPU_SERIES.contains(&series))
 }
 
-/// Returns how much of the SSD quota a machine's disks use. The newer disk type has its own quota.
+/// Returns how much of the SSD quota a machine's disks use. Only `pd-balanced` disks count; the newer disk type has its
+/// own quota.
 pub(super) fn ssd_gb(machine_type: &str, boot_gib: Option<u64>, additional_gib: &[u64]) -> u64 {
     match gcp_disk_type(machine_type) {
         "pd-balanced" => boot_gib.unwrap_or(GCP_BOOT_GIB) + additional_gib.iter().sum::<u64>(),
@@ -167,7 +172,7 @@ pub(super) fn role_change(
         return Ok(None);
     };
     let region = labels::region_of(firewall);
-    let tag = if is_in(machine, &network_name(owner, region), region)? {
+    let tag = if is_in_regional_network(machine, &network_name(owner, region), region)? {
         role_tag(role)
     } else {
         unique_tag(owner.uid, firewall)

@@ -69,8 +69,8 @@ struct PolicyValues {
 }
 
 impl Policy {
-    /// Returns whether the policy denies `value`. It is matched as a suffix of the listed values, because an instance's
-    /// zone is not known before its creation.
+    /// Returns whether the policy denies `value`, which is matched as a suffix of the listed values, because an
+    /// instance's zone is not known before its creation.
     fn denies(&self, value: &str) -> bool {
         let rules = &self.spec.rules;
         let is_listed = |values: &[String]| values.iter().any(|it| it.ends_with(value));
@@ -160,8 +160,8 @@ pub(super) async fn check(
     Ok(())
 }
 
-/// OS Login adds Google accounts to sshd, and the keys from cloud-init keep working. However, its two-factor
-/// authentication applies to local users, too.
+/// Reports OS Login settings that would block SSH logins. OS Login adds Google accounts to sshd, and the keys from
+/// cloud-init keep working. However, its two-factor authentication also applies to local users.
 fn login_problem(provider: &str, project: &Value) -> Option<PreflightProblem> {
     let entries = project["commonInstanceMetadata"]["items"].as_array()?;
     let is_on = |key: &str| {

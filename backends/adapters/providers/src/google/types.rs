@@ -50,14 +50,14 @@ pub(super) async fn machine_types(
             && let Some(zone) = zones(cloud, region).await?.first()
         {
             let path = format!("/zones/{zone}/machineTypes");
-            offers.extend(similar(cloud, name, &path).await?);
+            offers.extend(similar_types(cloud, name, &path).await?);
         }
     }
     Ok(offers)
 }
 
 /// Returns a zone's types of the same series as `name`, or of a common series if there are none.
-async fn similar(
+async fn similar_types(
     cloud: &GoogleAdapter,
     name: &str,
     types_path: &str,

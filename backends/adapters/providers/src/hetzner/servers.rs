@@ -13,14 +13,14 @@ use quorate_vendor_http::http::{FieldError, Identified};
 use serde_json::{Value, json};
 
 /// The vendor's limit of servers in one placement group.
-const GROUP_SIZE: u32 = 10;
+const PLACEMENT_GROUP_SIZE: u32 = 10;
 
 /// Returns a machine's placement group. Each group spreads ten consecutive machines of a pool over different hosts.
 pub(super) fn group_name(machine: &ResourceId) -> String {
     let path = machine.as_str();
     let (pool, number) = path.rsplit_once('/').unwrap_or((path, "1"));
     let number: u32 = number.parse().unwrap_or(1);
-    let group = number.saturating_sub(1) / GROUP_SIZE + 1;
+    let group = number.saturating_sub(1) / PLACEMENT_GROUP_SIZE + 1;
     format!(
         "{}-spread{group}",
         labels::object_name(&ResourceId::new(pool))
@@ -43,7 +43,10 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
 }
 
 /// Returns whether the cluster may have a server in the region of a network.
-pub(super) async fn any_in(cloud: &HetznerAdapter, network: &ResourceId) -> Result<bool, ApiError> {
+pub(super) async fn exist_in_region_of(
+    cloud: &HetznerAdapter,
+    network: &ResourceId,
+) -> Result<bool, ApiError> {
     for server in cloud
         .search(&HetznerApi::MACHINES, ObjectFilter::Ours)
         .await?

@@ -230,7 +230,8 @@ impl ContainerHost {
         self.prefixed(&format!("net-{:016x}", hash_name(&net.network)))
     }
 
-    /// Creates a network unless it exists. This host routes the range `routed`; without one, the network is a switch.
+    /// Creates a network unless it exists. This host routes the range `routed`. Without a range, the network is only a
+    /// switch.
     async fn ensure_network(
         &self,
         session: &HypervisorSession,

@@ -62,7 +62,7 @@ impl LibvirtAdapter {
     }
 
     /// Returns the XML of a network or a domain with its metadata, if the object belongs to this cluster.
-    fn if_ours(&self, xml: Option<XmlElement>) -> Option<(XmlElement, LibvirtMetadata)> {
+    fn with_our_metadata(&self, xml: Option<XmlElement>) -> Option<(XmlElement, LibvirtMetadata)> {
         let xml = xml?;
         let metadata = LibvirtMetadata::from_element(&xml)?;
         (metadata.labels.owner == self.instance.owner).then_some((xml, metadata))
@@ -82,7 +82,7 @@ impl LibvirtAdapter {
         for handle in session.networks().await.map_err(error_while(LISTING))? {
             let xml = session.network_xml(&handle).await;
             let xml = xml.map_err(error_while(LISTING))?;
-            let Some((xml, metadata)) = self.if_ours(xml) else {
+            let Some((xml, metadata)) = self.with_our_metadata(xml) else {
                 continue;
             };
             if metadata.labels.kind == Kind::Firewall {
@@ -123,7 +123,7 @@ impl LibvirtAdapter {
         for handle in session.domains().await.map_err(error_while(LISTING))? {
             let xml = session.domain_xml(&handle).await;
             let xml = xml.map_err(error_while(LISTING))?;
-            let Some((xml, metadata)) = self.if_ours(xml) else {
+            let Some((xml, metadata)) = self.with_our_metadata(xml) else {
                 continue;
             };
             let domain = LibvirtDomain::observe(session, handle, xml, metadata).await?;

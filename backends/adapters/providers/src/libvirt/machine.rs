@@ -73,7 +73,7 @@ impl LibvirtAdapter {
     async fn ensure_running(&self, session: &HypervisorSession, id: &ResourceId) -> CallResult {
         let domain = self.find_domain(session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
-        domain.switch_on(session, domain.power).await?;
+        domain.power_on(session, domain.power).await?;
         if !domain.autostarts {
             let result = session.set_autostart(&domain.handle, true).await;
             result.map_err(error_while(&format!("starting {id}")))?;
@@ -132,7 +132,7 @@ impl LibvirtAdapter {
         let action = format!("deleting {id}");
         let found = ignore_foreign(self.find_domain(&session, id).await)?;
         if let Some(domain) = &found {
-            // A host whose disk is full cannot store the marker, but needs the deletion most.
+            // A host whose disk is full cannot store the marker, but must still be able to delete the machine.
             match domain.mark_unfinished(&session, true).await {
                 Err(error) if error.class != ErrorClass::Quota => return Err(error),
                 Ok(()) | Err(_) => {}

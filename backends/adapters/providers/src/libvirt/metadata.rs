@@ -149,8 +149,8 @@ pub(super) fn uuid_text(uuid: [u8; 16]) -> String {
 /// Returns the name of a network's bridge or of a machine's port. Linux allows 15 characters, and libvirt itself uses
 /// names like `vnet0`.
 pub(super) fn interface_name(owner: &Owner, id: &ResourceId, kind: char) -> String {
-    let short = stable_hash(owner, id, "device") & 0xffff_ffff_ffff;
-    format!("q{kind}{short:012x}")
+    let hash = stable_hash(owner, id, "device") & 0xffff_ffff_ffff;
+    format!("q{kind}{hash:012x}")
 }
 
 /// Returns the directory name for an owner's root file systems, which is also the prefix of its volume names.

@@ -218,7 +218,7 @@ pub(super) async fn create(root: &Path, image: &Path, files: &RootfsFiles) -> Re
     remove(root).await?;
     let parent = root.parent().expect("a root is in a folder");
     fs::create_dir_all(parent).map_err(failed)?;
-    // The files contain host keys and secrets of clusters.
+    // Restrict access to the directory, because the files contain host keys and cluster secrets.
     let private = fs::Permissions::from_mode(0o711);
     fs::set_permissions(parent, private).map_err(failed)?;
     let temp_root = sibling(root, CREATING_SUFFIX);

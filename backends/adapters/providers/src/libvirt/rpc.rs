@@ -92,7 +92,7 @@ struct RpcCalls {
 
 impl RpcConnectionState {
     fn calls(&self) -> std::sync::MutexGuard<'_, RpcCalls> {
-        // The map is valid after any panic.
+        // Ignore lock poisoning, because a panic cannot leave the map inconsistent.
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -253,7 +253,7 @@ async fn write(
             result = output.flush().await;
         }
         if let Err(error) = result {
-            // The other end closed the connection. The reader knows the reason, so let it report first.
+            // The peer closed the connection. The reader task knows the reason, so wait for it to report first.
             sleep(2 * STDERR_TIMEOUT).await;
             return shared.close(error.to_string());
         }

@@ -49,7 +49,8 @@ pub(super) fn parse_rules(rules: &[Value]) -> Result<Vec<FirewallRule>, FieldErr
     rules.iter().map(parse_rule).collect()
 }
 
-/// Adds rules before it removes any, so that allowed traffic is never interrupted.
+/// Returns the requests that update a group's rules. Rules are added before any are removed, so that allowed traffic is
+/// never interrupted.
 pub(super) fn changes(group: &CloudObject, desired: &[Value]) -> ApiResult<Vec<ApiChange>> {
     require_available(&group.body)?;
     let existing: Vec<Value> = typed_field(&group.body, "rules")?;

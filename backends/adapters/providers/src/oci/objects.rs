@@ -43,7 +43,7 @@ pub(super) fn mark_incomplete(mut label_map: LabelMap) -> LabelMap {
     label_map
 }
 
-/// Makes a 404 retryable: for an object that was just listed or created, it may be transient.
+/// Makes a 404 retryable, because the error may be transient for an object that was just listed or created.
 pub(super) fn retry_404(error: ApiError) -> ApiError {
     if error.origin == ErrorOrigin::HttpStatus(404) {
         ApiError::new(ErrorClass::Retryable, error.detail)

@@ -113,7 +113,8 @@ impl Account {
         self
     }
 
-    /// Drops the secret that openstacksdk would not use, and rejects settings with which it would log in differently.
+    /// Drops the secret that openstacksdk would not use, and rejects settings with which openstacksdk would
+    /// authenticate differently.
     fn choose_auth_method(&mut self) -> Result<(), PreflightProblem> {
         let unsupported = |setting: &str| PreflightProblem {
             what: format!("Quorate does not support {setting} of OpenStack"),

@@ -28,7 +28,8 @@ pub(super) const DEPENDENTS: &[ApiCollection] =
 /// The kinds that can exist without a network. All others are created after the network and deleted before it.
 const WITHOUT_NETWORK: [ApiCollection; 3] = [GROUPS, ROUTERS, NETWORKS];
 
-/// Stored IDs and messages call dependent objects "parts", which also tells them from finished objects at `path`.
+/// Returns the collection of the dependent objects at `path`. Stored IDs and messages call these objects "parts", which
+/// also distinguishes them from the finished objects at the same path.
 const fn dependents_at(path: &'static str) -> ApiCollection {
     ApiCollection::new(path, "parts", "part")
 }

@@ -83,7 +83,7 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
     let floating = find(|(_, floating, _)| *floating);
     let public = floating.or_else(|| find(|(_, _, private)| !private));
     let private = match floating {
-        // This also works if the network has been renamed.
+        // Take the fixed address, which also works if the private network has been renamed.
         Some(_) => find(|(_, floating, _)| !floating),
         None => find(|(_, _, private)| *private),
     };

@@ -15,7 +15,7 @@ pub(super) struct Server {
     pub(super) task: Option<String>,
     #[serde(rename = "OS-SRV-USG:launched_at")]
     pub(super) launched_at: Option<String>,
-    /// By network name. Missing while the server's cell does not respond.
+    /// The addresses by network name. Missing while the server's Nova cell does not respond.
     #[serde(default)]
     pub(super) addresses: BTreeMap<String, Vec<Address>>,
     pub(super) flavor: Option<ServerFlavor>,

@@ -100,7 +100,7 @@ pub(super) fn client(
         let what = format!("{name}: no credentials for Verda");
         return Err(PreflightProblem::new(what, DIALECT.token_fix));
     };
-    // The parser's message could quote the secret.
+    // Discard the parser's error message, because it could quote the secret.
     let Ok(credentials) = serde_json::from_str::<ClientCredentials>(text.reveal()) else {
         let what = format!("{name}: the credentials for Verda are malformed or incomplete");
         return Err(PreflightProblem::new(what, FORMAT_FIX));

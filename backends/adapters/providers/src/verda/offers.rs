@@ -51,7 +51,8 @@ async fn availability(client: &ApiClient, is_spot: &str) -> Result<Vec<Availabil
     api::list(client, "/instance-availability", &query).await
 }
 
-/// Returns each type with its available locations. Where a spot machine needs the type, spot availability applies.
+/// Returns each type with its available locations. In a location where a spot machine needs the type, the spot
+/// availability is used instead of the on-demand availability.
 pub(super) async fn machine_types(
     client: &ApiClient,
     machines: &[Arc<Resource>],

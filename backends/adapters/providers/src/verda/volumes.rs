@@ -34,7 +34,8 @@ pub(super) async fn list(client: &ApiClient) -> Result<Vec<VerdaVolume>, ApiErro
     api::list(client, "/volumes", &[]).await
 }
 
-/// Includes the idempotency key, so that a later machine with the same ID inherits no volume.
+/// Returns the name prefix of a machine's volumes. The prefix includes the idempotency key, so that a later machine
+/// with the same ID inherits no volume.
 fn name_prefix(machine: &OwnershipLabels) -> String {
     let creation = format!("{} {}", machine.id, machine.key);
     format!("{}-", api::owned_name(&machine.owner, &creation))

@@ -18,11 +18,12 @@ impl LibvirtAdapter {
         let session = self.session().await?;
         let domain = self.find_complete_domain(&session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
-        domain.switch_on(&session, domain.power).await?;
+        domain.power_on(&session, domain.power).await?;
         Ok(Reply::Done)
     }
 
-    /// A stopped machine is only started, so a repeated call completes an interrupted one.
+    /// Stops a machine and starts it again. A stopped machine is only started, so a retry completes an interrupted
+    /// restart.
     pub(in crate::libvirt) async fn restart_machine(&self, id: &ResourceId) -> CallResult {
         let _guard = self.lock(id).await;
         let session = self.session().await?;
@@ -34,14 +35,14 @@ impl LibvirtAdapter {
             stopped.map_err(error_while(&format!("restarting {id}")))?;
             power = DomainPower::Off;
         }
-        domain.switch_on(&session, power).await?;
+        domain.power_on(&session, power).await?;
         Ok(Reply::Done)
     }
 }
 
 impl LibvirtDomain {
     /// Makes the domain run, using the call that suits its `power` state.
-    pub(super) async fn switch_on(
+    pub(super) async fn power_on(
         &self,
         session: &HypervisorSession,
         power: DomainPower,

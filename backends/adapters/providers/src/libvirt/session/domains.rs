@@ -17,11 +17,11 @@ pub(in crate::libvirt) enum DomainPower {
     On,
     /// Starting, shutting down, or paused while libvirt migrates or saves it.
     Changing,
-    /// Paused by a person.
+    /// Paused manually.
     Paused,
     /// Paused by the hypervisor after an error, such as a full disk.
     Stalled,
-    /// Suspended by its own power management.
+    /// Suspended by the guest's power management.
     Asleep,
     /// Not running.
     Off,
