@@ -130,7 +130,7 @@ pub struct PreflightReport {
     pub problems: Vec<PreflightProblem>,
     /// The checks that could not run, with the reason. Notes do not block anything.
     pub notes: Vec<String>,
-    /// One of the problems is a missing response, so the same checks may succeed a moment later.
+    /// Whether one of the problems is a missing response, so that a retry of the same checks may succeed.
     pub is_retryable: bool,
 }
 
@@ -179,8 +179,7 @@ pub trait ProviderAdapter: Send + Sync {
         Box::pin(std::future::ready(Ok(None)))
     }
 
-    /// Returns sentences about risks in the account that no plan resolves, such as a low prepaid
-    /// balance. It changes nothing.
+    /// Returns warnings about risks in the account that no plan resolves, such as a low prepaid balance. Read-only.
     fn warnings(&self) -> BoxFuture<'_, Result<Vec<String>, quorate_model::call::ApiError>> {
         Box::pin(std::future::ready(Ok(Vec::new())))
     }

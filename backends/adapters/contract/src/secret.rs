@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Text that debug output hides.
+/// A secret string that is redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
