@@ -140,7 +140,7 @@ pub(crate) fn no_advice_message(path: &Path) -> String {
     )
 }
 
-/// Fails if the copy would overwrite an existing file. This is checked before the work starts.
+/// Fails if `--write-advice` would overwrite an existing file. Commands check this before they simulate or calculate.
 pub(crate) fn check_copy_is_new(copy: Option<&Path>) -> Result<(), Exit> {
     match copy.filter(|path| path.exists()) {
         Some(path) => {
@@ -151,7 +151,8 @@ pub(crate) fn check_copy_is_new(copy: Option<&Path>) -> Result<(), Exit> {
     }
 }
 
-/// Writes the copy and returns a message about it. `changed` is `None` if the advice cannot be applied to the text.
+/// Writes the patched copy of the manifest and of its changed workload files, and returns a message for the user.
+/// `changed` is `None` if the advice cannot be applied to the text.
 pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<String, Exit> {
     let Some(changed) = changed else {
         terminal::error(

@@ -84,8 +84,8 @@ fn needed_seeds(
     seeds.collect()
 }
 
-/// Returns the runs that reports show, with their notes. Runs that are missing from `with_notes` are rerun in fresh
-/// worlds, so that the startup is repeated as well.
+/// Returns the runs that reports show, with their notes. Runs that are missing from `with_notes` are rerun in new
+/// simulated worlds, so that the cluster startup is repeated as well.
 fn shown_runs(
     scenarios: &[RunnableScenario],
     runs: &[Vec<RunOutcome>],
@@ -130,6 +130,7 @@ pub(crate) fn without_notes(run: RunOutcome) -> RunOutcome {
     }
 }
 
+/// Collects the results of a scenario, and compares each rerun with the earlier run of its seed.
 fn compared_runs(
     prepared: &RunnableScenario,
     mut runs: Vec<RunOutcome>,
@@ -137,7 +138,7 @@ fn compared_runs(
 ) -> ScenarioRuns {
     let detailed_runs = reruns
         .into_iter()
-        .map(|reruns| compare_runs(&mut runs, reruns))
+        .map(|rerun| compare_runs(&mut runs, rerun))
         .collect();
     ScenarioRuns {
         file: prepared.file.clone(),

@@ -113,7 +113,7 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
     let check = |file: &Path| {
         let found = input::check(file, args.cluster.as_deref(), &data).into_iter();
         #[cfg(feature = "live")]
-        let found = found.map(|one| checked_as_dns_file(file, one));
+        let found = found.map(|one| recheck_if_dns_file(file, one));
         Vec::from_iter(found)
     };
     let (mut referenced, mut skipped_paths) = (Vec::new(), Vec::new());
@@ -196,10 +196,10 @@ fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
     lines
 }
 
-/// Replaces the diagnostics of a name server's configuration that was read as a manifest. A file that a scenario refers
-/// to must be a manifest, so it keeps its diagnostics.
+/// If a file that failed as a manifest is a DNS file, replaces its diagnostics with those of the DNS file check. A file
+/// that a scenario refers to must be a manifest, so it keeps its diagnostics.
 #[cfg(feature = "live")]
-fn checked_as_dns_file(named_path: &Path, mut checked: CheckedInput) -> CheckedInput {
+fn recheck_if_dns_file(named_path: &Path, mut checked: CheckedInput) -> CheckedInput {
     let is_named =
         checked.name == input::STDIN_NAME || checked.name == named_path.display().to_string();
     if is_named && checked.has_errors() && quorate_name_server::config::is_config(&checked.bytes) {

@@ -199,6 +199,7 @@ fn report_options(args: &ReportArgs, source: &Source) -> LossOptions {
     )
 }
 
+/// Fails with a usage error for the first flag that is set. `flags` are those that do not apply to a kubectl dump.
 pub(crate) fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
     let Some((flag, _)) = flags.iter().find(|(_, is_given)| *is_given) else {
         return Ok(());
@@ -225,6 +226,7 @@ fn loss_options(args: &ExistingArgs, source: &Source, seeds: RangeInclusive<u64>
     }
 }
 
+/// Evaluates the failures of the cluster. Fails if `--failure` names a failure that does not exist.
 fn assess_source(source: &Source, options: &LossOptions) -> Result<Assessment, Exit> {
     let mut assessment = assess(&source.objects, options);
     let is_known = |name: &&String| assessment.losses.iter().any(|loss| loss.name == **name);

@@ -48,7 +48,7 @@ pub(crate) const CHECK_CODES: &str =
 /// Codes of `quorate plan`.
 pub(crate) const PLAN_CODES: &str = "Exit codes: 0 no changes, 1 errors, 2 there are changes";
 
-/// Codes of commands that change the real world.
+/// Codes of commands that change a real cluster.
 #[cfg(feature = "live")]
 pub(crate) const APPLY_CODES: &str =
     "Exit codes: 0 success, 1 a step failed, 130 stopped or not confirmed";

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Renders a report's page with one run of each loss. `rtt_dir` is the directory of measured round-trip times.
+/// Renders a report's page with one recorded run per failure. `rtt_dir` is the directory of measured round-trip times.
 pub(crate) fn report_html(
     page: &Page,
     report: &PlanningReport,
@@ -64,7 +64,7 @@ pub(crate) fn report_html(
     html_with_opening(&page, &opening)
 }
 
-/// Renders the page of a set of runs. For one manifest's standard suite, repeats and records each failure's worst run.
+/// Renders the page of a campaign. For one manifest's standard suite, repeats and records each failure's worst run.
 pub(crate) fn chaos_html(
     page: Page,
     args: &ChaosArgs,

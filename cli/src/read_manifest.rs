@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-/// A manifest's warnings, one line per finding code. They are printed on drop at the latest, so none is lost.
+/// A manifest's warnings, one line per finding code. Dropping this value prints any that are still unprinted.
 #[derive(Debug, Default)]
 pub(crate) struct ManifestWarnings {
     text: String,

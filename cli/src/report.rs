@@ -133,7 +133,7 @@ fn exit_code(
     let is_change_valid = change
         .is_none_or(|change| change.problems.is_empty() && change.simulation_problem().is_none());
     // For a change or a move, only the new design has to meet its objectives.
-    let skipped = if args.change || args.is_move {
+    let first_checked = if args.change || args.is_move {
         manifests.len() - 1
     } else {
         0
@@ -144,7 +144,7 @@ fn exit_code(
     let dumps = || document.existing.iter().map(|it| &it.cluster);
     let worst = dumps().map(|it| it.verdict).max().filter(|_| checks_dumps);
     let plan = document.exit_plan.as_ref();
-    let objectives_met = document.reports[skipped..]
+    let objectives_met = document.reports[first_checked..]
         .iter()
         .all(PlanningReport::meets_objectives)
         && worst != Some(LossVerdict::DoesNotSurvive)
@@ -158,7 +158,7 @@ fn exit_code(
     if !objectives_met || !is_change_valid || is_forbidden {
         return Exit::Failed;
     }
-    let unknown_counts = manifests[skipped..]
+    let unknown_counts = manifests[first_checked..]
         .iter()
         .map(|(_, it)| it.spec.unknowns().len());
     let unknown: usize = unknown_counts

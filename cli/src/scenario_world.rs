@@ -1,4 +1,4 @@
-//! Prepares scenarios for the simulated worlds. Only this file knows how a scenario is run.
+//! Prepares scenarios for the simulated worlds. Other modules run them through [`ScenarioRunner`].
 
 #[cfg(feature = "live")]
 use crate::input::CheckedInput;
@@ -110,6 +110,7 @@ fn runnable(input: &ScenarioInput, runner: Box<dyn ScenarioRunner>) -> RunnableS
     }
 }
 
+/// Hashes a manifest, so that results can be matched to the manifest that produced them.
 pub(crate) fn fingerprint(manifest: &Manifest) -> u64 {
     hash_name(&serde_json::to_string(manifest).expect("a manifest is plain data"))
 }

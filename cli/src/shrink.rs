@@ -30,7 +30,7 @@ pub(crate) fn shrink_all(
     let kinds = FailureKind::all(runs).into_iter().take(MAX_SHRUNK_FAILURES);
     let mut shrunk = Vec::new();
     for (kind, seed) in kinds {
-        let first = runs.iter().find(|inputs_of| inputs_of.seed == seed);
+        let first = runs.iter().find(|run| run.seed == seed);
         let Some(failing) = first.and_then(&inputs_of) else {
             continue;
         };
@@ -80,7 +80,7 @@ pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
         .iter_mut()
         .flat_map(|suite| &mut suite.shrunk)
     {
-        // A name contains a hash of the content, so a file with other content has been edited. Skip identical files.
+        // Skip identical files. A file name includes a hash of the content, so a file that differs was edited.
         let files = failure
             .files
             .iter()

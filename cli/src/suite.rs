@@ -46,7 +46,7 @@ pub(crate) fn failures(
     }
     let all_names = || failures.iter().map(|failure| &*failure.scenario.name);
     for name in names {
-        if !all_names().any(|all_names| all_names == name) {
+        if !all_names().any(|known| known == name) {
             let fix = match nearest(name, all_names()) {
                 Some(similar) => format!("did you mean `{similar}`?"),
                 None => format!("use one of: {}", all_names().collect::<Vec<_>>().join(", ")),

@@ -139,7 +139,7 @@ fn seed_of(run: &RunOutcome) -> SwarmSeed {
     seed.parse().expect("it was written by this program")
 }
 
-/// Searches each manifest with `runs` runs, shrinks the failures, and saves the seeds that reached new coverage.
+/// Searches each manifest with `run_count` runs, shrinks the failures, and saves the seeds that reached new coverage.
 pub(crate) fn search(
     args: &ChaosArgs,
     run_count: u64,
@@ -174,6 +174,7 @@ pub(crate) fn search(
 }
 
 impl SearchedManifest {
+    /// Collects the results of a search: reruns the runs that reports show, and shrinks the failures.
     fn result(&self, args: &ChaosArgs, mut runs: Vec<RunOutcome>) -> ScenarioRuns {
         // Runs that started from a cloned world are repeated in a fresh world.
         let detailed_runs = seeds_to_show(&runs).into_iter().map(|number| {

@@ -71,6 +71,7 @@ fn own_fields(node: &YamlNode) -> &[YamlEntry] {
     &entries[..entries.iter().take_while(is_own).count()]
 }
 
+/// Returns the splice that sets `value` at the path `steps` below `node`. Missing fields on the path are created.
 fn set(text: &str, node: &YamlNode, steps: &[&str], value: &Value) -> Option<Splice> {
     if let Some(child) = steps.first().and_then(|step| child(node, step)) {
         return set(text, child, &steps[1..], value);

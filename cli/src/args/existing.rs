@@ -28,7 +28,7 @@ pub(crate) struct ExistingArgs {
     pub(crate) namespaces: Vec<String>,
     /// The failures that the cluster must survive (node, zone, region, provider, pool, spot, upgrade)
     /// [default: node, and zone if there are several zones]
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = domain_kind)]
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = loss_kind)]
     pub(crate) survive: Vec<LossKind>,
     /// The time within which workloads must recover [default: 10m]
     #[arg(long, value_name = "TIME")]
@@ -110,7 +110,7 @@ fn first_given(flags: &[(&'static str, bool)]) -> Option<&'static str> {
 #[error("use {0}")]
 struct InvalidValue(&'static str);
 
-fn domain_kind(text: &str) -> Result<LossKind, InvalidValue> {
+fn loss_kind(text: &str) -> Result<LossKind, InvalidValue> {
     let found = LossKind::ALL
         .into_iter()
         .find(|kind| kind.word() == text.trim());
@@ -124,7 +124,7 @@ fn lost_nodes(text: &str) -> Result<LostNodes, InvalidValue> {
     found.ok_or(InvalidValue("deleted or kept"))
 }
 
-/// In a PodDisruptionBudget a bare number counts pods, so the percent sign is required.
+/// Parses a percentage. The percent sign is required, because in a PodDisruptionBudget a bare number counts pods.
 fn percent(text: &str) -> Result<u32, InvalidValue> {
     let number = text
         .strip_suffix('%')

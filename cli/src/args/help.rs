@@ -159,6 +159,7 @@ pub(super) fn command_row(command: &Command) -> String {
     format!("  {:NAME_COLUMNS$}{about}\n", command.get_name())
 }
 
+/// Adds the headings and the default manifest to a command's help, and hides `--agent` where it has no effect.
 fn lay_out(command: Command, path: &str) -> Command {
     let has_default = default_manifest::applies_to(&command);
     let has_later_required = command

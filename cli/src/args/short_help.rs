@@ -40,6 +40,7 @@ pub(crate) fn help_for(words: &[OsString]) -> Command {
     program.help_template(page)
 }
 
+/// Removes the headings and the uncommon flags from a command's short help.
 fn shorten(command: Command, path: &str) -> Command {
     let is_common = |flag: &str| match COMMON_FLAGS.iter().find(|it| it.0 == path) {
         Some((_, common)) => contains_word(common, flag),

@@ -7,7 +7,7 @@ use quorate_impact::{GateFinding, Recovery};
 use quorate_manifest::units::Percent;
 use std::cmp::Reverse;
 
-/// How long after the start of its phase an outage may first be measured.
+/// The longest expected delay between the start of a phase and the first measurement of its outage.
 const ONSET_MS: u64 = 15_000;
 
 pub(super) fn workload_subject(name: &str) -> String {
@@ -61,6 +61,8 @@ pub(super) fn run_findings(
         .collect()
 }
 
+/// Returns the subject and the recovery of a missed expectation.
+///
 /// `timeout_ms` is the length of a phase that timed out. An outage that lasts the whole phase has no known end.
 fn expectation_finding(missed: &ExpectationOutcome, timeout_ms: Option<u64>) -> (String, Recovery) {
     let name = without_bound(&missed.name);

@@ -54,12 +54,12 @@ impl GatedCampaign {
         if comparison.is_used() {
             let mut remaining = campaign.clone();
             let runs = remaining.suites.iter_mut().flat_map(|it| &mut it.runs);
-            let mut is_beyond_baseline = false;
+            let mut has_run_beyond_baseline = false;
             for (run, findings) in runs.zip(&by_run) {
-                is_beyond_baseline |= findings.is_empty() && !run.verdict.is_acceptable();
+                has_run_beyond_baseline |= findings.is_empty() && !run.verdict.is_acceptable();
                 accept(run, findings, &comparison);
             }
-            gate.verdict.push(if is_beyond_baseline {
+            gate.verdict.push(if has_run_beyond_baseline {
                 "No baseline accepts a safety violation or an inconclusive run.".to_owned()
             } else {
                 comparison.headline()
@@ -85,6 +85,7 @@ impl GatedCampaign {
     }
 }
 
+/// Returns the findings of each run, in the order of the campaign's runs.
 fn findings_by_run(campaign: &ChaosCampaign) -> Vec<Vec<GateFinding>> {
     let failures = campaign.suites.iter().filter(|it| it.demand.is_some());
     let manifests: BTreeSet<&String> = failures.map(|it| &it.file).collect();
@@ -106,7 +107,8 @@ fn findings_by_run(campaign: &ChaosCampaign) -> Vec<Vec<GateFinding>> {
     all
 }
 
-/// Marks a run as skipped if the baseline accepts all its findings. If only some, the others become the run's cause.
+/// Marks a run as skipped if the baseline accepts all its findings. If the baseline accepts only some,
+/// the remaining findings become the run's cause.
 fn accept(run: &mut RunOutcome, findings: &[GateFinding], comparison: &Comparison) {
     let reasons: BTreeSet<&str> = findings
         .iter()

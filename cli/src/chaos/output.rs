@@ -143,8 +143,8 @@ fn html(args: &ChaosArgs, source: &CampaignSource, gated: &GatedCampaign) -> Str
 
 /// Renders the HTML page.
 #[cfg(not(feature = "reports"))]
-fn html(_: &ChaosArgs, _: &CampaignSource, judged: &GatedCampaign) -> String {
-    quorate_pages::html(&gated_page(judged))
+fn html(_: &ChaosArgs, _: &CampaignSource, gated: &GatedCampaign) -> String {
+    quorate_pages::html(&gated_page(gated))
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ impl<'a> Review<'a> {
         })
     }
 
-    /// Renders the summary as Markdown.
+    /// Renders the pull request summary as Markdown.
     pub(crate) fn markdown(&self, gated: &GatedCampaign) -> String {
         #[cfg(feature = "reports")]
         if let Some(designs) = &self.designs {

@@ -1,4 +1,4 @@
-//! `quorate data update`: adds rows to the user's tables of planning data, after showing the changes.
+//! `quorate data update-from`: adds rows to the user's tables of planning data, after showing the changes.
 
 use super::table_files::TableFiles;
 use super::{TablesError, files};

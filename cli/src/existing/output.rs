@@ -30,6 +30,7 @@ pub(super) fn write(
     write_reports(outputs)
 }
 
+/// Writes the Prometheus metrics for `--metrics`, and pushes them for `--push-metrics`.
 pub(super) fn export_metrics(report: &ImpactReport<'_>, args: &ExistingArgs) -> Result<(), Exit> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
     let text = || quorate_impact::metrics(report, now);

@@ -94,6 +94,7 @@ pub(super) fn prepare(
     })
 }
 
+/// Whether the objects describe a running cluster: at least one pod is scheduled to one of their nodes.
 pub(crate) fn is_running(objects: &Objects) -> bool {
     let mut nodes = objects.pods.values().filter_map(|pod| pod.node.as_ref());
     nodes.any(|node| objects.nodes.contains_key(node))
@@ -108,6 +109,7 @@ fn requirements(args: &ExistingArgs, on_error: Exit) -> Result<Requirements, Exi
         .map_err(|error| refuse(format!("{}: {error}", file.display()), on_error))
 }
 
+/// For files that are not a dump, fails with a usage error if a flag is set that applies only to a dump.
 pub(crate) fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Result<(), Exit> {
     // A missing file may have been meant as a dump. Reading it as a manifest reports that it is missing.
     if files.iter().any(|it| it.as_os_str() != "-" && !it.exists()) {

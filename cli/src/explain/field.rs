@@ -1,4 +1,4 @@
-//! The fields of a file format as a tree, read from its JSON Schema. Does not know how they are displayed.
+//! The fields of a file format as a tree, read from its JSON Schema. This module does not format them.
 
 use quorate_manifest::document::ALIAS;
 use serde_json::Value;

@@ -70,7 +70,8 @@ pub(super) struct StarterFiles {
     pub(super) exit: Exit,
 }
 
-/// Returns how many existing hosts run etcd. They do so if they are the only provider, or the third one for a quorum.
+/// Returns how many existing hosts run etcd. Existing hosts run etcd if there is no other provider, or if there are
+/// exactly two others, so that etcd keeps quorum after the loss of one provider.
 pub(super) fn control_hosts(locations: &[StarterLocation], hosts: u32, control_planes: u32) -> u32 {
     match distinct(locations.iter().map(|location| location.kind)).len() {
         0 => control_planes,
@@ -151,7 +152,8 @@ impl StarterCluster {
         )
     }
 
-    /// Whether to enable failover. It needs three witnesses, and one architecture: a source build has only one agent.
+    /// Whether to enable failover. Failover needs three control plane nodes as witnesses, and a single CPU
+    /// architecture, because a build from source has only one agent.
     pub(super) fn has_failover(&self) -> bool {
         let machines = self.created_control_planes()
             + self.workers
@@ -225,13 +227,14 @@ impl StarterCluster {
         self.control_planes - most_lost >= quorum(self.control_planes)
     }
 
+    /// Whether etcd keeps quorum, and a worker node and a load balancer (if any) remain, without the lost locations.
     fn works_without(&self, is_lost: &dyn Fn(&StarterLocation) -> bool) -> bool {
         let remaining = |role: Role| -> u32 {
-            let shares = self
+            let groups = self
                 .machine_groups(role)
                 .into_iter()
                 .filter(|it| !is_lost(it.0));
-            shares.map(|(_, _, count)| count).sum()
+            groups.map(|(_, _, count)| count).sum()
         };
         remaining(Role::ControlPlane) + self.control_hosts >= quorum(self.control_planes)
             && (remaining(Role::Worker) > 0 || !self.hosts.is_empty())

@@ -3,7 +3,7 @@
 use crate::args::{StarterDns, StarterProvider, StarterSize};
 use quorate_manifest::manifest::ProviderKind;
 
-/// Hetzner's types, by size.
+/// Hetzner's machine types, by size.
 const HETZNER_CHEAP: [&str; 3] = ["cx23", "cx33", "cx43"];
 const HETZNER_REGULAR: [&str; 3] = ["cpx22", "cpx32", "cpx42"];
 

@@ -22,7 +22,7 @@ use quorate_planning::design::Design;
 use quorate_planning::sizing::{SizingVerdict, add_rules, worker_pools};
 use std::sync::Arc;
 
-/// The largest cluster that Kubernetes supports has this many pods.
+/// The maximum number of pods that Kubernetes supports in one cluster.
 const MAX_PODS: u64 = 150_000;
 
 /// Why sizing failed.
@@ -53,7 +53,7 @@ pub(super) enum SizingError {
 pub(super) fn files(cluster: StarterCluster, args: &InitArgs) -> Result<StarterFiles, Exit> {
     let collector = Objects::with_ties().also_sanitizing();
     let objects = match args.from.first() {
-        None => listed(args, collector)?,
+        None => live_objects(args, collector)?,
         Some(first) => match input::dump(&args.from, collector) {
             Some((_, result)) => result.map_err(failed)?,
             None => {
@@ -74,7 +74,7 @@ fn failed(why: impl std::fmt::Display) -> Exit {
 }
 
 #[cfg(feature = "live")]
-fn listed(args: &InitArgs, collector: Objects) -> Result<Objects, Exit> {
+fn live_objects(args: &InitArgs, collector: Objects) -> Result<Objects, Exit> {
     let source = crate::args::ExistingArgs {
         kubeconfig: args.kubeconfig.clone(),
         context: args.context.clone(),
@@ -84,7 +84,7 @@ fn listed(args: &InitArgs, collector: Objects) -> Result<Objects, Exit> {
 }
 
 #[cfg(not(feature = "live"))]
-fn listed(_: &InitArgs, _: Objects) -> Result<Objects, Exit> {
+fn live_objects(_: &InitArgs, _: Objects) -> Result<Objects, Exit> {
     Err(failed(
         "this build cannot connect to a cluster; pass a kubectl dump with `--from`",
     ))
@@ -188,6 +188,7 @@ fn with_pools(
     Ok(Some((cluster, portable)))
 }
 
+/// Chooses the size of the control plane nodes from the number of pods. Fails if there are none or too many.
 fn control_plane_size(portable: &PortableWorkloads) -> Result<StarterSize, SizingError> {
     let pods: u64 = portable
         .objects

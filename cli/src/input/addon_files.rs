@@ -98,7 +98,7 @@ fn read_addon(addon: &mut Addon, dir: &Path) -> Result<(), AddonFilesError> {
         let objects = whole_objects(&file.bytes);
         for object in objects.map_err(|it| AddonFilesError::Objects(file.name.clone(), it))? {
             let id = ObjectId::of(&object, addon.namespace());
-            // The second apply would remove the fields of the first.
+            // Applying the second copy of an object would remove the fields of the first.
             if ids.contains(&id) {
                 return Err(AddonFilesError::Duplicate(id.to_string()));
             }

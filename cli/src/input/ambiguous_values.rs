@@ -41,6 +41,7 @@ pub(super) fn written_addons(document: &YamlNode) -> &[YamlNode] {
     }
 }
 
+/// Returns the value of an unquoted scalar in YAML 1.1, which Helm reads, if it differs from YAML 1.2.
 fn helm_meaning(node: &YamlNode) -> Option<YamlScalar<'static>> {
     match &node.value {
         YamlValue::Scalar { text, style } if *style == YamlStyle::Plain => in_yaml_1_1(text),

@@ -34,6 +34,7 @@ pub(crate) struct ManifestInput {
     pub(crate) checked: CheckedInput,
 }
 
+/// Loads and validates the manifest in `bytes`, the content of the file `name`.
 pub(super) fn manifest_of(
     name: String,
     bytes: Vec<u8>,
@@ -111,7 +112,7 @@ fn read_named_files(
     let mut unusable = read_addons(manifest, dir);
     unusable.extend(check_values(manifest, document));
     if purpose == ManifestPurpose::Build {
-        // Only warn: then just the step that installs the add-on fails, and repairs continue.
+        // Report warnings, so that only the step that installs the add-on fails, and repairs continue.
         let severity = Severity::Warning;
         findings.extend(unusable.into_iter().map(|one| Finding { severity, ..one }));
         return Vec::new();
@@ -152,7 +153,7 @@ fn findings_of(manifest: &Manifest, purpose: ManifestPurpose) -> Vec<Finding> {
     findings
 }
 
-/// Without objectives, a design that cannot survive a loss gets a warning instead of an error.
+/// Removes `spec.resilience`, so that a design that cannot survive a loss gets a warning instead of an error.
 fn without_objectives(manifest: &Manifest) -> Manifest {
     let mut relaxed = manifest.clone();
     relaxed.spec.resilience = Resilience::default();

@@ -80,6 +80,7 @@ fn files_of_manifest(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     files
 }
 
+/// Returns the strings of all [`FILE_FIELDS`] in `value`. `is_path` is true if `value` itself is such a field.
 fn paths_in(value: &Value, is_path: bool) -> Vec<&str> {
     match value {
         Value::String(path) if is_path => vec![path],

@@ -18,7 +18,7 @@ pub(super) fn opaque_file(files: &AddonFiles, chart: &str) -> Option<(String, Op
 }
 
 fn in_chart(files: &[AddonFile], chart: &str, depth_left: usize) -> Option<(String, Opaque)> {
-    // Only a template with `.Files` can install the files that Helm does not read itself.
+    // A file that Helm does not read itself is installed only if a template uses `.Files`.
     let mut helm_files = files.iter().filter(|it| is_read_by_helm(&it.name));
     let uses_files = helm_files.any(|it| String::from_utf8_lossy(&it.bytes).contains(".Files"));
     files.iter().find_map(|AddonFile { name, bytes }| {

@@ -39,6 +39,7 @@ pub(super) fn is_scenario(bytes: &[u8]) -> bool {
         .is_some_and(|kind| kind.eq_ignore_ascii_case("Scenario"))
 }
 
+/// Loads and validates the scenario in `bytes` and its manifests, whose paths are relative to `directory`.
 pub(super) fn scenario_of(
     name: String,
     bytes: Vec<u8>,

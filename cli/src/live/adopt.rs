@@ -16,7 +16,7 @@ pub(super) fn run(args: &AdoptArgs) -> Exit {
     ))
 }
 
-/// If the cluster still has resources that the state has no record of, adopts them.
+/// Adopts the cluster's remaining resources, if the state has no record of them.
 pub(super) fn adopt_remains(args: &ClusterArgs) -> Result<(), Exit> {
     if adopt::has_untracked_cluster(&read_context(args)?).map_err(fail)? {
         adopt_and_print(args, None, false)?;

@@ -73,6 +73,7 @@ pub(crate) fn apply(args: &ApplyArgs) -> Exit {
     apply_with(args, true)
 }
 
+/// Reads the manifest and the saved plan, if any, and applies the manifest.
 fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
     let saved_plan = args.plan.as_deref().map(saved_plan::fingerprint);
     let saved_plan = match saved_plan.transpose() {

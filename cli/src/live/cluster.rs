@@ -172,7 +172,7 @@ fn snapshot_line(snapshot: &StoredSnapshot) -> String {
 }
 
 fn snapshots_json(list: &[StoredSnapshot]) -> String {
-    let one = |one: &StoredSnapshot| {
+    let to_json = |one: &StoredSnapshot| {
         serde_json::json!({
             "path": one.path,
             "taken": one.taken.to_string(),
@@ -182,7 +182,7 @@ fn snapshots_json(list: &[StoredSnapshot]) -> String {
             "damage": one.damage,
         })
     };
-    let list: Vec<_> = list.iter().map(one).collect();
+    let list: Vec<_> = list.iter().map(to_json).collect();
     let list = serde_json::json!({ "snapshots": list });
     let text = serde_json::to_string_pretty(&list).expect("a list is plain data");
     format!("{text}\n")
@@ -198,6 +198,7 @@ struct ClusterCommand {
     keep_count: usize,
 }
 
+/// Opens the state read-only, and runs `query` against the cluster. Prints any error.
 fn query_cluster<T>(
     args: &ClusterArgs,
     query: impl AsyncFnOnce(&ClusterCommand) -> Result<T, ApiError>,

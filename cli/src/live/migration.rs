@@ -50,7 +50,8 @@ fn run(args: &MigrationArgs, goal: MigrationGoal) -> Result<(), Exit> {
         confirm,
     );
     if goal == MigrationGoal::Share(0) {
-        // A rollback does not resume a switchover. Report one afterwards, so that this cannot hold up the rollback.
+        // A rollback does not resume a switchover. Report any unfinished switchover only now, so that reading
+        // the state cannot delay the rollback.
         let report = UnfinishedReport {
             args: &args.wanted,
             manifest: &context.manifest,

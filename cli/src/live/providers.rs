@@ -22,7 +22,7 @@ pub(crate) fn run(args: &ProvidersArgs) -> Exit {
     }
 }
 
-/// CloudRift changes its API without keeping earlier versions.
+/// CloudRift is experimental, because it changes its API without keeping earlier versions.
 fn is_experimental(kind: ProviderKind) -> bool {
     kind == ProviderKind::Cloudrift
 }

@@ -46,7 +46,7 @@ pub(crate) fn run(args: &RunArgs) -> Exit {
     serve(&settings, manifest)
 }
 
-/// Warns about a repair timeout below the default at AWS or Azure, whose restarts are slow: they have no hard reset.
+/// Warns about a repair timeout below the default at AWS or Azure, which have no hard reset and so restart slowly.
 fn short_timeout_warning(manifest: &Manifest, timeout_s: u64) -> Option<String> {
     let spec = &manifest.spec;
     let slow = spec.providers.iter().find(|provider| {

@@ -5,8 +5,7 @@ use crate::terminal;
 use quorate_bucket::BucketUrl;
 use std::path::Path;
 
-/// Prints a unit that runs this program with `arguments`. `service` contains additional lines for the `[Service]`
-/// section.
+/// Prints a unit that runs this program with `arguments`. `extra_lines` are added to the `[Service]` section.
 pub(crate) fn print(description: &str, arguments: &[String], extra_lines: &str) -> Exit {
     if cfg!(not(target_os = "linux")) {
         terminal::error(

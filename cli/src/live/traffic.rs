@@ -1,6 +1,6 @@
 //! `quorate traffic`: sets a provider's `avoid` field in the user's manifest file and applies it, so that no later
-//! command or service reverts the change. Planning first waits for every unreachable machine, so the witnesses are
-//! notified before the plan is made.
+//! command or service reverts the change. Planning first waits for every unreachable machine, so the witnesses (the
+//! failover agents on the control plane nodes) are notified before the plan is made.
 
 use super::apply::{apply_with_defaults, ask};
 use super::migration;
@@ -94,6 +94,7 @@ fn rewrite_manifest(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
     Ok(fs::File::open(path.parent().unwrap_or(&path))?.sync_all()?)
 }
 
+/// Returns the manifest's text with the provider's `avoid` field set. Fails if the edit would change anything else.
 fn with_avoid(
     text: &str,
     bases: &[IncludedFile],

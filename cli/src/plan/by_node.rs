@@ -64,6 +64,7 @@ fn action(steps: &[&Step]) -> String {
     format!("{} {}", steps[0].verb, parts.join(", "))
 }
 
+/// Returns the resource's name within its node, such as `etcd`, or its kind if the ID has no such part.
 fn part(step: &Step) -> String {
     let part = step.resource.as_str().splitn(4, '/').nth(3);
     part.map_or_else(|| step.kind.to_string(), str::to_owned)

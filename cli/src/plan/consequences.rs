@@ -18,7 +18,8 @@ pub(super) struct Consequences {
 }
 
 impl Consequences {
-    /// Also adds the changed fields to the update steps of `plan`. `former` has earlier runs' manifests, newest first.
+    /// Derives the consequences of `plan`, and adds the changed fields to its update steps.
+    /// `former` contains the manifests of earlier runs, newest first.
     pub(super) fn explain(
         plan: &mut Plan,
         manifest: &Arc<Manifest>,

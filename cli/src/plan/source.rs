@@ -39,7 +39,7 @@ impl PlanInput {
         unfinished: serde_json::Value,
     ) -> Result<Self, Exit> {
         refuse_immutable(&preview)?;
-        refuse_blind_plan(&preview.plan, observed)?;
+        refuse_if_provider_unreachable(&preview.plan, observed)?;
         let mut shown = ShownPlan::new(manifest, former, PlanSource::World, preview.plan, observed);
         shown.unfinished = Some(unfinished);
         let problems = preview.problems;
@@ -66,7 +66,7 @@ pub(super) fn offline(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput
     let preview =
         Preview::of(manifest, &observed).map_err(|error| report_error(&error.to_string()))?;
     refuse_immutable(&preview)?;
-    refuse_blind_plan(&preview.plan, &observed)?;
+    refuse_if_provider_unreachable(&preview.plan, &observed)?;
     Ok(PlanInput {
         shown: ShownPlan::new(manifest, &[], source, preview.plan, &observed),
         problems: preview.problems,
@@ -88,7 +88,7 @@ fn refuse_immutable(preview: &Preview) -> Result<(), Exit> {
 }
 
 /// Fails if a plan is empty while a provider cannot list its resources, because that does not mean "no changes".
-fn refuse_blind_plan(plan: &Plan, observed: &Observation) -> Result<(), Exit> {
+fn refuse_if_provider_unreachable(plan: &Plan, observed: &Observation) -> Result<(), Exit> {
     let mut result = Ok(());
     for (name, error) in observed.unreachable_providers().filter(|_| plan.is_empty()) {
         result = Err(report_error(&format!(

@@ -83,12 +83,12 @@ pub(super) fn reason(step: &Step, full: bool) -> String {
 
 /// Lists the numbers of the steps that `step` waits for. Steps in parentheses must finish, but may fail.
 fn dependencies(step: &Step) -> String {
-    let hard = step.after.iter().map(|before| (before + 1).to_string());
-    let soft = step
+    let must_succeed = step.after.iter().map(|before| (before + 1).to_string());
+    let must_finish = step
         .settled
         .iter()
         .map(|before| format!("({})", before + 1));
-    let all: Vec<String> = hard.chain(soft).collect();
+    let all: Vec<String> = must_succeed.chain(must_finish).collect();
     all.join(" ")
 }
 

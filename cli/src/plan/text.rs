@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 /// The maximum number of distinct reasons that one section shows without `--full`.
 const REASONS_SHOWN: usize = 5;
 
-/// With `full`, the steps are shown as a table, and no list is truncated.
+/// Renders the plan. With `full`, the steps are shown as a table, and no list is truncated.
 pub(super) fn text(shown: &ShownPlan, full: bool, width: Width) -> String {
     let plan = &shown.plan;
     let mut out = verdict(shown);

@@ -19,7 +19,7 @@ pub(super) fn simulate_all(failures: &[(&PreparedScenario, &[u64])], jobs: usize
         .collect()
 }
 
-/// Returns the seeds of a failure's failed runs, and the seeds of all its runs.
+/// Returns two lists for one failure: the seeds of the runs that did not pass, and the seeds of all runs.
 pub(super) fn seeds_of(runs: &ScenarioRuns) -> [Vec<u64>; 2] {
     [false, true].map(|include_passed| {
         let selected = runs

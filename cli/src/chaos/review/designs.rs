@@ -1,5 +1,5 @@
 //! Compares the tested manifests with the base manifest, for the Markdown summary: their quorum and price, and whether
-//! the failures that are not survived were survived before the change.
+//! the cluster survived the same failures before the change.
 
 use crate::args::ChaosArgs;
 use crate::campaign::{jobs, progress_bar};

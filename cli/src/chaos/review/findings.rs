@@ -61,7 +61,7 @@ pub(super) fn failures(
     results
 }
 
-/// Returns a finding at each unknown input that no baseline accepts. It is an error if it fails the check.
+/// Returns a finding at each unknown input that no baseline accepts. An input that fails the check is an error.
 pub(super) fn unknown(gated: &GatedCampaign, files: &[CheckedInput]) -> Vec<SarifResult> {
     let all = gated.campaign.unknown_inputs().into_iter();
     let unaccepted = all.filter(|(_, it)| !gated.gate.accepted.contains(&it.key));

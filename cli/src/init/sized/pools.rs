@@ -1,4 +1,4 @@
-//! Offers the regions of a starter cluster to the sizing search, and writes the resulting pools.
+//! Converts the regions of a starter cluster into candidate pools for sizing, and writes the resulting node pools.
 
 use crate::init::answers::distinct;
 use crate::init::design::StarterCluster;

@@ -42,7 +42,7 @@ fn ask(question: &str) -> Option<String> {
     Some(line)
 }
 
-/// A deletion requires the full word `yes`.
+/// Whether an answer confirms the action. A deletion requires the full word `yes`.
 fn means_yes(line: &str, deletes: bool) -> bool {
     match line.trim() {
         "yes" => true,

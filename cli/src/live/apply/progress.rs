@@ -104,7 +104,7 @@ impl ProgressBoard {
         let now = event_time + Span(event_instant.elapsed().as_nanos() as u64);
         if let Some(bar) = &self.bar {
             let seconds = now.since(started_at).as_secs();
-            // Aligned with the lines above.
+            // The indent matches the time column of `print_line`.
             let lines = progress_text::progress_lines(&self.progress, now, 11);
             bar.set_message(format!("{seconds:>7} s  {lines}"));
         } else if self.last_printed_at.elapsed() >= LOG_INTERVAL {
@@ -154,7 +154,7 @@ impl ProgressBoard {
         }
     }
 
-    /// Prints each piece of advice once, because the summary may be more than an hour away.
+    /// Prints the fix for an error immediately, because the run may take over an hour more. Each fix is printed once.
     fn advise(&mut self, now: Time, error: &ApiError) {
         let advice = summary::advice(error);
         if self.printed_advice.insert(advice) {
@@ -179,7 +179,7 @@ impl ProgressBoard {
                 step, error, after, ..
             } => {
                 self.print_line(now, &format!("{step} is retried in {after}: {error}"));
-                // Other retries are routine.
+                // Only a lack of capacity gets a fix, because other retries are routine.
                 if error.class == ErrorClass::Capacity {
                     self.advise(now, error);
                 }

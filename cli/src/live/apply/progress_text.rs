@@ -1,6 +1,6 @@
 //! Describes progress as text: how much of the plan is done, which calls are running, and why steps are waiting.
 //!
-//! The text depends only on the progress and a time. This module does not know the terminal.
+//! The text depends only on the progress and a time. This module does not access the terminal.
 
 use quorate_driver::{OverdueStep, PlanProgress, StepProgress, is_read_step};
 use quorate_manifest::text::plain;

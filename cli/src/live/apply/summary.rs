@@ -64,7 +64,7 @@ pub(super) fn print_summary(
             store.location(),
             &counts.text(),
         ));
-        // The first lines may have scrolled away.
+        // Repeat the unfinished operations, because the start of the output may have scrolled away.
         terminal::eprint(&unfinished::render(&operations));
     }
     exit_of(&exit)

@@ -64,14 +64,14 @@ fn json_report(
             .collect()
     };
     let providers = manifest.spec.providers.iter().map(|provider| {
-        let reports = reports.get(&provider.name).cloned().unwrap_or_default();
+        let found = reports.get(&provider.name).cloned().unwrap_or_default();
         let account = logins.account(&provider.name);
         json!({
             "name": provider.name,
             "type": provider.kind,
             "account": account,
-            "problems": to_json(&reports.problems),
-            "notes": reports.notes,
+            "problems": to_json(&found.problems),
+            "notes": found.notes,
         })
     });
     let report = json!({

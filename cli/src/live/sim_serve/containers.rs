@@ -38,7 +38,7 @@ impl Containers {
     /// Returns `None` if the command line requests no machines.
     ///
     /// # Errors
-    /// The containers cannot be created on this computer.
+    /// If the containers cannot be created on this computer.
     pub(super) async fn open(
         args: &SimServeArgs,
         vendor: CloudVendor,

@@ -11,7 +11,7 @@ use quorate_reconcile::plan::lost_volumes;
 use quorate_reconcile::quorum::FailureTolerance;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Adds nothing if the cluster was not observed.
+/// Adds the notes on etcd, volumes, backups and databases. Adds nothing if the cluster was not observed.
 pub(super) fn add_notes(notes: &mut Notes, observed: &Observation) {
     let Some((cluster, guard)) = observed.cluster().zip(DataGuard::observed(observed)) else {
         return;

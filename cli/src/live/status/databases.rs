@@ -3,7 +3,7 @@
 use super::notes::Notes;
 use quorate_reconcile::data_guard::DataGuard;
 
-/// A missing replica is a problem if Quorate removed it, and otherwise a warning.
+/// Adds a note for each such database: a problem if Quorate removed the replica, and otherwise a warning.
 pub(super) fn add_notes(notes: &mut Notes, guard: &DataGuard<'_>) {
     for database in &guard.data().databases {
         let Some(reason) = database.why_incomplete(&|_| true) else {

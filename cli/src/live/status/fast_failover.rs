@@ -4,7 +4,8 @@ use super::notes::Notes;
 use quorate_model::call::{ClusterView, DatabaseView, FAST_FAILOVER};
 use quorate_model::topology::Topology;
 
-/// Adds nothing unless `failover.endpoints` is enabled, because the fast failover label has no effect otherwise.
+/// Adds a note for each database at risk. Adds nothing unless `failover.endpoints` is enabled, because the fast
+/// failover label has no effect otherwise.
 pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, cluster: &ClusterView) {
     if !topology
         .manifest

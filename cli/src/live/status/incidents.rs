@@ -118,6 +118,7 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status) {
     }
 }
 
+/// Whether any affected tunnel from a machine outside the incident has ever completed a WireGuard handshake.
 fn had_handshake(status: &Status, incident: &Incident) -> bool {
     let network = &status.health.network;
     let mut outside = network

@@ -71,7 +71,7 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
         let fix = "check that each machine accepts your SSH login from here";
         notes.fixes.push(fix.to_owned());
     }
-    // A lost machine causes a mesh problem on all other machines. List those last, so that their cause stays in view.
+    // A lost machine causes a mesh problem on all other machines. List those last, so that the cause comes first.
     entries.sort_by_key(|it| matches!(it.0, "mesh" | "differs"));
     let mut pairs: Vec<_> = entries
         .into_iter()

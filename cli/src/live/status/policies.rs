@@ -1,4 +1,4 @@
-//! NetworkPolicies that nothing enforces.
+//! Warns about NetworkPolicies that are not enforced.
 
 use quorate_manifest::manifest::Kubernetes;
 use quorate_manifest::text::plain;

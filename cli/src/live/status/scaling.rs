@@ -2,7 +2,7 @@
 
 use quorate_reconcile::engine::ScalingStatus;
 
-/// Returns a line for each workload that no pool can take, and for each idle node that is not removed.
+/// Returns a line for each workload that no node pool can run, and for each idle node that is not removed.
 pub(super) fn lines(status: &ScalingStatus) -> Vec<String> {
     let waiting = status.waiting.iter().map(ToString::to_string);
     let kept = status.kept.iter();

@@ -67,6 +67,7 @@ pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
     }
 }
 
+/// Whether Kubernetes still reports an unreachable node as Ready.
 fn has_stale_readiness(status: &Status) -> bool {
     let mut nodes = status
         .observed

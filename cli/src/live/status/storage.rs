@@ -11,7 +11,9 @@ use std::collections::BTreeSet;
 
 /// Adds the storage warnings. Adds nothing without replicated storage.
 pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, data: &DataView) {
-    notes.warnings.extend(crowded_monitors(topology, data));
+    notes
+        .warnings
+        .extend(monitor_placement_warning(topology, data));
     let (pools, claims) = (
         &data.details.single_replica_pools,
         &data.details.shared_claims,
@@ -40,7 +42,7 @@ pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, data: &DataView)
 }
 
 /// Warns if a provider, region or zone has a majority of Ceph's monitors although there are workers elsewhere.
-fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
+fn monitor_placement_warning(topology: &Topology, data: &DataView) -> Option<String> {
     let mut volumes = data.volumes.iter();
     let monitors = volumes.find(|it| it.system == VolumeSystem::CephMonitors)?;
     let levels = [
